@@ -51,6 +51,12 @@ abstract class DiskBlockStore extends CommonBlockStore {
     staged.add(block, data);
   }
 
+  /** The disk may be full by the time they come: then only memory keeps them readable. */
+  @Override
+  public final long roomToStage() {
+    return STAGED_BYTES_MAX - staged.bytes();
+  }
+
   @Override
   public final boolean waitsForRoom() {
     return staged.waitsForRoom();

@@ -246,8 +246,8 @@ public final class MemoryBlockStore extends CommonBlockStore {
 
   /** Blocks that come by themselves leave the reserve to those. */
   @Override
-  public synchronized boolean hasRoomToStage(long bytes) {
-    return bytes <= (long) Math.min(memory.free(), reservePages) * PageMemory.PAGE_BYTES;
+  public synchronized long roomToStage() {
+    return (long) Math.min(memory.free(), reservePages) * PageMemory.PAGE_BYTES;
   }
 
   /** A replayed log gives again what mostly is there. */

@@ -16,6 +16,8 @@ import io.sandstore.replication.Traffic;
 import io.sandstore.replication.Views;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.ChainMessage;
+import io.sandstore.wire.ChainRoom;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
@@ -62,7 +64,7 @@ public final class ChainLog implements CommandLog {
 
   private record Proposed(Proposals.Proposal proposal) implements Event {}
 
-  private record Received(Message message) implements Event {}
+  private record Received(Message message, Optional<ChainRoom> room) implements Event {}
 
   private record Task(LongConsumer action) implements Event {}
 
@@ -212,7 +214,10 @@ public final class ChainLog implements CommandLog {
     for (Event event : events) {
       switch (event) {
         case Proposed(Proposals.Proposal proposal) -> proposed.add(proposal);
-        case Received(Message message) -> core.receive(message, at);
+        case Received(Message message, Optional<ChainRoom> told) -> {
+          core.receive(message, at);
+          told.ifPresent(there -> room.heard(message.from(), there));
+        }
         case Task(LongConsumer action) -> action.accept(at);
       }
     }
@@ -289,7 +294,11 @@ public final class ChainLog implements CommandLog {
                 message.to(),
                 Configurations.byId(members, message.to()).map(Member::getName).orElse(""));
     if (!to.isEmpty()) {
-      traffic.cast(to, MessageCodec.encode(message));
+      traffic.cast(
+          to,
+          message instanceof Message.Beat
+              ? MessageCodec.encode(message, room.here(applied))
+              : MessageCodec.encode(message));
     }
   }
 
@@ -683,11 +692,13 @@ public final class ChainLog implements CommandLog {
 
   @Override
   public void receive(String from, ByteString bytes) {
-    Message message = MessageCodec.decode(bytes);
+    ChainMessage wire = MessageCodec.parse(bytes);
+    Message message = MessageCodec.decode(wire);
+    Optional<ChainRoom> told = wire.hasRoom() ? Optional.of(wire.getRoom()) : Optional.empty();
     if (names.size() < NAMES_MAX) {
       names.put(message.from(), from);
     }
-    if (!inbox.offer(new Received(message))) {
+    if (!inbox.offer(new Received(message, told))) {
       host.telemetry().rejected("log messages");
     }
   }

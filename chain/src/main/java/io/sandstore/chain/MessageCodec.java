@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.wire.ChainEntry;
 import io.sandstore.wire.ChainMessage;
+import io.sandstore.wire.ChainRoom;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -15,6 +16,15 @@ final class MessageCodec {
   private MessageCodec() {}
 
   static ByteString encode(Message message) {
+    return wire(message).build().toByteString();
+  }
+
+  /** With what the sender has room for, of which the core knows nothing. */
+  static ByteString encode(Message message, ChainRoom room) {
+    return wire(message).setRoom(room).build().toByteString();
+  }
+
+  private static ChainMessage.Builder wire(Message message) {
     ChainMessage.Builder wire =
         ChainMessage.newBuilder()
             .setVersion(VERSION)
@@ -49,7 +59,7 @@ final class MessageCodec {
           wire.setType(ChainMessage.Type.ANSWER).setBeat(answer.round()).setIndex(answer.commit());
       case Message.Bye bye -> wire.setType(ChainMessage.Type.BYE);
     }
-    return wire.build().toByteString();
+    return wire;
   }
 
   /**
@@ -57,13 +67,20 @@ final class MessageCodec {
    *
    * @throws IllegalArgumentException if it is none
    */
-  static Message decode(ByteString bytes) {
-    ChainMessage wire;
+  static ChainMessage parse(ByteString bytes) {
     try {
-      wire = ChainMessage.parseFrom(bytes);
+      return ChainMessage.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalArgumentException("not a message of a chain: " + e.getMessage(), e);
     }
+  }
+
+  /**
+   * What a message means to the core.
+   *
+   * @throws IllegalArgumentException if it is impossible
+   */
+  static Message decode(ChainMessage wire) {
     if (wire.getVersion() != VERSION) {
       throw new IllegalArgumentException(
           "a chain's message of version %d; this release reads version %d"

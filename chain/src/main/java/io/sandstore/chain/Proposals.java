@@ -109,9 +109,10 @@ final class Proposals {
   /** Carries out an entry, and answers those whose commands are in it. */
   void apply(Entry entry, StateMachine machine) {
     long began = host.clock().nanos();
-    List<Outcome> outcomes = machine.apply(entry.index(), entry.commands());
+    Batch batch = entry.commands();
+    List<Outcome> outcomes = machine.apply(entry.index(), batch);
     appliedNanos = host.clock().nanos();
-    room.applied(entry.index());
+    room.applied(entry.index(), batch);
     Pending proposed = pending.remove(entry.index());
     if (proposed != null) {
       for (int i = 0; i < outcomes.size(); i++) {

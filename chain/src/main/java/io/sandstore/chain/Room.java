@@ -2,6 +2,8 @@ package io.sandstore.chain;
 
 import io.sandstore.host.Memory;
 import io.sandstore.replication.StateMachine;
+import io.sandstore.wire.Batch;
+import io.sandstore.wire.ChainRoom;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import java.util.ArrayDeque;
@@ -11,7 +13,7 @@ import java.util.List;
  * The memory for all that a member keeps: the state, the entries that somebody may still need, and
  * what each of them may add to the state, or to the memory for blocks, where nobody else would have
  * what there is no room for. The head asks before it takes a command, so that there never is more
- * than there is room for, whatever is under way.
+ * than there is room for, whatever is under way; for blocks, at whichever member has least.
  */
 final class Room {
 
@@ -32,6 +34,7 @@ final class Room {
   private final StateMachine machine;
   private final ChainCore core;
   private final ArrayDeque<Growth> underWay = new ArrayDeque<>();
+  private final RoomOfOthers others = new RoomOfOthers();
   private long growth;
   private long brought;
 
@@ -71,9 +74,14 @@ final class Room {
       return Errno.ENOSPC;
     }
     long brings = machine.brings(command);
-    long others = brought + takenBrought;
-    if (brings > 0 && !machine.hasRoomFor(others + brings)) {
-      return others > 0 ? Errno.EAGAIN : Errno.ENOSPC;
+    if (brings > 0) {
+      long here = machine.room();
+      if (brings > Math.min(here, others.leastTold())) {
+        return Errno.ENOSPC;
+      }
+      if (brought + takenBrought + brings > Math.min(here, others.leastLeft())) {
+        return Errno.EAGAIN;
+      }
     }
     taken += all;
     takenBrought += brings;
@@ -93,7 +101,19 @@ final class Room {
     brought += more.brought;
   }
 
-  void applied(long index) {
+  /** For the others to hear. */
+  ChainRoom here(long applied) {
+    return ChainRoom.newBuilder().setBytes(Math.max(0, machine.room())).setApplied(applied).build();
+  }
+
+  void heard(long member, ChainRoom room) {
+    if (core.view().has(member)) {
+      others.heard(member, room);
+    }
+  }
+
+  void applied(long index, Batch batch) {
+    others.applied(index, batch.getCommandsList().stream().mapToLong(machine::brings).sum());
     while (!underWay.isEmpty() && underWay.getFirst().index <= index) {
       Growth gone = underWay.removeFirst();
       growth -= gone.bytes;
@@ -103,6 +123,7 @@ final class Room {
 
   /** A head begins with what others took. */
   void begin(List<Entry> pending) {
+    others.retain(core.view());
     underWay.clear();
     growth = 0;
     brought = 0;

@@ -270,8 +270,8 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   @Override
-  public boolean hasRoomFor(long brought) {
-    return sink.hasRoomToStage(brought);
+  public long room() {
+    return sink.roomToStage();
   }
 
   private Outcome apply(Command command) {

@@ -220,6 +220,10 @@ public final class RaftDriver implements CommandLog {
   private final LogReserve reserve;
   private final LogStore store;
   private final StateMachine machine;
+
+  /** Bytes of files in the commands that somebody waits for. */
+  private final AtomicLong brought = new AtomicLong();
+
   private final SnapshotStore snapshots;
   private final SnapshotReceiver receiver;
   private final SnapshotSender sender;
@@ -849,8 +853,16 @@ public final class RaftDriver implements CommandLog {
   public Outcome propose(Command command, Deadline deadline)
       throws IOException, InterruptedException {
     CompletableFuture<Outcome> outcome = new CompletableFuture<>();
-    enqueue(new Proposal(command, outcome, clock.nanos()));
-    return await(outcome, deadline);
+    long brings = machine.brings(command);
+    try {
+      if (brings > 0 && brought.addAndGet(brings) > machine.room()) {
+        throw busy("too many small writes are under way");
+      }
+      enqueue(new Proposal(command, outcome, clock.nanos()));
+      return await(outcome, deadline);
+    } finally {
+      brought.addAndGet(-brings);
+    }
   }
 
   @Override

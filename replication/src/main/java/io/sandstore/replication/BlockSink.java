@@ -13,11 +13,11 @@ public interface BlockSink {
   void stage(long block, byte[] data);
 
   /**
-   * True if so many bytes could be staged now, each block with some 2 KiB more than it has.
-   * Whatever is not in this process's memory can: the log has it until there is room.
+   * So many bytes could be staged now and stay readable, whatever else is written; each block
+   * counts with some 2 KiB more than it has.
    */
-  default boolean hasRoomToStage(long bytes) {
-    return true;
+  default long roomToStage() {
+    return Long.MAX_VALUE;
   }
 
   /**

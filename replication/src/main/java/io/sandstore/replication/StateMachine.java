@@ -57,9 +57,9 @@ public interface StateMachine {
     return 0;
   }
 
-  /** True if there is room for so much of that, whatever else is written. */
-  default boolean hasRoomFor(long brought) {
-    return true;
+  /** Bytes of that for which there is room, whatever else is written. Any thread may ask. */
+  default long room() {
+    return Long.MAX_VALUE;
   }
 
   /** The state at one moment. */

@@ -388,7 +388,7 @@ final class ChainCoreSimulation {
     if (!healed && (chance(lossRate) || isCut(message.from(), message.to()))) {
       return;
     }
-    Message copy = MessageCodec.decode(MessageCodec.encode(message));
+    Message copy = MessageCodec.decode(MessageCodec.parse(MessageCodec.encode(message)));
     int copies = !healed && chance(0.03) ? 2 : 1;
     for (int i = 0; i < copies; i++) {
       long delay = random.nextLong(maxDelayNanos);

@@ -220,6 +220,10 @@ final class CalmCluster {
     nodes.remove(name);
   }
 
+  SimDisk disk(String name) {
+    return disks.get(name);
+  }
+
   void wipe(String name) {
     disks.get(name).wipe();
   }

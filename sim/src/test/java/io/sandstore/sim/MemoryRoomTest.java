@@ -10,6 +10,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -17,7 +18,8 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A chain whose members have next to no memory left for blocks. */
 class MemoryRoomTest {
@@ -48,8 +50,9 @@ class MemoryRoomTest {
   }
 
   /** Each finds room when it comes, and there is none for all of them. */
-  @Test
-  void whatManyWriteAtOnceIsThereOrRefused() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void whatManyWriteAtOnceIsAtEveryMemberOrRefused(boolean headHasPlenty) {
     cluster.awaitWhole();
     Queue<String> written = new ConcurrentLinkedQueue<>();
     cluster.inClient(
@@ -61,8 +64,11 @@ class MemoryRoomTest {
             files.add(clients.get(i % 2).open("/" + i, CREATE, 0644));
           }
           for (Inspection member : cluster.inspections()) {
-            fill(member);
+            if (!(headHasPlenty && member.coordinates())) {
+              fill(member);
+            }
           }
+          cluster.sleep(Duration.ofSeconds(1)); // only a test eats the reserve from outside
           cluster.network.maxDelayNanos = 50_000_000; // so that all are under way
           AtomicInteger next = new AtomicInteger();
           cluster.atOnce(
@@ -79,6 +85,9 @@ class MemoryRoomTest {
                 }
               });
           assertThat(written).isNotEmpty();
+          for (Inspection member : cluster.inspections()) {
+            assertThat(member.namespace().blocksAfter(0, WRITERS)).allMatch(member.blocks()::has);
+          }
           for (String path : written) {
             assertThat(cluster.client.readAll(path)).as(path).isEqualTo(content(path));
           }

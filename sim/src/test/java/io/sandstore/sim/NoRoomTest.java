@@ -2,6 +2,7 @@ package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -10,6 +11,7 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
@@ -17,6 +19,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -53,6 +58,57 @@ class NoRoomTest {
   void aDiskWithoutRoomServesReadersAndRemovalThroughRestarts(String profile, Resource resource) {
     for (long seed = 1; seed <= SEEDS; seed++) {
       new Run(seed, profile, resource).play();
+    }
+  }
+
+  /** More small writes are under way than memory keeps, and each found room when it came. */
+  @Test
+  void whatManyWriteWhileTheLastInodesGoCanBeReadOrIsRefused() throws Exception {
+    int writers = 800;
+    byte[] bytes = new byte[32 << 10];
+    CalmCluster cluster = new CalmCluster(Map.of());
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          List<SandstoreClient> clients =
+              Stream.generate(() -> new SandstoreClient(host, ClientConfig.of(CalmCluster.seeds())))
+                  .limit(4) // a node takes 256 requests of one at a time
+                  .toList();
+          List<SandFile> files = new ArrayList<>();
+          for (int i = 0; i < writers; i++) {
+            files.add(clients.get(i % clients.size()).open("/" + i, CREATE, 0644));
+            files.getLast().write(ByteBuffer.wrap(bytes));
+          }
+          for (String name : cluster.names()) {
+            cluster.slowForces(name, Duration.ofMillis(10));
+            cluster.disk(name).capacityFiles = cluster.disk(name).files() + 150;
+          }
+
+          List<CompletableFuture<Boolean>> closed = new ArrayList<>();
+          for (SandFile file : files) {
+            closed.add(
+                CompletableFuture.supplyAsync(
+                    () -> closes(file), task -> host.threads().start("close", task)));
+          }
+
+          assertThat(closed.stream().map(CompletableFuture::join)).contains(true);
+          for (int i = 0; i < writers; i++) {
+            if (closed.get(i).join()) {
+              assertThat(clients.getFirst().readAll("/" + i)).hasSameSizeAs(bytes);
+            }
+          }
+        });
+  }
+
+  private static boolean closes(SandFile file) {
+    try {
+      file.close();
+      return true;
+    } catch (IOException e) {
+      assertThat(e)
+          .isInstanceOfSatisfying(
+              PosixException.class, refusal -> assertThat(refusal.errno()).isEqualTo(Errno.ENOSPC));
+      return false;
     }
   }
 
