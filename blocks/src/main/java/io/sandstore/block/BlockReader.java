@@ -8,10 +8,12 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
+import io.sandstore.replication.Configurations;
 import io.sandstore.rpc.DamagedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.Transfers;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
@@ -26,6 +28,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
 import java.util.random.RandomGenerator;
 
 /**
@@ -34,28 +37,42 @@ import java.util.random.RandomGenerator;
  */
 public final class BlockReader {
 
-  private static final Duration HOLDER_LIMIT = Duration.ofSeconds(3);
+  /** Of a whole block for this member, at whichever holder. */
+  static final Duration FETCH_LIMIT = Duration.ofSeconds(30);
 
   private final Clock clock;
   private final RandomGenerator random;
   private final Telemetry telemetry;
   private final Cluster cluster;
+  private final long self;
   private final Catalog catalog;
   private final BlockStore store;
   private final LongConsumer onDamage;
+  private final LongPredicate inDoubt;
+  private final Transfers transfers;
 
   /**
-   * @param onDamage is told of a block that is damaged or missing here though it should not be
+   * @param onDamage is told of a block that is damaged here, or missing though this is a holder
+   * @param inDoubt true of a block whose copy here, if there is one, must not be shown
    */
   public BlockReader(
-      Host host, Cluster cluster, Catalog catalog, BlockStore store, LongConsumer onDamage) {
+      Host host,
+      Cluster cluster,
+      long self,
+      Catalog catalog,
+      BlockStore store,
+      LongConsumer onDamage,
+      LongPredicate inDoubt) {
     this.clock = host.clock();
     this.random = host.random();
     this.telemetry = host.telemetry();
     this.cluster = cluster;
+    this.self = self;
     this.catalog = catalog;
     this.store = store;
     this.onDamage = onDamage;
+    this.inDoubt = inDoubt;
+    this.transfers = new Transfers(clock, FETCH_LIMIT);
   }
 
   /**
@@ -67,6 +84,10 @@ public final class BlockReader {
   public Reply read(ReadBlock request, Deadline deadline) throws IOException, InterruptedException {
     long begin = clock.nanos();
     try {
+      if (inDoubt.test(request.getBlock())) {
+        throw new PosixException(
+            Errno.ENOENT, "block " + request.getBlock() + " may be another one here");
+      }
       if (request.getUnchecked() && !store.isStaged(request.getBlock())) {
         return find(request, begin);
       }
@@ -85,6 +106,9 @@ public final class BlockReader {
         throw new PosixException(Errno.EIO, String.valueOf(e.getMessage()));
       }
     } catch (PosixException e) {
+      if (e.errno() == Errno.ENOENT && isHolder(request.getBlock())) {
+        onDamage.accept(request.getBlock());
+      }
       if (request.getLocal() || e.errno() != Errno.ENOENT) {
         throw e;
       }
@@ -92,6 +116,20 @@ public final class BlockReader {
     Reply answer = Reply.of(fetch(request, deadline));
     telemetry.blockRead("node", clock.nanos() - begin);
     return answer;
+  }
+
+  /** True if the namespace counts on this member for a block. */
+  boolean isHolder(long block) {
+    return Configurations.byId(catalog.configuration(), self)
+        .filter(member -> HolderMask.has(catalog.where(block).orElse(0), member))
+        .isPresent();
+  }
+
+  /** All of a block from another node, as {@link #fetch} has it, when the link has room for it. */
+  Frame fetchWhole(long block, int length) throws IOException, InterruptedException {
+    ReadBlock all =
+        ReadBlock.newBuilder().setBlock(block).setLength(length).setUnchecked(true).build();
+    return transfers.run(length, clock.deadline(FETCH_LIMIT), limit -> fetch(all, limit));
   }
 
   /** What is kept goes to the client as it is: of a file, past this process's memory. */
@@ -124,7 +162,7 @@ public final class BlockReader {
    * The asked bytes from another node, checked here: if they may be unchecked, whole chunks around
    * them with the checksums that lie on that node's disk.
    */
-  Frame fetch(ReadBlock asked, Deadline deadline) throws IOException, InterruptedException {
+  private Frame fetch(ReadBlock asked, Deadline deadline) throws IOException, InterruptedException {
     long block = asked.getBlock();
     PosixException refusal = new PosixException(Errno.ENOENT, "no node has block " + block);
     ReadBlock request = asked.toBuilder().setLocal(true).build();
@@ -132,9 +170,10 @@ public final class BlockReader {
       if (deadline.passed()) {
         break;
       }
+      long begin = clock.nanos();
       try {
         RpcClient peer = cluster.peer(name);
-        Deadline limit = clock.deadline(deadline.leftAtMost(HOLDER_LIMIT));
+        Deadline limit = clock.deadline(deadline.leftAtMost(transfers.patience(asked.getLength())));
         Frame answer = ask(peer, request, limit);
         boolean chunks = answer.header().getReadBlockReply().getChunkBytes() != 0;
         int length = answer.payload().remaining();
@@ -147,6 +186,8 @@ public final class BlockReader {
       } catch (IOException e) {
         silent(name);
         refusal = new PosixException(Errno.EAGAIN, name + " does not answer: " + e.getMessage());
+      } finally {
+        transfers.attempted(begin);
       }
     }
     throw refusal;

@@ -24,7 +24,9 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,9 +37,10 @@ import org.slf4j.LoggerFactory;
  * durable.
  *
  * <p>A majority is enough, where a copy that is away comes back with its disk; else all must have
- * it but for members that are only coming to be. A holder that is merely slow is waited for, up to
- * a limit; one that refused is left out for a while, one that did not answer until it answers a
- * probe. It repairs itself later: one bad node costs one pause and not one for every block.
+ * it but for members that are only coming to be. Those that it takes are waited for as long as the
+ * client does, one that is merely slower up to a limit; one that refused is left out for a while,
+ * one that did not answer until it answers a probe. It repairs itself later: one bad node costs one
+ * pause and not one for every block.
  */
 public final class BlockWriter {
 
@@ -110,9 +113,11 @@ public final class BlockWriter {
       host.telemetry().blockWritten(named - begin, clock.nanos() - named);
       return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).build();
     }
+    Deadline limit = later(deadline, clock.deadline(STORE_LIMIT));
     try {
       for (Copy copy : copies) {
-        host.threads().start("copy to " + copy.member.getName(), () -> store(id, data, sums, copy));
+        host.threads()
+            .start("copy to " + copy.member.getName(), () -> store(id, data, sums, copy, limit));
       }
       long stored = collect(copies, holders, deadline);
       host.telemetry().blockWritten(named - begin, clock.nanos() - named);
@@ -160,7 +165,7 @@ public final class BlockWriter {
         : having.size() > holders.size() / 2;
   }
 
-  private void store(long id, ByteBuffer data, ChunkSums sums, Copy copy) {
+  private void store(long id, ByteBuffer data, ChunkSums sums, Copy copy, Deadline limit) {
     String name = copy.member.getName();
     try {
       if (name.equals(cluster.self())) {
@@ -172,7 +177,7 @@ public final class BlockWriter {
                 .setChunkBytes(sums.chunkBytes())
                 .addAllChunkCrcs(sums.crcs());
         RpcClient peer = cluster.peer(name);
-        peer.call(peer.bulkLane(), request, data.duplicate(), clock.deadline(STORE_LIMIT)).close();
+        peer.call(peer.bulkLane(), request, data.duplicate(), limit).close();
       }
       copy.stored.complete(true);
     } catch (IOException | RuntimeException e) {
@@ -186,7 +191,11 @@ public final class BlockWriter {
   /** Waits for all copies, but for those beyond a majority not longer than a slow disk explains. */
   private long collect(List<Copy> copies, List<Member> holders, Deadline deadline)
       throws IOException, InterruptedException {
-    Deadline patience = clock.deadline(STRAGGLER_LIMIT);
+    long begin = clock.nanos();
+    Deadline usual = clock.deadline(STRAGGLER_LIMIT);
+    awaitEnough(copies, holders, deadline);
+    // Where all are slow, the last one is no straggler.
+    Deadline patience = later(usual, clock.deadline(Duration.ofNanos((clock.nanos() - begin) / 4)));
     List<Member> having = new ArrayList<>();
     @Nullable Throwable failure = null;
     for (Copy copy : copies) {
@@ -202,6 +211,37 @@ public final class BlockWriter {
       throw refusal(failure, having.size(), holders.size());
     }
     return where(having);
+  }
+
+  /** Until enough have the block, or too many have failed: sent again, it would be no faster. */
+  private void awaitEnough(List<Copy> copies, List<Member> holders, Deadline deadline)
+      throws InterruptedException {
+    CompletableFuture<Boolean> decided = new CompletableFuture<>();
+    for (Copy copy : copies) {
+      copy.stored.whenComplete(
+          (stored, failure) -> {
+            if (isEnough(members(copies, state -> state == Future.State.SUCCESS), holders)
+                || !isEnough(members(copies, state -> state != Future.State.FAILED), holders)) {
+              decided.complete(true);
+            }
+          });
+    }
+    try {
+      clock.await(decided, deadline.left());
+    } catch (ExecutionException | TimeoutException e) {
+      // Each copy says what came of it.
+    }
+  }
+
+  private static List<Member> members(List<Copy> copies, Predicate<Future.State> which) {
+    return copies.stream()
+        .filter(copy -> which.test(copy.stored.state()))
+        .map(Copy::member)
+        .toList();
+  }
+
+  private static Deadline later(Deadline one, Deadline other) {
+    return one.atNanos() > other.atNanos() ? one : other;
   }
 
   private static PosixException refusal(@Nullable Throwable failure, int having, int holders) {

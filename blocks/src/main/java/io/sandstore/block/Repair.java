@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
@@ -14,7 +15,6 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Member;
-import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -46,8 +46,11 @@ public final class Repair {
   private static final int PAGE = 256;
   private static final int SHARDS = 256;
   private static final int PARALLEL = 16;
-  private static final Duration FETCH_LIMIT = Duration.ofSeconds(10);
+  private static final Duration ANNOUNCE_LIMIT = Duration.ofSeconds(10);
   private static final int RELEASED_MAX = 1 << 16;
+
+  /** No command is longer, so no block that came with one. */
+  private static final int SMALL_BYTES_MAX = 256 << 10;
 
   /** How long garbage stays for those who read a file by the layout that it had before. */
   private static final Duration READERS_GRACE = Duration.ofSeconds(5);
@@ -77,6 +80,7 @@ public final class Repair {
   private final BlockStore store;
   private final BlockReader reader;
   private final Pace pace;
+  private final boolean lostItsLog;
   private final Mailbox<Long> damaged;
   private final Mailbox<Released> released;
   private final AtomicLong found = new AtomicLong();
@@ -100,8 +104,18 @@ public final class Repair {
   private long scrubbed;
   private int shard;
 
+  /**
+   * @param lostItsLog the store may have blocks from before that happened
+   */
   public Repair(
-      Host host, Cluster cluster, long self, Catalog catalog, BlockStore store, Pace pace) {
+      Host host,
+      Cluster cluster,
+      long self,
+      Catalog catalog,
+      BlockStore store,
+      Pace pace,
+      boolean lostItsLog) {
+    this.lostItsLog = lostItsLog;
     this.host = host;
     this.clock = host.clock();
     this.cluster = cluster;
@@ -111,7 +125,8 @@ public final class Repair {
     this.pace = pace;
     this.damaged = new Mailbox<>(clock, PAGE);
     this.released = new Mailbox<>(clock, RELEASED_MAX);
-    this.reader = new BlockReader(host, cluster, catalog, store, this::damaged);
+    this.reader =
+        new BlockReader(host, cluster, self, catalog, store, this::damaged, this::isInDoubt);
     host.telemetry().queue("damaged blocks", damaged::size);
     host.telemetry().queue("released blocks", released::size);
     store.listen(
@@ -292,7 +307,7 @@ public final class Repair {
     List<Long> here = new ArrayList<>();
     for (CompletableFuture<List<Long>> share : shares) {
       try {
-        here.addAll(clock.await(share, FETCH_LIMIT.multipliedBy(PAGE / PARALLEL)));
+        here.addAll(clock.await(share, BlockReader.FETCH_LIMIT.multipliedBy(PAGE / PARALLEL)));
       } catch (ExecutionException | TimeoutException e) {
         log.debug("{} blocks were not fetched in time", blocks.size());
       }
@@ -313,6 +328,9 @@ public final class Repair {
   private boolean obtain(long block) {
     try {
       if (hasWhole(block)) {
+        if (isInDoubt(block)) {
+          replaceIfOther(block);
+        }
         store.makeDurable(block);
         return true;
       }
@@ -323,6 +341,44 @@ public final class Repair {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return false;
+    }
+  }
+
+  /**
+   * A small block gets its id from its place in the log. Where an operator had one member go on
+   * alone, the end of that member's log may not be what this one had applied before it lost its
+   * own: then the same id stands for other bytes here, with checksums that are right.
+   */
+  private boolean isInDoubt(long block) {
+    return lostItsLog
+        && !refilled
+        && catalog.blockLength(block) <= SMALL_BYTES_MAX
+        && !reader.isHolder(block);
+  }
+
+  /** What a holder has counts; if none has it whole, this copy is all there is. */
+  private void replaceIfOther(long block) throws IOException, InterruptedException {
+    int length = catalog.blockLength(block);
+    if (length == 0 || catalog.where(block).orElse(0) == 0) {
+      return;
+    }
+    try (Frame whole = reader.fetchWhole(block, length)) {
+      if (!has(block, whole.payload())) {
+        store.delete(block);
+        keep(block, whole);
+      }
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT && e.errno() != Errno.EIO) {
+        throw e;
+      }
+    }
+  }
+
+  private boolean has(long block, ByteBuffer data) throws IOException {
+    try (BufferPool.Lease own = store.read(block, 0, data.remaining())) {
+      return own.buffer().equals(data);
+    } catch (PosixException e) {
+      return false; // it is shorter
     }
   }
 
@@ -352,12 +408,14 @@ public final class Repair {
     if (length == 0) {
       return; // not referenced any more
     }
-    ReadBlock all =
-        ReadBlock.newBuilder().setBlock(block).setLength(length).setUnchecked(true).build();
-    try (Frame whole = reader.fetch(all, clock.deadline(FETCH_LIMIT))) {
-      ByteBuffer data = whole.payload();
-      store.copy(block, data, store.sums(Payloads.sums(whole.header()), data));
+    try (Frame whole = reader.fetchWhole(block, length)) {
+      keep(block, whole);
     }
+  }
+
+  private void keep(long block, Frame whole) throws IOException {
+    ByteBuffer data = whole.payload();
+    store.copy(block, data, store.sums(Payloads.sums(whole.header()), data));
   }
 
   private void announce(List<Long> adopted, Member member)
@@ -373,7 +431,7 @@ public final class Repair {
                     .setMember(self)
                     .addAllBlocks(adopted))
             .build();
-    var outcome = cluster.mutate(command, clock.deadline(FETCH_LIMIT));
+    var outcome = cluster.mutate(command, clock.deadline(ANNOUNCE_LIMIT));
     if (outcome.hasFault()) {
       throw PosixException.of(outcome.getFault());
     }

@@ -73,6 +73,7 @@ public final class ReplicatedBlocks implements BlockPlane {
   private final BlockStore store;
   private final boolean onAll;
   private final boolean chained;
+  private final boolean lostItsLog;
   private @Nullable Parts connected;
 
   /** What there is once the rest of the node is. */
@@ -102,6 +103,7 @@ public final class ReplicatedBlocks implements BlockPlane {
     this.chained = chained;
     this.host = site.host();
     this.self = site.memberId();
+    this.lostItsLog = !site.identity().getFormerCluster().isEmpty();
     this.settings = site.settings();
     this.store = store;
   }
@@ -133,7 +135,7 @@ public final class ReplicatedBlocks implements BlockPlane {
                 store,
                 onAll,
                 chained ? Optional.of(chain) : Optional.empty()),
-            new Repair(host, cluster, self, catalog, store, pace));
+            new Repair(host, cluster, self, catalog, store, pace, lostItsLog));
   }
 
   private Parts parts() {

@@ -8,6 +8,7 @@ import io.sandstore.rpc.DamagedException;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
@@ -43,6 +44,8 @@ final class ClusterClient implements Closeable {
   private final HedgeDelay hedges = new HedgeDelay();
   private final AtomicLong turn = new AtomicLong();
   private final Readers readers;
+  private final Transfers uploads;
+  private final Transfers downloads;
 
   private volatile RpcClient preferred;
   private volatile String clusterId = "";
@@ -52,12 +55,22 @@ final class ClusterClient implements Closeable {
     this.clock = host.clock();
     this.routes = new Routes(host, config, this::hello);
     this.readers = new Readers(host);
+    this.uploads = new Transfers(clock, config.timeout());
+    this.downloads = new Transfers(clock, config.timeout());
     this.preferred = routes.peers().getFirst();
   }
 
   /** Whose nodes these are; empty before the first of them has answered. */
   String clusterId() {
     return clusterId;
+  }
+
+  Transfers uploads() {
+    return uploads;
+  }
+
+  Transfers downloads() {
+    return downloads;
   }
 
   private Hello hello() {
@@ -112,7 +125,11 @@ final class ClusterClient implements Closeable {
   Header send(Header.Builder request, ByteBuffer payload, Deadline deadline)
       throws IOException, InterruptedException {
     routes.seek();
-    try (Frame answer = call(request, payload, deadline, next(routes.peers()), true)) {
+    try (Frame answer =
+        uploads.run(
+            payload.remaining(),
+            deadline,
+            limit -> call(request, payload, limit, next(routes.peers()), true))) {
       return answer.header();
     }
   }
@@ -130,7 +147,8 @@ final class ClusterClient implements Closeable {
    */
   Frame fetch(ReadBlock part, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
-    Frame answer = fetched(part, holders, deadline);
+    Frame answer =
+        downloads.run(part.getLength(), deadline, limit -> fetched(part, holders, limit));
     if (asked(answer, part).remaining() != part.getLength()) {
       answer.close();
       throw new PosixException(Errno.EIO, "short read of block " + part.getBlock());
@@ -164,8 +182,8 @@ final class ClusterClient implements Closeable {
   HedgedRead begin(ReadBlock part, List<String> holders, Deadline deadline) {
     routes.seek();
     RpcClient first = holder(holders, Optional.empty());
-    Deadline limit = clock.deadline(deadline.leftAtMost(ATTEMPT_LIMIT));
-    return new HedgedRead(host, hedges, part, first, limit);
+    Deadline limit = clock.deadline(deadline.leftAtMost(downloads.patience(part.getLength())));
+    return new HedgedRead(host, hedges, downloads, part, first, limit);
   }
 
   /** Waits for a part that was asked for; if it is late, asks another holder, too. */
@@ -234,9 +252,10 @@ final class ClusterClient implements Closeable {
       RpcClient peer = order.get(attempt);
       IOException last;
       try {
-        Deadline limit = clock.deadline(deadline.leftAtMost(ATTEMPT_LIMIT));
-        int lane = bulk ? peer.bulkLane() : RpcClient.CONTROL;
-        Frame answer = peer.call(lane, request.clone(), payload.duplicate(), limit);
+        Frame answer =
+            bulk
+                ? transfer(peer, request, payload, deadline)
+                : peer.call(request.clone(), clock.deadline(deadline.leftAtMost(ATTEMPT_LIMIT)));
         boolean anyone = request.hasKeepLeases() || (request.hasAsk() && Readers.answers(peer));
         remember(peer, bulk || anyone);
         return answer;
@@ -285,6 +304,22 @@ final class ClusterClient implements Closeable {
         attempt = -1;
         pause = pause.plus(pause).compareTo(RETRY_MAX) < 0 ? pause.plus(pause) : RETRY_MAX;
       }
+    }
+  }
+
+  /** One attempt to send a block, or to fetch a part of one. */
+  private Frame transfer(
+      RpcClient peer, Header.Builder request, ByteBuffer payload, Deadline deadline)
+      throws IOException, InterruptedException {
+    Transfers transfers = request.hasReadBlock() ? downloads : uploads;
+    Duration patience =
+        transfers.patience(payload.remaining() + request.getReadBlock().getLength());
+    long begin = clock.nanos();
+    try {
+      Deadline limit = clock.deadline(deadline.leftAtMost(patience));
+      return peer.call(peer.bulkLane(), request.clone(), payload.duplicate(), limit);
+    } finally {
+      transfers.attempted(begin);
     }
   }
 

@@ -7,6 +7,7 @@ import io.sandstore.rpc.DamagedException;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.Transfers;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
@@ -29,13 +30,21 @@ final class HedgedRead {
 
   private final Host host;
   private final HedgeDelay hedges;
+  private final Transfers downloads;
   private final ReadBlock part;
   private final Deadline limit;
   private final Attempt first;
 
-  HedgedRead(Host host, HedgeDelay hedges, ReadBlock part, RpcClient holder, Deadline limit) {
+  HedgedRead(
+      Host host,
+      HedgeDelay hedges,
+      Transfers downloads,
+      ReadBlock part,
+      RpcClient holder,
+      Deadline limit) {
     this.host = host;
     this.hedges = hedges;
+    this.downloads = downloads;
     this.part = part;
     this.limit = limit;
     this.first = new Attempt(holder);
@@ -108,6 +117,7 @@ final class HedgedRead {
       Throwable cause = e.getCause() == null ? e : e.getCause();
       throw new LostException("no holder answers: " + cause.getMessage(), cause);
     } catch (TimeoutException e) {
+      downloads.attempted(first.begunNanos);
       attempts.forEach(attempt -> attempt.peer.failed());
       throw new LostException("no holder of block " + part.getBlock() + " answers in time", e);
     }
@@ -156,6 +166,7 @@ final class HedgedRead {
     private void arrived(RpcClient.Call begun, @Nullable Throwable failure) {
       if (failure == null) {
         hedges.answered(host.clock().nanos() - begunNanos);
+        downloads.attempted(begunNanos);
         arrival.complete(begun);
       } else {
         arrival.completeExceptionally(failure);

@@ -118,7 +118,8 @@ final class ReadAhead {
   }
 
   private void lookAhead(Extent extent, int at, List<Extent> following) throws IOException {
-    int left = ask(extent, at, WINDOW_BYTES);
+    long window = Math.min(WINDOW_BYTES, client.clusterClient().downloads().window());
+    int left = ask(extent, at, (int) window);
     for (Extent next : following) {
       left = ask(next, next.getBlockOffset(), left);
     }

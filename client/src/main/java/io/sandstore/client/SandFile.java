@@ -68,6 +68,7 @@ public final class SandFile implements Closeable {
   private static final int RECORD_BLOCKS_MAX = 4096;
 
   private static final int COPIED_AT_ONCE = 1 << 20;
+  private static final byte[] ZEROS = new byte[4096];
 
   private static final int ARRAY_BYTES_MAX = Integer.MAX_VALUE - 8;
 
@@ -404,6 +405,7 @@ public final class SandFile implements Closeable {
   /** Waits until there is a buffer of a block, and sees to it that there will be. */
   private ByteBuffer blockBuffer() throws IOException {
     CompletableFuture<ByteBuffer> ticket = client.buffers().block();
+    long since = client.clock().nanos();
     Deadline deadline = client.deadline();
     try {
       while (!ticket.isDone() && !deadline.passed()) {
@@ -411,7 +413,8 @@ public final class SandFile implements Closeable {
         try {
           client.clock().await(ticket, deadline.leftAtMost(LOOK_FOR_IDLE));
         } catch (TimeoutException e) {
-          // Once more.
+          deadline =
+              client.clusterClient().uploads().withoutProgress(since, client.config().timeout());
         }
       }
       if (ticket.isDone()) {
@@ -503,7 +506,7 @@ public final class SandFile implements Closeable {
           client.clusterClient().send(request, data, deadline).getWriteBlockReply();
       unnamed.add(stored.getBlock());
       reply.complete(stored);
-    } catch (IOException | RuntimeException e) {
+    } catch (IOException | RuntimeException | Error e) {
       reply.completeExceptionally(e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -618,7 +621,10 @@ public final class SandFile implements Closeable {
 
   private WriteBlockReply await(CompletableFuture<WriteBlockReply> reply) throws IOException {
     try {
-      return client.clock().await(reply, client.config().timeout().multipliedBy(2));
+      return client
+          .clusterClient()
+          .uploads()
+          .await(reply, client.config().timeout().multipliedBy(2));
     } catch (ExecutionException e) {
       if (e.getCause() instanceof PosixException refused) {
         throw PosixException.of(refused.fault());
@@ -868,8 +874,8 @@ public final class SandFile implements Closeable {
   }
 
   private static void zeros(ByteBuffer into, long count) {
-    for (long i = 0; i < count; i++) {
-      into.put((byte) 0);
+    for (long left = count; left > 0; left -= ZEROS.length) {
+      into.put(ZEROS, 0, (int) Math.min(left, ZEROS.length));
     }
   }
 

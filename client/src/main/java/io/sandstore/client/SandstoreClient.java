@@ -961,14 +961,7 @@ public final class SandstoreClient implements Closeable {
   @Override
   public void close() throws IOException {
     closed.set(true);
-    IOException failure = null;
-    for (SandFile file : List.copyOf(open)) {
-      try {
-        file.close();
-      } catch (IOException e) {
-        failure = e;
-      }
-    }
+    Optional<IOException> failure = OpenHandles.closeAll(host, open);
     try {
       keptFiles.close();
       session.close();
@@ -976,8 +969,8 @@ public final class SandstoreClient implements Closeable {
       Thread.currentThread().interrupt();
     }
     clusterClient.close();
-    if (failure != null) {
-      throw failure;
+    if (failure.isPresent()) {
+      throw failure.get();
     }
   }
 

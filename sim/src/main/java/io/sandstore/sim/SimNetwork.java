@@ -32,7 +32,11 @@ final class SimNetwork {
 
   private static final long LATE_MAX_NANOS = 60_000_000_000L;
 
+  /** Links that share a slow cable take turns after so many bytes. */
+  private static final int TURN_BYTES = 64 << 10;
+
   private final World world;
+  private final Map<String, Cable> cables = new HashMap<>();
   private final Map<String, Port> listeners = new HashMap<>();
   private final Set<String> cuts = new HashSet<>();
   private final List<End> ends = new ArrayList<>();
@@ -84,6 +88,25 @@ final class SimNetwork {
 
   void cut(String from, String to) {
     cuts.add(from + ">" + to);
+  }
+
+  /** Payloads from and to a process pass at this rate from now on, all of them together. */
+  void throttle(String process, long bytesPerSecond) {
+    cables.put(process, new Cable(bytesPerSecond));
+  }
+
+  private final class Cable {
+    private final long bytesPerSecond;
+    private long busyUntil;
+
+    Cable(long bytesPerSecond) {
+      this.bytesPerSecond = bytesPerSecond;
+    }
+
+    void carry(int bytes) {
+      busyUntil = Math.max(busyUntil, world.nowNanos()) + bytes * 1_000_000_000L / bytesPerSecond;
+      pause(busyUntil - world.nowNanos());
+    }
   }
 
   void heal() {
@@ -194,10 +217,19 @@ final class SimNetwork {
       this.connection = connection;
     }
 
-    @Override
-    public void send(Frame frame) throws IOException {
+    private void checkOpen() throws IOException {
       if (closed || broken) {
         throw new IOException("link to " + peer.name + " is closed");
+      }
+    }
+
+    @Override
+    public void send(Frame frame) throws IOException {
+      checkOpen();
+      Cable slow = cables.get(cables.containsKey(process.name) ? process.name : peer.name);
+      for (int left = frame.payloadBytes(); slow != null && left > 0; left -= TURN_BYTES) {
+        slow.carry(Math.min(left, TURN_BYTES));
+        checkOpen();
       }
       FileRegion region = frame.region();
       ByteBuffer payload = region == null ? frame.payload().duplicate() : region.read();

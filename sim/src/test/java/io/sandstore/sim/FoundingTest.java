@@ -1,13 +1,16 @@
 package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.node.Identities;
 import io.sandstore.node.Inspection;
 import io.sandstore.replication.Profile;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Configuration;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -17,6 +20,8 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** How nodes without a cluster get one. */
 class FoundingTest {
@@ -104,15 +109,7 @@ class FoundingTest {
     cluster.awaitWhole();
     cluster.kill("n-2");
     cluster.inClient(() -> writeFiles(cluster, "/lost", 1));
-    for (String name : List.of("n-0", "n-1")) {
-      cluster.kill(name);
-      SimDisk disk = cluster.disks.get(name);
-      for (String file : disk.list("raft")) {
-        disk.delete("raft/" + file);
-      }
-    }
-    SimDisk left = cluster.disks.get("n-2");
-    Profile.named("raft").standAlone(left, new Random(1), Identities.read(left).orElseThrow());
+    leaveAlone(cluster, "n-2");
     SimCluster.NAMES.forEach(name -> cluster.restart(name, false));
     cluster.awaitWhole();
     cluster.inClient(() -> writeFiles(cluster, "/new", 2));
@@ -124,6 +121,87 @@ class FoundingTest {
             assertThat(cluster.client.readAll("/new" + i)).isEqualTo(content(2, i));
           }
         });
+  }
+
+  /**
+   * A primary that is cut off takes small writes. The others give the id that one of them would get
+   * to other bytes, and keep these when their logs are lost.
+   */
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "flash"})
+  void whatOnlyTheLastLogHadIsNotTakenForWhatTheOthersKept(String profile) throws IOException {
+    SimCluster cluster = new SimCluster(7, SimCluster.NAMES, name -> profile);
+    String last = cluster.primary();
+    List<String> others = SimCluster.NAMES.stream().filter(name -> !name.equals(last)).toList();
+    byte[] own = {1, 1, 1};
+    int writes = 20; // the others use up a few ids for nothing
+    cluster.inClient(
+        () -> {
+          SandstoreClient client = clientOf(cluster, last);
+          for (int i = 0; i < writes; i++) {
+            client.open("/own" + i, CREATE, 0644).write(ByteBuffer.wrap(own));
+          }
+          others.forEach(name -> cluster.network.cut(last, name));
+          others.forEach(name -> cluster.network.cut(name, last));
+          assertThatThrownBy(client::close).isInstanceOf(PosixException.class);
+        });
+    cluster.kill(last);
+    cluster.inClient(
+        () -> {
+          try (SandFile file = cluster.client.open("/lost", CREATE, 0644)) {
+            file.write(ByteBuffer.wrap(new byte[] {2, 2, 2}));
+          }
+          passSnapshots(cluster);
+        });
+    leaveAlone(cluster, last);
+    cluster.network.heal();
+    cluster.restart(last, false);
+    cluster.inClient(() -> passSnapshots(cluster));
+
+    others.forEach(name -> cluster.restart(name, false));
+
+    SimCluster.Step readAtOthers =
+        () -> {
+          for (String name : others) {
+            SandstoreClient client = clientOf(cluster, name);
+            for (int i = 0; i < writes; i++) {
+              assertThat(client.readAll("/own" + i)).isEqualTo(own);
+            }
+          }
+        };
+    cluster.inClient(readAtOthers);
+    cluster.awaitWhole();
+    cluster.kill(last);
+    others.forEach(name -> cluster.restart(name, true));
+    cluster.inClient(readAtOthers);
+  }
+
+  private static SandstoreClient clientOf(SimCluster cluster, String node) {
+    ClientConfig config = ClientConfig.of(node + ":9070").withSeedsOnly();
+    return cluster.anotherClient(config);
+  }
+
+  /** Until no log has what was before. */
+  private static void passSnapshots(SimCluster cluster) throws IOException {
+    SandstoreClient client = cluster.anotherClient();
+    for (int i = 0; i < 400; i++) {
+      client.symlink("x".repeat(4000), "/link" + i);
+    }
+  }
+
+  /** All nodes end, all logs but one are lost, and an operator has that one go on. */
+  private static void leaveAlone(SimCluster cluster, String last) throws IOException {
+    for (String name : SimCluster.NAMES) {
+      cluster.kill(name);
+      SimDisk disk = cluster.disks.get(name);
+      if (name.equals(last)) {
+        Profile.named("raft").standAlone(disk, new Random(1), Identities.read(disk).orElseThrow());
+      } else {
+        for (String file : disk.list("raft")) {
+          disk.delete("raft/" + file);
+        }
+      }
+    }
   }
 
   private static void writeFiles(SimCluster cluster, String name, int kind) throws IOException {

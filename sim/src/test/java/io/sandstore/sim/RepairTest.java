@@ -7,8 +7,10 @@ import io.sandstore.block.BlockStore;
 import io.sandstore.block.FileBlockStore;
 import io.sandstore.block.HolderMask;
 import io.sandstore.block.Repair;
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
@@ -30,6 +32,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
@@ -104,6 +107,28 @@ class RepairTest {
     cluster.inClient(() -> assertThat(read("/f")).isEqualTo(content));
   }
 
+  /** Scrubbing comes to it after days, where there are many. */
+  @Test
+  void aBlockThatAReaderMissesAtItsHolderIsReplacedAtOnce() throws Exception {
+    CalmCluster calm = new CalmCluster(Map.of("SANDSTORE_SCRUB_MS", "60000"));
+    calm.run(
+        host -> {
+          calm.awaitAll(host);
+          SandstoreClient client =
+              new SandstoreClient(host, ClientConfig.of("sandstore-1:9070").withSeedsOnly());
+          try (SandFile file = client.open("/f", CREATE, 0644)) {
+            file.write(ByteBuffer.wrap(content));
+          }
+          host.clock().sleep(Duration.ofSeconds(1));
+          assertThat(calm.disk("sandstore-1").lose("blocks/")).isTrue();
+
+          assertThat(client.readAll("/f")).isEqualTo(content);
+
+          host.clock().sleep(Duration.ofSeconds(1));
+          assertThat(calm.disk("sandstore-1").files("blocks/")).isOne();
+        });
+  }
+
   @Test
   void aMomentWithoutMemoryEndsNoRepair() {
     SimDisk disk = cluster.disks.get("n-1");
@@ -169,7 +194,7 @@ class RepairTest {
     }
     assertThat(disk.flipBit(path -> path.endsWith("%016x".formatted(1)))).isNotNull();
     Repair repair =
-        new Repair(host, new Alone(), 7, new TwoBlocks(), store, Repair.Pace.standard());
+        new Repair(host, new Alone(), 7, new TwoBlocks(), store, Repair.Pace.standard(), false);
     repair.start();
     boolean found = world.run(Duration.ofMinutes(1).toNanos(), () -> repair.corruptFound() > 0);
     assertThat(found).isTrue();

@@ -67,12 +67,19 @@ final class SimCluster {
 
   /** One that has seen nothing yet. */
   SandstoreClient anotherClient() {
-    return new SandstoreClient(
-        clientProcess.host,
-        ClientConfig.of(String.join(",", members().values()))
+    return anotherClient(
+        ClientConfig.of(seeds())
             .withTimeout(Duration.ofSeconds(30))
             .withBlockBytes(64 << 10)
             .withInlineBytes(4 << 10));
+  }
+
+  SandstoreClient anotherClient(ClientConfig config) {
+    return new SandstoreClient(clientProcess.host, config);
+  }
+
+  String seeds() {
+    return String.join(",", members().values());
   }
 
   private Map<String, String> members() {
