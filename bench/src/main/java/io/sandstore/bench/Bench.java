@@ -91,10 +91,18 @@ public final class Bench {
   /** Runs a phase. */
   public BenchResult run(Phase phase, Shape shape) throws IOException, InterruptedException {
     subject.prepare(phase);
-    List<Worker> workers = new ArrayList<>();
+    List<Operation> operations = new ArrayList<>();
     for (int i = 0; i < shape.concurrency; i++) {
-      workers.add(new Worker(subject.operation(phase), shape));
+      operations.add(subject.operation(phase));
     }
+    return run(phase, shape, operations, blockBytes);
+  }
+
+  /** Runs a worker for each of some operations, under the name of a phase. */
+  public static BenchResult run(
+      Phase phase, Shape shape, List<Operation> operations, int blockBytes)
+      throws IOException, InterruptedException {
+    List<Worker> workers = operations.stream().map(work -> new Worker(work, shape)).toList();
     List<Thread> threads = workers.stream().map(w -> Thread.ofVirtual().start(w::run)).toList();
     wait(phase.toString(), LEAD_IN);
     Optional<MachineCeilings.Stolen> before = MachineCeilings.Stolen.now();
