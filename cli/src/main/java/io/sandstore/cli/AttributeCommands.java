@@ -2,6 +2,7 @@ package io.sandstore.cli;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.util.List;
@@ -31,7 +32,7 @@ final class AttributeCommands {
     /** Looks at the words before anything is changed. */
     abstract void check();
 
-    abstract void change(SandstoreClient client, String path, FileStat stat, boolean below)
+    abstract void change(SandDirectory parent, String path, FileStat stat, boolean below)
         throws IOException;
 
     @Override
@@ -44,7 +45,7 @@ final class AttributeCommands {
             path,
             recursive ? Integer.MAX_VALUE : 0,
             true,
-            found -> change(client, found.path(), found.stat(), found.depth() > 0));
+            found -> change(found.parent(), found.name(), found.stat(), found.depth() > 0));
       }
     }
   }
@@ -67,14 +68,14 @@ final class AttributeCommands {
     }
 
     @Override
-    void change(SandstoreClient client, String path, FileStat stat, boolean below)
+    void change(SandDirectory parent, String path, FileStat stat, boolean below)
         throws IOException {
       if (stat.isSymlink() && below) {
         return;
       }
-      FileStat named = stat.isSymlink() ? client.stat(path) : stat;
+      FileStat named = stat.isSymlink() ? parent.stat(path) : stat;
       int changed = Modes.change(mode, named.mode(), named.isDirectory());
-      client.setattr(path, AttributeChange.NONE.withMode(changed));
+      parent.setattr(path, AttributeChange.NONE.withMode(changed));
     }
   }
 
@@ -109,20 +110,20 @@ final class AttributeCommands {
     }
 
     @Override
-    void change(SandstoreClient client, String path, FileStat stat, boolean below)
+    void change(SandDirectory parent, String path, FileStat stat, boolean below)
         throws IOException {
       if (stat.isSymlink() && below && !link) {
         return;
       }
-      FileStat named = stat.isSymlink() && !link ? client.stat(path) : stat;
+      FileStat named = stat.isSymlink() && !link ? parent.stat(path) : stat;
       Matcher parts = parts();
       int uid = parts.group(1) == null ? named.uid() : Integer.parseInt(parts.group(1));
       int gid = parts.group(2) == null ? named.gid() : Integer.parseInt(parts.group(2));
       AttributeChange change = AttributeChange.NONE.withOwner(uid, gid);
       if (link) {
-        client.lsetattr(path, change);
+        parent.lsetattr(path, change);
       } else {
-        client.setattr(path, change);
+        parent.setattr(path, change);
       }
     }
   }

@@ -122,26 +122,26 @@ final class WalkCommands {
               if (found.depth() >= minDepth
                   && conditions.stream().allMatch(c -> c.test(found))
                   && (!empty || isEmpty(client, found))) {
-                found(client, found);
+                found(found);
               }
             });
       }
     }
 
-    private void found(SandstoreClient client, Walk.Found found) throws IOException {
+    private void found(Walk.Found found) throws IOException {
       if (!delete) {
         System.out.print(found.path() + (print0 ? "\0" : System.lineSeparator()));
       } else if (!found.stat().isDirectory()) {
-        client.unlink(found.path());
+        found.parent().unlink(found.name());
       } else if (!found.path().equals("/")) {
-        client.rmdir(found.path());
+        found.parent().rmdir(found.name());
       }
     }
 
     private static boolean isEmpty(SandstoreClient client, Walk.Found found) throws IOException {
       return switch (found.stat().type()) {
         case FILE -> found.stat().size() == 0;
-        case DIRECTORY -> client.readdir(found.path(), "", 1).entries().isEmpty();
+        case DIRECTORY -> client.directory(found.stat().inode()).readdir("", 1).entries().isEmpty();
         default -> false;
       };
     }

@@ -8,6 +8,7 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
@@ -91,6 +92,30 @@ class ToolCommandsTest {
 
   private static List<String> names(String directory) throws Exception {
     return client.readdir(directory).stream().map(DirectoryPage.Entry::name).toList();
+  }
+
+  @Test
+  void aTreeDeeperThanTheLongestPathIsWalked() throws Exception {
+    String name = "d".repeat(250);
+    client.mkdir("/deep", 0755);
+    SandDirectory bottom = client.openDirectory("/deep");
+    for (int i = 0; i < 20; i++) {
+      bottom = client.directory(bottom.mkdir(name, 0755).inode());
+    }
+    bottom.symlink("12345", "link");
+
+    assertThat(lines("find", "/deep", "-type", "l"))
+        .containsExactly("/deep" + ("/" + name).repeat(20) + "/link");
+    assertThat(lines("find", "/deep", "-empty")).isEmpty();
+    assertThat(lines("du", "-s", "/deep").getFirst()).startsWith("5 ");
+    done("chmod", "-R", "700", "/deep");
+    done("chown", "-R", "7", "/deep");
+    assertThat(bottom.stat("").mode()).isEqualTo(0700);
+    assertThat(bottom.stat("").uid()).isEqualTo(7);
+    assertThat(run("cp", "-r", "/deep", "/copy").err()).contains("ENAMETOOLONG");
+    assertThat(run("get", "/deep", local.resolve("deep").toString()).code()).isNotZero();
+    done("find", "/deep", "-delete");
+    assertThat(names("/")).doesNotContain("deep");
   }
 
   // --- Patterns ---
