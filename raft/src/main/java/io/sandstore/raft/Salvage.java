@@ -11,6 +11,7 @@ import io.sandstore.wire.HardState;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.SnapshotMeta;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -65,13 +66,16 @@ public final class Salvage {
 
   /** Sets a log aside; goes on where a crash interrupted it. */
   public static void setAside(Disk disk) throws IOException {
-    List<String> files = disk.list(LogStore.DIRECTORY);
-    for (String name : files) {
+    for (String name : disk.list(LogStore.DIRECTORY)) {
       disk.rename(LogStore.DIRECTORY + "/" + name, ASIDE + "/" + name);
     }
-    if (!files.isEmpty()) {
+    if (!disk.list(ASIDE).isEmpty()) { // also what the process before this one had moved
       disk.forceDirectory(ASIDE);
-      disk.forceDirectory(LogStore.DIRECTORY);
+      try {
+        disk.forceDirectory(LogStore.DIRECTORY);
+      } catch (NoSuchFileException e) {
+        // The log was lost with its directory.
+      }
     }
   }
 
