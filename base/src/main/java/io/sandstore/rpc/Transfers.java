@@ -80,9 +80,11 @@ public final class Transfers {
     return new Deadline(clock, Math.max(sinceNanos, arrivedAtNanos) + limit.toNanos());
   }
 
-  /** Bytes that should be under way at a time; 1 MiB at least. */
-  public synchronized long window() {
-    return window;
+  /**
+   * How many of so many bytes may be asked for ahead, outside of the window; all on a fast link.
+   */
+  public synchronized int ahead(int bytes) {
+    return longest() < TARGET_NANOS / 4 ? bytes : (int) Math.min(bytes, window);
   }
 
   /** How long one attempt may take: three times the longest of late, within bounds. */

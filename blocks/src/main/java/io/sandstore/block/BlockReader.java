@@ -168,7 +168,7 @@ public final class BlockReader {
     ReadBlock request = asked.toBuilder().setLocal(true).build();
     for (String name : others(block)) {
       if (deadline.passed()) {
-        break;
+        throw new PosixException(Errno.EAGAIN, "no time was left to ask " + name);
       }
       long begin = clock.nanos();
       try {
@@ -182,7 +182,8 @@ public final class BlockReader {
         }
         answer.close();
       } catch (PosixException e) {
-        refusal = e.errno() == Errno.ENOENT ? refusal : e;
+        // Who did not answer may have it whole.
+        refusal = e.errno() == Errno.ENOENT || refusal.errno() == Errno.EAGAIN ? refusal : e;
       } catch (IOException e) {
         silent(name);
         refusal = new PosixException(Errno.EAGAIN, name + " does not answer: " + e.getMessage());

@@ -123,7 +123,7 @@ public final class BlockWriter {
       host.telemetry().blockWritten(named - begin, clock.nanos() - named);
       return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).build();
     } finally {
-      release(copies);
+      release(copies, limit);
     }
   }
 
@@ -226,10 +226,15 @@ public final class BlockWriter {
             }
           });
     }
-    try {
-      clock.await(decided, deadline.left());
-    } catch (ExecutionException | TimeoutException e) {
-      // Each copy says what came of it.
+    // One that is no member any more is not needed by the next attempt.
+    while (!decided.isDone()
+        && !deadline.passed()
+        && catalog.configuration().getMembersList().containsAll(holders)) {
+      try {
+        clock.await(decided, deadline.leftAtMost(STRAGGLER_LIMIT));
+      } catch (ExecutionException | TimeoutException e) {
+        // Each copy says what came of it.
+      }
     }
   }
 
@@ -280,14 +285,14 @@ public final class BlockWriter {
   }
 
   /** The caller takes the data's memory back: no copy may still be reading it. */
-  private void release(List<Copy> copies) throws InterruptedException {
+  private void release(List<Copy> copies, Deadline limit) throws InterruptedException {
     for (Copy copy : copies) {
       if (copy.stored.isDone()) {
         continue;
       }
       try {
         cluster.peer(copy.member.getName()).drop();
-        clock.await(copy.stored, STORE_LIMIT.plusSeconds(1));
+        clock.await(copy.stored, later(limit, clock.deadline(STORE_LIMIT)).left().plusSeconds(1));
       } catch (IOException | ExecutionException e) {
         // It ended, which is all that matters here.
       } catch (TimeoutException e) {

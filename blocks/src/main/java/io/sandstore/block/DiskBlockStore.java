@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /** Blocks on a disk, and small ones in memory that are on their way there. */
 abstract class DiskBlockStore extends CommonBlockStore {
@@ -122,25 +123,29 @@ abstract class DiskBlockStore extends CommonBlockStore {
     return isStaged(id) || isWhole(id);
   }
 
-  /** An error of the disk may pass: a block is not given up for one. */
   @Override
   final boolean isWhole(long id) throws IOException {
+    return isWhole(id, bytes -> true);
+  }
+
+  /** An error of the disk may pass: a block is not given up for one. */
+  final boolean isWhole(long id, Predicate<ByteBuffer> expected) throws IOException {
     boolean whole = false;
     for (int i = 0; i < READ_ATTEMPTS && !whole && isKept(id); i++) {
-      whole = looksWhole(id);
+      whole = looksWhole(id, expected);
     }
     return whole;
   }
 
-  private boolean looksWhole(long id) throws IOException {
+  private boolean looksWhole(long id, Predicate<ByteBuffer> expected) throws IOException {
     try {
       Optional<StoredBlock> found = open(id);
       if (found.isEmpty()) {
         return false;
       }
-      try (StoredBlock block = found.get()) {
-        block.read(host, 0, block.length()).close();
-        return true;
+      try (StoredBlock block = found.get();
+          BufferPool.Lease bytes = block.read(host, 0, block.length())) {
+        return expected.test(bytes.buffer());
       }
     } catch (CorruptBlockException e) {
       return false;

@@ -350,10 +350,12 @@ public final class Repair {
    * own: then the same id stands for other bytes here, with checksums that are right.
    */
   private boolean isInDoubt(long block) {
-    return lostItsLog
-        && !refilled
-        && catalog.blockLength(block) <= SMALL_BYTES_MAX
-        && !reader.isHolder(block);
+    if (!lostItsLog) {
+      return false;
+    }
+    int length = catalog.blockLength(block);
+    // Once the state is here, a block that it does not know is a new one.
+    return length == 0 ? !refilled : length <= SMALL_BYTES_MAX && !reader.isHolder(block);
   }
 
   /** What a holder has counts; if none has it whole, this copy is all there is. */

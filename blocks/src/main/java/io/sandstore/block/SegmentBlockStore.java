@@ -180,12 +180,12 @@ public final class SegmentBlockStore extends DiskBlockStore {
     staged.write(STAGED_TOGETHER_BYTES, this::writeSmall);
   }
 
-  /** A replayed log gives again what mostly is there. */
+  /** A replayed log gives again what mostly is there; after a lost log, other bytes may be. */
   private void writeSmall(Map<Long, byte[]> blocks) throws IOException {
     List<Put> puts = new ArrayList<>();
     for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
-      if (!isWhole(block.getKey())) {
-        ByteBuffer bytes = ByteBuffer.wrap(block.getValue());
+      ByteBuffer bytes = ByteBuffer.wrap(block.getValue());
+      if (!isWhole(block.getKey(), bytes::equals)) {
         ChunkSums sums = ChunkSums.of(bytes, host.telemetry());
         puts.add(new Put(space, block.getKey(), bytes, sums));
       }

@@ -98,8 +98,7 @@ final class ClusterClient implements Closeable {
 
   /** True if who orders commands, as far as is known, lets clients keep answers. */
   boolean givesLeases() {
-    HelloReply greeting = preferred.greeting();
-    return greeting != null && greeting.getGivesLeases();
+    return Readers.givesLeases(preferred);
   }
 
   /** True of a cluster for work that reads much more than it writes. */
@@ -147,8 +146,7 @@ final class ClusterClient implements Closeable {
    */
   Frame fetch(ReadBlock part, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
-    Frame answer =
-        downloads.run(part.getLength(), deadline, limit -> fetched(part, holders, limit));
+    Frame answer = fetched(part, holders, deadline);
     if (asked(answer, part).remaining() != part.getLength()) {
       answer.close();
       throw new PosixException(Errno.EIO, "short read of block " + part.getBlock());
@@ -158,18 +156,40 @@ final class ClusterClient implements Closeable {
 
   private Frame fetched(ReadBlock part, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
-    Header.Builder again = Header.newBuilder().setReadBlock(part);
+    long since = clock.nanos();
+    Duration limit = deadline.left();
+    try {
+      return downloads.run(part.getLength(), deadline, putOff -> hedged(part, holders, putOff));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EAGAIN && e.errno() != Errno.MISMATCH) {
+        throw e;
+      }
+      // Who waits for a holder to come back takes no room on the link.
+      return fromAny(part, holders, downloads.withoutProgress(since, limit));
+    }
+  }
+
+  private Frame hedged(ReadBlock part, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    long begin = clock.nanos();
     try {
       return await(begin(part, holders, deadline), holders);
     } catch (PosixException e) {
-      if (!isTransient(e.errno()) && e.errno() != Errno.MISMATCH) {
-        throw e;
-      }
+      throw e;
     } catch (DamagedException e) {
-      again.getReadBlockBuilder().clearUnchecked();
+      return fromAny(part.toBuilder().clearUnchecked().build(), holders, deadline);
     } catch (IOException e) {
-      // Asked again, of one after the other.
+      if (clock.nanos() - begin < ATTEMPT_LIMIT.toNanos() && !deadline.passed()) {
+        throw new PosixException(Errno.EAGAIN, String.valueOf(e.getMessage())); // gone, not slow
+      }
+      return fromAny(part, holders, deadline);
     }
+  }
+
+  /** Of one node after the other. */
+  private Frame fromAny(ReadBlock part, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    Header.Builder again = Header.newBuilder().setReadBlock(part);
     try {
       return call(again, Frame.NO_PAYLOAD, deadline, holder(holders, Optional.empty()), true);
     } catch (DamagedException e) {

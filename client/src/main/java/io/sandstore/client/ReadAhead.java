@@ -118,8 +118,7 @@ final class ReadAhead {
   }
 
   private void lookAhead(Extent extent, int at, List<Extent> following) throws IOException {
-    long window = Math.min(WINDOW_BYTES, client.clusterClient().downloads().window());
-    int left = ask(extent, at, (int) window);
+    int left = ask(extent, at, client.clusterClient().downloads().ahead(WINDOW_BYTES));
     for (Extent next : following) {
       left = ask(next, next.getBlockOffset(), left);
     }

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Which node a client asks what changes nothing, where every node answers that: each client has its
  * own order of them (rendezvous hashing by a number that it draws), so that many clients load all
- * nodes alike and a node that leaves is replaced by all others. The primary is asked by half as
- * many as another node: it answers the others' questions, too. Thread-safe.
+ * nodes alike and a node that leaves is replaced by all others. A primary that gives leases is
+ * asked by half as many as another node: it answers the others' questions, too. Thread-safe.
  */
 final class Readers {
 
@@ -51,7 +51,9 @@ final class Readers {
   Optional<RpcClient> choose(List<RpcClient> peers, RpcClient primary) {
     return peers.stream()
         .filter(peer -> answers(peer) && !peer.isSuspect() && !isSpared(peer))
-        .max(Comparator.comparingDouble(peer -> rank(name(peer), peer == primary)));
+        .max(
+            Comparator.comparingDouble(
+                peer -> rank(name(peer), peer == primary && givesLeases(peer))));
   }
 
   /** It answered that it cannot know, or not in time. */
@@ -62,6 +64,12 @@ final class Readers {
   private boolean isSpared(RpcClient peer) {
     Spared now = spared;
     return now != null && now.peer == peer && now.untilNanos - host.clock().nanos() > 0;
+  }
+
+  /** True if a node said that it lets clients keep answers while it orders commands. */
+  static boolean givesLeases(RpcClient peer) {
+    HelloReply greeting = peer.greeting();
+    return greeting != null && greeting.getGivesLeases();
   }
 
   private static String name(RpcClient peer) {

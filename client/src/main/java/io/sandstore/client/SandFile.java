@@ -650,6 +650,18 @@ public final class SandFile implements Closeable {
     }
   }
 
+  /** Gives up what is not stored yet, and {@link #close} says so: there is nobody to take it. */
+  void abandon(IOException cause) {
+    lock.lock();
+    try {
+      if (isPending()) {
+        fail(cause);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Makes everything written so far durable and visible. */
   public void fsync() throws IOException {
     lock.lock();

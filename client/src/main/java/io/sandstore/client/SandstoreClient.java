@@ -961,7 +961,20 @@ public final class SandstoreClient implements Closeable {
   @Override
   public void close() throws IOException {
     closed.set(true);
-    Optional<IOException> failure = OpenHandles.closeAll(host, open);
+    IOException failure = null;
+    PosixException silence = null; // a cluster that is gone costs one time limit, not one a file
+    for (SandFile file : List.copyOf(open)) {
+      try (file) {
+        if (silence != null) {
+          file.abandon(silence);
+        }
+      } catch (IOException e) {
+        failure = e;
+        if (e instanceof PosixException refusal && refusal.errno() == Errno.ETIMEDOUT) {
+          silence = refusal;
+        }
+      }
+    }
     try {
       keptFiles.close();
       session.close();
@@ -969,8 +982,8 @@ public final class SandstoreClient implements Closeable {
       Thread.currentThread().interrupt();
     }
     clusterClient.close();
-    if (failure.isPresent()) {
-      throw failure.get();
+    if (failure != null) {
+      throw failure;
     }
   }
 

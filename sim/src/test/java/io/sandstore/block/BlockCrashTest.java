@@ -146,6 +146,34 @@ class BlockCrashTest {
     assertThat(recovered).isGreaterThan(100);
   }
 
+  /** Until a force has returned the log gives them again; afterwards it does not. */
+  @ParameterizedTest
+  @EnumSource
+  void smallBlocksFromTheLog(Kind kind) throws IOException {
+    Set<Long> both = new TreeSet<>(Set.of(FIRST, SECOND));
+    CrashPoints.Steps<Set<Long>> replay =
+        (disk, forced) -> {
+          BlockStore store = kind.open(disk);
+          for (long id : both) {
+            if (!forced.contains(id)) {
+              store.stage(id, content(id));
+              store.force();
+              forced.add(id);
+            }
+          }
+        };
+    CrashPoints.explore(
+        new CrashDisk(),
+        TreeSet::new,
+        replay,
+        (disk, forced) -> {
+          replay.run(disk, new TreeSet<>(forced));
+          for (CrashDisk left : disk.afterPowerLoss(4, new Random(3))) {
+            check(kind.open(left), both);
+          }
+        });
+  }
+
   /** The log has them until a force has worked, and the system says that they are there. */
   @Test
   void smallBlocksAreWrittenAgainAfterAForceThatFailed() throws IOException {
@@ -161,5 +189,19 @@ class BlockCrashTest {
     for (CrashDisk left : next.afterPowerLoss(4, new Random(3))) {
       check(Kind.FILES.open(left), Set.of(FIRST));
     }
+  }
+
+  /** On a disk that lost its log, and gets that of a member who went on alone. */
+  @ParameterizedTest
+  @EnumSource
+  void whatTheLogGivesReplacesOtherBytesUnderItsId(Kind kind) throws IOException {
+    CrashDisk disk = new CrashDisk();
+    BlockStore store = kind.open(disk);
+    put(store, FIRST, ByteBuffer.wrap(content(SECOND)));
+
+    store.stage(FIRST, content(FIRST));
+    store.force();
+
+    check(kind.open(disk.afterKill()), Set.of(FIRST));
   }
 }

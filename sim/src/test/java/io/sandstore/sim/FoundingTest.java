@@ -15,7 +15,9 @@ import io.sandstore.wire.Configuration;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -138,12 +140,16 @@ class FoundingTest {
     cluster.inClient(
         () -> {
           SandstoreClient client = clientOf(cluster, last);
+          Deque<SandFile> files = new ArrayDeque<>();
           for (int i = 0; i < writes; i++) {
-            client.open("/own" + i, CREATE, 0644).write(ByteBuffer.wrap(own));
+            files.add(client.open("/own" + i, CREATE, 0644));
+            files.getLast().write(ByteBuffer.wrap(own));
           }
           others.forEach(name -> cluster.network.cut(last, name));
           others.forEach(name -> cluster.network.cut(name, last));
-          assertThatThrownBy(client::close).isInstanceOf(PosixException.class);
+          cluster.atOnce(
+              writes,
+              () -> assertThatThrownBy(files.pop()::close).isInstanceOf(PosixException.class));
         });
     cluster.kill(last);
     cluster.inClient(

@@ -7,6 +7,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -128,12 +129,46 @@ class SlowLinkTest {
 
   @Test
   void aClientWithoutAClusterEndsWithinOneTimeLimitHoweverManyFilesItHas() {
-    ofAll(path -> client.open(path, CREATE, 0644).write(ByteBuffer.allocate(1)));
+    leaveOpen(200);
     SimCluster.NAMES.forEach(cluster::kill);
 
     Duration took =
         timeOf(() -> assertThatThrownBy(client::close).isInstanceOf(PosixException.class));
 
     assertThat(took).isLessThan(config.timeout().plusSeconds(5));
+  }
+
+  private void leaveOpen(int files) {
+    cluster.inClient(
+        () -> {
+          for (int i = 0; i < files; i++) {
+            client.open("/" + i, CREATE, 0644).write(ByteBuffer.allocate(1));
+          }
+        });
+  }
+
+  @Test
+  void aBlockThatCannotBeHadHoldsUpNoReaderOfAnother() {
+    cluster.inClient(() -> write("/0"));
+    cluster.awaitWhole();
+    cluster.disks.get("n-0").lose("blocks/");
+    cluster.disks.get("n-1").lose("blocks/");
+    cluster.kill("n-2");
+    cluster.inClient(() -> write("/1"));
+    AtomicInteger readers = new AtomicInteger();
+
+    ofAll(
+        path -> {
+          if (readers.incrementAndGet() < FILES) {
+            assertThatThrownBy(() -> read("/0")).isInstanceOf(PosixException.class);
+            return;
+          }
+          cluster.sleep(Duration.ofSeconds(1)); // the others are at it
+          Deadline soon = cluster.deadline(Duration.ofSeconds(1));
+          try (SandFile file = client.open("/1", Set.of(OpenFlag.O_RDONLY), 0)) {
+            file.read(ByteBuffer.allocate(100));
+          }
+          assertThat(soon.passed()).isFalse();
+        });
   }
 }
