@@ -56,6 +56,11 @@ class MemoryFullTest {
       for (String name : cluster.nodes.names()) {
         assertThat(cluster.nodes.process(name)).as(name).isPresent();
       }
+      for (String name : cluster.nodes.names()) {
+        cluster.nodes.kill(name);
+      }
+      cluster.nodes.startAll(); // what was accepted fits again
+      cluster.awaitAll();
       assertThat(client.readlink("/links/0")).isEqualTo(TARGET);
       for (int i = 0; i < next.get() / 2; i++) {
         try {

@@ -83,6 +83,15 @@ class ProfileCommandTest {
   }
 
   @Test
+  void aChainSaysWhatItDoesNotSurvive() {
+    assertThat(done("show", "chain"))
+        .contains(
+            "of f+1 processes any f may be lost",
+            "lose power at once, everything is lost",
+            "ESTALE");
+  }
+
+  @Test
   void everyProfileThatThereIsIsShownAndInOrder() {
     for (String name : Profile.names()) {
       assertThat(done("show", name)).as(name).startsWith(name).contains("promises");

@@ -20,6 +20,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
@@ -43,11 +47,13 @@ final class TargetsBench {
   private final SandstoreClient client;
   private final AtomicLong count = new AtomicLong();
 
-  private TargetsBench(String profile, int port, Map<String, String> settings) throws Exception {
+  private TargetsBench(String profile, int port, Map<String, String> more) throws Exception {
     this.profile = profile;
     Path directory = Files.createTempDirectory("sandstore-targets");
+    Map<String, String> environment = new TreeMap<>(Profile.environment(profile, Map.of()));
+    environment.putAll(more);
     nodes =
-        new LocalCluster(directory, port, Profile.environment(profile, settings))
+        new LocalCluster(directory, port, environment)
             .withEtcd(Profile.named(profile).needsViews());
     Runtime.getRuntime().addShutdownHook(new Thread(this::clean));
     nodes.startAll();
@@ -86,15 +92,14 @@ final class TargetsBench {
 
   /** Says for each million how fast it came while a node wrote a snapshot, and while none did. */
   private void grow(long files) throws Exception {
+    ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor();
     while (count.get() < files) {
       long goal = Math.min(files, (count.get() / 1_000_000 + 1) * 1_000_000);
-      List<Thread> makers =
-          Stream.generate(() -> Thread.startVirtualThread(() -> createUpTo(goal)))
-              .limit(64)
-              .toList();
+      List<Future<Long>> makers =
+          Stream.generate(() -> pool.submit(() -> createUpTo(goal))).limit(64).toList();
       double[] made = new double[2];
       double[] seconds = new double[2];
-      while (makers.stream().anyMatch(Thread::isAlive)) {
+      while (!makers.stream().allMatch(Future::isDone)) {
         long before = count.get();
         long begin = System.nanoTime();
         int during = someWritesASnapshot() ? 1 : 0;
@@ -102,21 +107,20 @@ final class TargetsBench {
         made[during] += (double) (count.get() - before);
         seconds[during] += secondsSince(begin);
       }
+      for (Future<Long> maker : makers) {
+        maker.get();
+      }
       System.out.printf(
           "up to %,d files: %,.0f/s for %.0f s, during snapshots %,.0f/s for %.0f s%n",
           goal, made[0] / seconds[0], seconds[0], made[1] / seconds[1], seconds[1]);
     }
   }
 
-  private void createUpTo(long files) {
-    try {
-      while (count.get() < files) {
-        create();
-      }
-    } catch (IOException e) {
-      System.err.println("at " + count + " files: " + e.getMessage());
-      System.exit(1);
+  private long createUpTo(long files) throws IOException {
+    while (count.get() < files) {
+      create();
     }
+    return files;
   }
 
   private boolean someWritesASnapshot() throws IOException {
@@ -234,7 +238,10 @@ final class TargetsBench {
   private void shares() throws Exception {
     List<SandstoreClient> clients = Stream.generate(nodes::client).limit(CLIENTS).toList();
     shares("stats", clients.stream().map(this::stat).toList());
-    shares("small reads", clients.stream().map(this::openReadClose).toList());
+    shares("open+read+close", clients.stream().map(this::openReadClose).toList());
+    shares(
+        "readAll",
+        clients.stream().<Bench.Operation>map(by -> () -> by.readAll(smallFile()).length).toList());
     for (SandstoreClient each : clients) {
       each.close();
     }

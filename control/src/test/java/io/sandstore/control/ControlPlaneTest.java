@@ -9,6 +9,7 @@ import io.sandstore.etcd.LeaseLostException;
 import io.sandstore.node.FoundedCluster;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Views;
+import io.sandstore.replication.ViewsInMemory;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
@@ -80,6 +81,28 @@ class ControlPlaneTest {
     assertThat(client.compareAndSet("/c", first.revision(), "fourth")).contains(third);
     assertThat(client.compareAndSet("/gone", first.revision(), "fifth")).isEmpty();
     assertThat(client.get("/c")).contains("third");
+  }
+
+  /** The contract of the port: the simulation relies on the second being as the first is. */
+  @Test
+  void viewsInEtcdAndInMemoryChangeOnlyForWhoKnowsTheirVersion() throws Exception {
+    Map<String, String> one = Map.of("chain", "a,b");
+    Map<String, String> other = Map.of("chain", "b", "epoch", "2");
+    for (Views views : List.of(new EtcdViews(client, "/views/"), new ViewsInMemory())) {
+      assertThat(views.read("r")).isEqualTo(Views.View.NONE);
+      Views.View first = views.compareAndSet("r", 0, one);
+      assertThat(first.fields()).isEqualTo(one);
+      assertThat(views.compareAndSet("r", 0, other)).isEqualTo(first);
+      assertThat(views.compareAndSet("none", first.version(), one)).isEqualTo(Views.View.NONE);
+
+      Views.View second = views.compareAndSet("r", first.version(), other);
+      assertThat(second.fields()).isEqualTo(other);
+      Views.View asBefore = views.compareAndSet("r", second.version(), one);
+
+      assertThat(asBefore.fields()).isEqualTo(one);
+      assertThat(views.compareAndSet("r", first.version(), other)).isEqualTo(asBefore);
+      assertThat(views.read("r")).isEqualTo(asBefore);
+    }
   }
 
   @Test

@@ -262,6 +262,13 @@ final class RaftSimulation {
   int reads;
 
   RaftSimulation(long seed, int members) {
+    this(seed, members, 0.1);
+  }
+
+  /**
+   * @param clockSpreadMax by which share of real time the rates of clocks may differ
+   */
+  RaftSimulation(long seed, int members, double clockSpreadMax) {
     this.seed = seed;
     this.random = new Random(seed);
     this.crashRate = random.nextInt(3) == 0 ? 0 : random.nextDouble() * 0.05;
@@ -269,7 +276,7 @@ final class RaftSimulation {
     // Each seed has its own weather: what never happens in one may be common in another.
     this.mischiefNanos = (20L + random.nextInt(1000)) * MILLI;
     this.maxDelayNanos = (1L + random.nextInt(100)) * MILLI;
-    this.clockSpread = random.nextInt(3) == 0 ? random.nextDouble() * 0.1 : 0;
+    this.clockSpread = random.nextInt(3) == 0 ? random.nextDouble() * clockSpreadMax : 0;
     this.lateness = random.nextInt(3) == 0 ? 0.002 : 0;
     this.settingsDiffer = random.nextInt(3) == 0;
     List<Member> list = new ArrayList<>();

@@ -1,6 +1,7 @@
 package io.sandstore.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import java.util.concurrent.ExecutorService;
@@ -37,6 +38,18 @@ class RaftSimulationTest {
     assertThat(elections).as("elections in all").isGreaterThan(SEEDS);
     assertThat(reads).as("reads that followers answered").isGreaterThan(10 * SEEDS);
     assertThat(turns).as("steps with a turn").isGreaterThan(10L * SEEDS);
+  }
+
+  /** What the bound of 10 % is for: beyond it reads can be old. */
+  @Test
+  void clocksThatRunFarApartBreakTheLease() {
+    assertThatThrownBy(
+            () -> {
+              for (long seed = 1; seed <= 5000; seed++) {
+                new RaftSimulation(seed, 3, 1.0).run(1500);
+              }
+            })
+        .hasMessageContaining("LeaseExclusion");
   }
 
   private static Seen run(int first) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.node.Node;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.wire.Command;
@@ -16,6 +17,8 @@ import io.sandstore.wire.Mutate;
 import io.sandstore.wire.OpenSession;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
@@ -68,5 +71,34 @@ class ManySessionsTest {
     try (Frame answer = peer.call(request, host.clock().deadline(Duration.ofSeconds(10)))) {
       assertThat(answer.header().getOutcome().hasFault()).isFalse();
     }
+  }
+
+  @Test
+  void aNodeThatLetsNoClientInIsNotReady() throws Exception {
+    CalmCluster full = new CalmCluster(Map.of());
+    full.run(
+        host -> {
+          full.awaitAll(host);
+          Node node = full.node("sandstore-0");
+          List<RpcClient> links = new ArrayList<>();
+          List<Host> machines = List.of(full.begin("a"), full.begin("b"), full.begin("c"));
+
+          assertThatThrownBy(
+                  () -> {
+                    for (int i = 0; i <= host.network().capacity(); i++) {
+                      links.add(
+                          new RpcClient(
+                              machines.get(i % 3), "sandstore-0:9070", Hello::getDefaultInstance));
+                      links.getLast().greet(host.clock().deadline(Duration.ofSeconds(1)));
+                    }
+                  })
+              .isInstanceOf(PosixException.class);
+
+          assertThat(node.status().ofThis().getNotReadyList())
+              .anyMatch(why -> why.contains("all connections"));
+          links.forEach(RpcClient::close);
+          host.clock().sleep(Duration.ofSeconds(1));
+          assertThat(node.status().ofThis().getReady()).isTrue();
+        });
   }
 }

@@ -11,9 +11,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.launcher.TestExecutionListener;
+import org.junit.platform.launcher.TestIdentifier;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
-import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 
 /**
  * Would a test say so if a mended fault came back? Each is planted again, as in {@link
@@ -323,33 +325,29 @@ class PlantedInTestsTest {
     }
   }
 
-  /** Runs one test class; ends with 4 if a test failed. */
-  static final class Hunt {
+  /** Runs one test class; ends with 4 at the first test that fails. */
+  static final class Hunt implements TestExecutionListener {
 
     private Hunt() {}
 
     public static void main(String[] arguments) {
-      SummaryGeneratingListener summary = new SummaryGeneratingListener();
       LauncherFactory.create()
           .execute(
               LauncherDiscoveryRequestBuilder.request()
                   .selectors(selectClass(arguments[0]))
                   .build(),
-              summary);
-      summary
-          .getSummary()
-          .getFailures()
-          .forEach(
-              failure ->
-                  System.out.printf(
-                      "FAILED: %s: %s%n",
-                      failure.getTestIdentifier().getDisplayName(),
-                      String.valueOf(failure.getException().getMessage())
-                          .lines()
-                          .findFirst()
-                          .orElse("")));
-      boolean any = summary.getSummary().getTestsFoundCount() > 0;
-      System.exit(!any ? 1 : summary.getSummary().getTotalFailureCount() > 0 ? 4 : 0);
+              new Hunt());
+      System.exit(0);
+    }
+
+    @Override
+    public void executionFinished(TestIdentifier test, TestExecutionResult result) {
+      if (result.getStatus() == TestExecutionResult.Status.FAILED) {
+        String why = result.getThrowable().map(Throwable::getMessage).orElse("");
+        System.out.printf(
+            "FAILED: %s: %s%n", test.getDisplayName(), why.strip().lines().findFirst().orElse(""));
+        System.exit(test.isTest() ? 4 : 1);
+      }
     }
   }
 

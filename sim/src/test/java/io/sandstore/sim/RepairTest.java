@@ -285,6 +285,50 @@ class RepairTest {
     cluster.awaitWhole();
   }
 
+  /** Asked for every second of so many blocks, it would cost a minute. */
+  @Test
+  void aSilentHolderCostsWhoFetchesOneSlowAnswerAndNotOneABlock() {
+    String primary = cluster.primary();
+    List<String> others = SimCluster.NAMES.stream().filter(n -> !n.equals(primary)).toList();
+    String away = others.getFirst();
+    cluster.kill(away);
+    cluster.inClient(
+        () -> {
+          for (int i = 0; i < 200; i++) {
+            write("/" + i);
+          }
+        });
+    cluster.network.cut(others.getLast(), away);
+
+    cluster.restart(away, false);
+
+    cluster.world.run(Duration.ofSeconds(8).toNanos(), () -> false);
+    assertThat(holds(away)).isEqualTo(holds(primary));
+  }
+
+  @Test
+  void aDamagedSnapshotOfThePrimaryIsCountedAndANewDiskGetsAnother() {
+    String primary = cluster.primary();
+    String wiped = primary.equals("n-0") ? "n-1" : "n-0";
+    cluster.inClient(
+        () -> {
+          for (int i = 0; i < 200; i++) {
+            cluster.client.symlink("x".repeat(4000), "/" + i);
+          }
+          cluster.sleep(Duration.ofSeconds(30)); // each has had its turn
+        });
+    cluster.kill(wiped);
+    cluster.disks.get(wiped).wipe();
+    assertThat(cluster.disks.get(primary).flipBit(path -> path.startsWith("raft/snapshot-")))
+        .isNotNull();
+
+    cluster.restart(wiped, false);
+
+    cluster.awaitWhole();
+    cluster.inClient(
+        () -> assertThat(cluster.node(primary).status().ofThis().getSnapshotsDamaged()).isOne());
+  }
+
   @Test
   void aWipedDiskIsFilledAgain() {
     cluster.kill("n-0");
