@@ -105,7 +105,7 @@ k8s-build: $(if $(filter %.conf,$(PROFILE)),build) ## build a profile's image an
 k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, data included
 	@deploy/flows/destroy.sh
 
-k8s-deploy: build ## destroy, then a new cluster of the pushed image, tried from outside; S3=1: gateways, too
+k8s-deploy: build ## destroy, then a new cluster of the pushed image, tried from outside: ENVIRONMENT=laptop|edge|cloud, NAMESPACE=default; S3=1: gateways, too
 	@deploy/flows/deploy.sh
 
 k8s-update: build ## build, push and roll out under load, one pod at a time

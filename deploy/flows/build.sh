@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Flow 1: builds the image of a profile and pushes it. Never touches the cluster.
+# build.sh [FILE]: where to note what was pushed.
 source "$(dirname "$0")/lib.sh"
 
 # The registry's credentials are there: it answers without any, or docker has some that it accepts.
@@ -26,19 +27,19 @@ require_login
 parts=
 case $PROFILE in */* | *.conf) read_profile && parts=$(setting SANDSTORE_PROFILE_PARTS) ;; esac
 
-tag=$(image_tag)
+find_tag
 mkdir -p target/k8s
 step "building $tag"
 # shellcheck disable=SC2086 # the flags are words
-DOCKER_BUILDKIT=1 docker build --platform linux/amd64 \
-  --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH=amd64 \
+DOCKER_BUILDKIT=1 docker build --platform "linux/$ARCH" \
+  --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
   ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
   die "the image was not built; the cluster was not touched (all of it: target/k8s/build.log)"
 
 step "pushing $tag"
-docker push "$tag" 2>&1 | tee target/k8s/push.log ||
+docker push "$tag" 2>&1 | tee target/k8s/push.log "$scratch/pushed" ||
   die "the image was not pushed; the cluster was not touched (all of it: target/k8s/push.log)"
-digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' target/k8s/push.log | tail -1)
+digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' "$scratch/pushed" | tail -1)
 [ -n "$digest" ] || die "docker push named no digest (target/k8s/push.log)"
 say "pushed ${tag%:*}@$digest"
-printf '%s\n' "${tag%:*}@$digest" >"target/k8s/$profile.image"
+printf '%s\n' "${tag%:*}@$digest" >"${1:-target/k8s/$profile.image}"

@@ -6,17 +6,18 @@
 # their answers into variables: in a $(...) or a pipe, 'exit' would end a subshell only.
 # shellcheck shell=bash
 source "$flows/lock.sh"
-: "${QUERY_TIMEOUT:=60}"
+: "${QUERY_TIMEOUT:=60}" "${NAMESPACE:=default}"
 
 # Every call of kubectl names its context: nothing ever uses the current one.
-kube() { kubectl --context="$KUBE_CONTEXT" --namespace=default --request-timeout=15s "$@"; }
+kube() { kubectl --context="$KUBE_CONTEXT" --namespace="$NAMESPACE" --request-timeout=15s "$@"; }
 
 # How a person writes the same call.
-kube_words="kubectl --context=$KUBE_CONTEXT --namespace=default"
+kube_words="kubectl --context=$KUBE_CONTEXT --namespace=$NAMESPACE"
 
 # Ours is what carries our label and the mark that the deploy gave it (by-hand after 'kubectl apply').
 MARK=sandstore.io/instance
 OURS=app=sandstore,$MARK
+OWN_CLASS=sandstore-local-ssd
 
 # --- Queries and changes ---
 
@@ -74,6 +75,9 @@ change() {
 # The cluster must be the remote one: by name and by where its API server is.
 require_context() {
   local server
+  [[ $NAMESPACE =~ ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$ ]] ||
+    die "NAMESPACE must be up to 63 small letters, digits and hyphens, not '$NAMESPACE'"
+  [ "$NAMESPACE" = default ] || where=" NAMESPACE=$NAMESPACE"
   command -v kubectl >/dev/null || die "kubectl is not installed"
   server=$(kubectl --context="$KUBE_CONTEXT" config view --minify -o 'jsonpath={.clusters[0].cluster.server}' 2>"$scratch/words") ||
     die "kubectl knows no context '$KUBE_CONTEXT'" "$(cat "$scratch/words")" \
@@ -114,15 +118,55 @@ require_ssd_node() {
     "$kube_words label node <node> sandstore.io/storage=ssd" "nodes: $nodes"
 }
 
-# Sets target: where clients outside reach the cluster. ENDPOINT, else the first node's address, our port.
+# Sets elsewhere to a sentence about Sand Store in other namespaces; empty if there is none, or we may not look.
+find_elsewhere() {
+  local namespace
+  elsewhere=''
+  call get statefulset --all-namespaces -l "$OURS,component=node" -o 'jsonpath={.items[*].metadata.namespace}' || return 0
+  for namespace in $answer; do
+    [ "$namespace" = "$NAMESPACE" ] || elsewhere="${elsewhere:-Sand Store runs in other namespaces; to mean one, add:} NAMESPACE=$namespace"
+  done
+}
+
+not_running() {
+  find_elsewhere
+  die "Sand Store does not run in namespace $NAMESPACE of context $KUBE_CONTEXT" "${elsewhere:-run: make k8s-deploy PROFILE=$PROFILE}"
+}
+
+# Sets machine: the address of the cluster's first node.
+find_machine() {
+  ask machine get nodes -o 'jsonpath={.items[*].status.addresses[?(@.type=="InternalIP")].address}'
+  machine=${machine%% *}
+}
+
+# find_endpoint [SECONDS]: sets target, where clients outside reach the cluster. ENDPOINT, else what its Service
+# says; a load balancer has so long to get an address.
+# shellcheck disable=SC2120 # only the deploy waits
 find_endpoint() {
+  local seen type node_port port address left=${1:-0} ingress='.status.loadBalancer.ingress[*]'
   target=${ENDPOINT:-}
-  [ -z "$target" ] || return 0
-  ask target get nodes -o 'jsonpath={.items[*].status.addresses[?(@.type=="InternalIP")].address}'
-  target=${target%% *}:$NODE_PORT
+  while [ -z "$target" ]; do
+    ask seen get service sandstore-client --ignore-not-found -o "jsonpath={.spec.type}|{.spec.ports[*].nodePort}|{.spec.ports[*].port}|{$ingress.ip} {$ingress.hostname}"
+    [ -n "$seen" ] || not_running
+    IFS='|' read -r type node_port port address <<<"$seen"
+    read -r address _ <<<"$address"
+    if [ "$type" != LoadBalancer ]; then
+      find_machine
+      target=$machine:$node_port
+    elif [ -n "$address" ]; then
+      target=$address:$port
+    else
+      [ $((left--)) -gt 0 ] || die "the load balancer has no address" "see why: $kube_words describe service sandstore-client" \
+        "or go around it: make k8s-smoke ENDPOINT=<a machine of the cluster>:$node_port"
+      sleep 1
+    fi
+  done
 }
 
 # --- What runs ---
+
+# Of as many nodes as the deploy chose, which is in node_count.
+all_pods() { local i; for ((i = 0; i < node_count; i++)); do printf 'sandstore-%s ' $i; done; }
 
 # see_pods: one look at all nodes. Then 'look POD' sets pod_... to what was seen of one; all are empty
 # for a pod that is not there.
@@ -158,7 +202,7 @@ pod_trouble() {
 says_ready() {
   local attempt
   for attempt in 1 2 3; do
-    if kube get --raw="/api/v1/namespaces/default/pods/$1:9080/proxy/readyz" >/dev/null 2>"$scratch/words"; then return 0; fi
+    if kube get --raw="/api/v1/namespaces/$NAMESPACE/pods/$1:9080/proxy/readyz" >/dev/null 2>"$scratch/words"; then return 0; fi
     if grep -q '^Error from server' "$scratch/words"; then return 1; fi
   done
   return 1
@@ -204,10 +248,10 @@ await_steady() {
 find_foreign() {
   local kind names
   foreign=''
-  for kind in statefulset deployment service configmap secret serviceaccount role rolebinding storageclass pvc pod; do
+  for kind in statefulset deployment poddisruptionbudget service configmap secret serviceaccount role rolebinding storageclass pvc pod; do
     ask names get "$kind" -l "!$MARK" -o "jsonpath={range .items[*]}$kind/{.metadata.name}|{.metadata.labels.app}{\"\\n\"}{end}"
     foreign=$foreign$(printf '%s\n' "$names" | awk -F'|' -v label="${1:-no}" '
-      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-local-ssd|sandstore-pull|sandstore-[0-9]+|etcd-cluster|etcd-cluster-0|data-sandstore-[0-9]+|data-etcd-cluster-0)$/ { print $1 ";" }')
+      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-local-ssd|sandstore-pull|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 ";" }')
   done
   foreign=$(printf '%s' "$foreign" | tr -d '\n' | tr ';' '\n')
 }

@@ -3,6 +3,7 @@
 # is checked that can be.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
+source "$flows/environment.sh"
 source "$flows/config.sh"
 source "$flows/explain.sh"
 source "$flows/teardown.sh"
@@ -45,17 +46,38 @@ await_set() {
   done
 }
 
+# It has its address before it passes anything on. If it never does, the smoke test says so.
+await_load_balancer() {
+  local deadline=$(($(now) + DEPLOY_TIMEOUT))
+  say "   waiting for an answer at $target; this computer has to be among CLIENTS=$CLIENTS"
+  until bin/sandstore status --target "$target" --timeout 10 >/dev/null 2>&1 || [ "$(now)" -ge "$deadline" ]; do sleep 1; done
+}
+
+provide_namespace() {
+  local there
+  [ "$NAMESPACE" != default ] || return 0
+  ask there get namespace "$NAMESPACE" --ignore-not-found -o name
+  [ -z "$there" ] || return 0
+  printf '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"%s"}}\n' "$NAMESPACE" >"$scratch/namespace.json"
+  ask there apply -f "$scratch/namespace.json"
+  say "$there"
+}
+
 require_profile
 require_registry k8s-deploy
 require_docker
 read_profile
-[ -z "$S3" ] || require_s3_keys
+choose_environment
+node_count=$REPLICAS
+[ -z "$S3" ] || require_gateway
 find_pushed_image
 require_context
-require_ssd_node
+require_architecture
+require_storage_class
+provide_namespace
+lock k8s-deploy
 instance=$(date -u +%Y%m%d-%H%M%S)-$$
 render "$instance" "$image"
-lock k8s-deploy
 preflight
 
 destroy
@@ -63,26 +85,30 @@ destroy
 doing="applying"
 still_locked
 step "configuration and services"
-for file in configmap storageclass rbac service-headless service-nodeport; do change apply -f "$rendered/$file.yaml"; done
+for file in "$rendered"/*.yaml; do
+  case ${file##*/} in statefulset-* | gateway.yaml) ;; *) change apply -f "$file" ;; esac
+done
 
 step "etcd"
 change apply -f "$rendered/statefulset-etcd.yaml"
 doing="waiting for etcd"
-await_set etcd-cluster 1 60
+etcd_count=$(sed -n 's/^  replicas: \([0-9]*\).*/\1/p' "$rendered/statefulset-etcd.yaml")
+await_set etcd-cluster "$etcd_count" $((60 * etcd_count))
 
 step "nodes: $image"
 still_locked
 change apply -f "$rendered/statefulset-sandstore.yaml"
 doing="waiting for the nodes"
-await_set sandstore $REPLICAS "$DEPLOY_TIMEOUT"
+await_set sandstore "$REPLICAS" "$DEPLOY_TIMEOUT"
 # shellcheck disable=SC2046 # the names are words
-await_steady 60 sandstore-0 sandstore-1 sandstore-2 || die "the nodes were Ready, but now $missing" "see: make k8s-status"
+await_steady 60 $(all_pods) || die "the nodes were Ready, but now $missing" "see: make k8s-status"
 ask phases get pvc -l "$OURS,component=node" -o 'jsonpath={.items[*].status.phase}'
 # shellcheck disable=SC2154 # ask has set it
-[ "$phases" = "Bound Bound Bound" ] || die "not all claims are Bound: $phases" "see: $kube_words get pvc -l app=sandstore"
+[[ "$phases " =~ ^(Bound.){$REPLICAS}$ ]] || die "not all claims are Bound: $phases" "see: $kube_words get pvc -l app=sandstore"
 kube get pods,pvc -l "$OURS" -o wide || true # for people only
-find_endpoint
 doing="trying it from outside"
+find_endpoint "$DEPLOY_TIMEOUT"
+if has_load_balancer; then await_load_balancer; fi
 ENDPOINT=$target "$flows/smoke.sh" || { state=failed && exit 1; }
 [ -z "$S3" ] || deploy_gateway
 say "Sand Store runs at $target"

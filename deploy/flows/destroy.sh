@@ -8,6 +8,9 @@ names_its_end=yes
 require_profile
 require_context
 lock k8s-destroy
-step "destroying Sand Store in context $KUBE_CONTEXT, data included"
+step "destroying Sand Store in namespace $NAMESPACE of context $KUBE_CONTEXT, data included"
 destroy
+[ "$NAMESPACE" = default ] || say "the namespace stays, as others may have things in it: $kube_words delete namespace $NAMESPACE"
+find_elsewhere
+[ -z "$elsewhere" ] || say "$elsewhere"
 state=destroyed

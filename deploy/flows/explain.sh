@@ -73,7 +73,7 @@ ssd_hint() {
   ask claims get pvc -l "$OURS" -o 'jsonpath={range .items[*]}  {.metadata.name} {.status.phase} asks {.spec.resources.requests.storage}{"\n"}{end}'
   printf '       claims:\n' >&2
   printf '%s\n' "$claims" | sed 's/^/       /' >&2
-  printf '       check that the SSD has room for the claims (df -h on the node), and the requests in deploy/k8s/statefulset-sandstore.yaml\n' >&2
+  printf '       check that the SSD has room for the claims (df -h on the node), and what a node asks for: NODE_MB, CPUS, CLAIM_GB\n' >&2
 }
 
 # --- After a crash ---

@@ -1,8 +1,15 @@
 # The gateway for S3, which S3=1 asks for. Sourced.
 # shellcheck shell=bash
-S3_PORT=30900
 own_keys=target/k8s/s3.keys
-: "${S3:=}" "${S3_KEYS:=$own_keys}"
+: "${S3:=}" "${S3_PORT:=30900}" "${S3_KEYS:=$own_keys}"
+
+require_gateway() {
+  ! has_load_balancer || die "the gateway for S3 is reached by a NodePort, and environment '$ENVIRONMENT' by a load balancer" \
+    "deploy without S3=1, and run 'sandstore s3' beside your clients: see docs/s3.md"
+  require_number S3_PORT 30000 32767 "the machines' port for S3"
+  [ "$S3_PORT" != "$NODE_PORT" ] || die "S3_PORT and NODE_PORT are both $S3_PORT: give each its own"
+  require_s3_keys
+}
 
 # Lines of an access key and its secret: a file of the user's, or one that is made once.
 require_s3_keys() {

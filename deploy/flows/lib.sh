@@ -9,9 +9,6 @@ cd "$flows/../.."
 : "${PROFILE:=raft}"
 : "${ALLOW_LOCAL_CLUSTER:=}"
 profile=$(basename "$PROFILE" .conf) # its name
-# Read by the flows that source this.
-# shellcheck disable=SC2034
-NODE_PORT=30080 REPLICAS=3
 
 say() { printf '%s\n' "$*"; }
 step() { printf '\n== %s\n' "$*"; }
@@ -29,6 +26,7 @@ state=            # empty until the flow knows how it ends
 names_its_end=    # not empty: this flow prints its state
 changed=          # not empty: something in the cluster was, or may have been, changed
 doing="checking what it needs"
+where=            # what advice adds to a make command, so that it means this namespace
 exec 8>&1 9>&2   # a trap runs where it comes, redirections included: its words belong here
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/sandstore.XXXXXX")
 
@@ -37,7 +35,7 @@ complain() {
   printf 'error: %s\n' "$1" >&2
   shift
   local line
-  for line in "$@"; do printf '%s\n' "$line" | sed 's/^/       /' >&2; done
+  for line in "$@"; do printf '%s\n' "$line" | sed "s/^/       /; s/make k8s-[a-z-]*/&$where/g" >&2; done
 }
 
 die() {
@@ -96,6 +94,12 @@ read_profile() {
 
 setting() { printf '%s\n' "$settings" | sed -n "s/^$1=//p"; }
 
+require_number() { # VARIABLE LEAST MOST MEANING
+  local value=${!1:-}
+  [[ $value =~ ^[1-9][0-9]{0,8}$ && $value -ge $2 && $value -le $3 ]] ||
+    die "$1 must be a number from $2 to $3, not '$value'" "it is $4"
+}
+
 require_registry() {
   [ -n "${REGISTRY_URL:-}" ] || die "REGISTRY_URL is not set: where images are pushed to and the cluster pulls from" \
     "for example: make $1 PROFILE=$PROFILE REGISTRY_URL=<registry>/<you>"
@@ -106,22 +110,30 @@ require_docker() {
   docker info >/dev/null 2>&1 || die "the Docker daemon does not answer: start Docker (docker info says why)"
 }
 
-image_tag() { printf '%s/sandstore-node:%s-latest' "${REGISTRY_URL%/}" "$profile"; }
+# Sets tag. Each architecture has its own, so that a build for one box does not replace another's image.
+find_tag() {
+  tag=${REGISTRY_URL%/}/sandstore-node:$profile-latest
+  case ${ARCH:=amd64} in
+  amd64) ;;
+  arm64) tag=$tag-arm64 ;;
+  *) die "ARCH must be amd64 or arm64, not '$ARCH'" ;;
+  esac
+}
 
 # Sets image: the digest behind the tag now. What runs must not change when somebody pushes.
 find_pushed_image() {
   local tag answer digest
-  tag=$(image_tag)
+  find_tag
   # A registry that is away says nothing of its images, and one that refuses may have none to show.
   answer=$(docker buildx imagetools inspect "$tag" 2>&1) || {
     case $answer in
     *'not found'* | *'manifest unknown'*) ;;
     *) die "the registry does not say what $tag is" "$answer" \
-      "if it was never pushed, run: make k8s-build PROFILE=$PROFILE REGISTRY_URL=$REGISTRY_URL" ;;
+      "if it was never pushed, run: make k8s-build PROFILE=$PROFILE ARCH=$ARCH REGISTRY_URL=$REGISTRY_URL" ;;
     esac
   }
   digest=$(printf '%s\n' "$answer" | sed -n 's/^Digest: *\(sha256:[0-9a-f]*\).*/\1/p')
   [ -n "$digest" ] || die "the registry has no image $tag" "$answer" \
-    "run: make k8s-build PROFILE=$PROFILE REGISTRY_URL=$REGISTRY_URL"
+    "run: make k8s-build PROFILE=$PROFILE ARCH=$ARCH REGISTRY_URL=$REGISTRY_URL"
   image=${tag%:*}@${digest%%$'\n'*}
 }

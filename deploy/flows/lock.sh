@@ -19,7 +19,7 @@ metadata:
 spec: {holderIdentity: "$mine", acquireTime: "$time"}
 YAML
   until call create -f "$scratch/lease.yaml"; do
-    case $refusal in *AlreadyExists*) ;; *) die "the cluster refuses the lock" "$refusal" ;; esac
+    case $refusal in *AlreadyExists*) ;; *NotFound*namespaces*) not_running ;; *) die "the cluster refuses the lock" "$refusal" ;; esac
     see_lock
     # The answer to our own creation may have been lost.
     if [ "$lock_holder" = "$mine" ]; then break; fi

@@ -63,7 +63,7 @@ follow() { # POD LIFE
   local from="--tail=$tail" file=$scratch/$2.time
   [ ! -s "$file" ] || from="--since-time=$(cat "$file")"
   # Without a limit of time: it is meant to last.
-  kubectl --context="$KUBE_CONTEXT" --namespace=default logs "$1" --follow --timestamps "$from" 2>&1 | print_lines "$1" "$file" || true
+  kubectl --context="$KUBE_CONTEXT" --namespace="$NAMESPACE" logs "$1" --follow --timestamps "$from" 2>&1 | print_lines "$1" "$file" || true
   mv "$scratch/$2" "$scratch/$2.ended" 2>/dev/null || true
 }
 

@@ -60,7 +60,8 @@ rm -rf "$out"
 mkdir -p "$out"
 read_profile
 find_pushed_image
-find_endpoint
+machine=${ENDPOINT:-}
+[ -n "$machine" ] || find_machine
 say "image: $image"
 for ((round = 1; round <= ROUNDS; round++)); do
   step "round $round of $ROUNDS: Docker Compose"
@@ -68,11 +69,12 @@ for ((round = 1; round <= ROUNDS; round++)); do
   export SANDSTORE_IMAGE=$image
   primary_behind_published_port
   # By the machine's own address, as for the NodePort: at 127.0.0.1 Docker puts a proxy between.
-  measure compose "${target%:*}:$COMPOSE_PORT" "$PHASES"
+  measure compose "${machine%:*}:$COMPOSE_PORT" "$PHASES"
   measure_volume compose compose exec -T sandstore-1
   "$flows/compose-down.sh" >>"$out/compose.log" 2>&1
   step "round $round of $ROUNDS: Kubernetes, through the NodePort"
   "$flows/deploy.sh" >"$out/k8s.log" 2>&1 || die "the deploy failed" "see: $out/k8s.log"
+  find_endpoint
   measure kubernetes "$target" "$PHASES"
   ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP}{"\n"}{end}'
   # shellcheck disable=SC2154 # ask has set it

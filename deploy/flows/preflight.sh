@@ -5,14 +5,34 @@
 preflight() {
   local file
   doing="checking what it would apply"
+  if wants_ssd_node; then require_ssd_node; fi
   refuse_foreign
-  refuse_taken_port $NODE_PORT deploy/k8s/service-nodeport.yaml
-  [ -z "$S3" ] || refuse_taken_port "$S3_PORT" deploy/s3/gateway.yaml
+  refuse_taken_port NODE_PORT
+  [ -z "$S3" ] || refuse_taken_port S3_PORT
   for file in "$rendered"/*.yaml; do dry_run "$file"; done
   dry_run_pods statefulset-etcd
   dry_run_pods statefulset-sandstore
   require_quota
   try_pull
+}
+
+require_architecture() {
+  local found
+  [ -z "$ALLOW_LOCAL_CLUSTER" ] || return 0 # Docker Desktop emulates the other one
+  ask found get nodes -o 'jsonpath={.items[*].status.nodeInfo.architecture}'
+  [[ $found = *"$ARCH"* ]] || die "the image is for $ARCH, and the cluster's machines are: $found" \
+    "build and deploy with ARCH=${found%% *}"
+}
+
+require_storage_class() {
+  local policy names
+  [ "$STORAGE_CLASS" != "$OWN_CLASS" ] || return 0
+  ask policy get storageclass "$STORAGE_CLASS" --ignore-not-found -o 'jsonpath={.reclaimPolicy}'
+  [ "$policy" != Delete ] || return 0
+  ask names get storageclass -o 'jsonpath={.items[?(@.reclaimPolicy=="Delete")].metadata.name}'
+  names="STORAGE_CLASS can be: ${names:-none yet; make one with reclaimPolicy Delete}"
+  [ -n "$policy" ] || die "the cluster has no StorageClass '$STORAGE_CLASS'" "$names"
+  die "the StorageClass '$STORAGE_CLASS' keeps volumes ($policy): no destroy could remove the data" "$names"
 }
 
 refuse_foreign() {
@@ -22,19 +42,19 @@ refuse_foreign() {
     "$kube_words label <kind>/<name> app=sandstore $MARK=adopted"
 }
 
-refuse_taken_port() { # PORT FILE
+refuse_taken_port() { # VARIABLE
   local services taken
   ask services get services --all-namespaces -o "jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.name}|{.metadata.labels.app}|{.metadata.labels.sandstore\\.io/instance}|{.spec.ports[*].nodePort} {\"\\n\"}{end}"
-  taken=$(printf '%s\n' "$services" | awk -F'|' -v port=" $1 " '
-    index(" " $4 " ", port) && !($1 ~ /^default\// && $2 == "sandstore" && $3 != "") { print $1 }')
-  [ -z "$taken" ] || die "port $1 of the nodes belongs to another Service: $taken" \
-    "give that one another nodePort, or change it in $2"
+  taken=$(printf '%s\n' "$services" | awk -F'|' -v port=" ${!1} " -v here="$NAMESPACE/" '
+    index(" " $4 " ", port) && !(index($1, here) == 1 && $2 == "sandstore" && $3 != "") { print $1 }')
+  [ -z "$taken" ] || die "port ${!1} of the nodes belongs to another Service: $taken" \
+    "give that one another nodePort, or choose another here: $1=<port>"
 }
 
 # dry_run FILE: would the API server take it? Under other names, so that what is there now, and is
 # destroyed afterwards, is not compared with it.
 dry_run() {
-  sed -e 's/^  name: .*/&-dry-run/' -e "s/, nodePort: [0-9]*//" "$1" >"$scratch/dry-run.yaml"
+  sed -e 's/^  name: .*/&-dry-run/' -e "s/, nodePort: [0-9]*//" -e '/^ *nodePort:/d' "$1" >"$scratch/dry-run.yaml"
   call create --dry-run=server -f "$scratch/dry-run.yaml" -o name ||
     excused || die "the cluster would not take $1; nothing was deleted" "$refusal"
 }
@@ -77,13 +97,14 @@ try_taken() { # WHAT JSON
 
 # Would everything fit, once what is ours now is gone? A dry run asks for one pod at a time.
 require_quota() {
-  local quotas pods claims short
+  local quotas pods claims wanted short of='.spec.template.spec.containers[*].resources'
   ask quotas get resourcequota -o 'jsonpath={range .items[*]}{.metadata.name}|{.status.hard}|{.status.used}{"\n"}{end}'
   [ -n "$quotas" ] || return 0
   ask pods get pods -l "$OURS" -o 'jsonpath={range .items[*]}pod|{.spec.containers[*].resources.requests.cpu}|{.spec.containers[*].resources.requests.memory}|{.spec.containers[*].resources.limits.cpu}|{.spec.containers[*].resources.limits.memory}{"\n"}{end}'
   ask claims get pvc -l "$OURS" -o 'jsonpath={range .items[*]}claim|{.spec.resources.requests.storage}{"\n"}{end}'
+  ask wanted create --dry-run=client -f "$rendered" -o "jsonpath=wanted|{.spec.replicas}|{$of.requests.cpu}|{$of.requests.memory}|{$of.limits.cpu}|{$of.limits.memory}|{.spec.volumeClaimTemplates[*].spec.resources.requests.storage}{\"\\n\"}"
   find_ours "$kinds"
-  short=$({ printf '%s\n' "$pods" "$claims" && printf '%s\n' "$ours" | sed 's/^/object|/' && cat "$rendered"/*.yaml && printf 'quota|%s\n' "$quotas" | sed 's/^\([^q]\)/quota|\1/'; } | awk '
+  short=$({ printf '%s\n' "$pods" "$claims" "$wanted" && printf '%s\n' "$ours" | sed 's/^/object|/' && cat "$rendered"/*.yaml && printf 'quota|%s\n' "$quotas" | sed 's/^\([^q]\)/quota|\1/'; } | awk '
     function quantity(text,  number, unit) {
       number = text + 0
       unit = text
@@ -95,30 +116,31 @@ require_quota() {
       sum["requests.cpu"] += quantity(cpu); sum["requests.memory"] += quantity(memory)
       sum["limits.cpu"] += quantity(limit_cpu); sum["limits.memory"] += quantity(limit_memory)
     }
+    function claim(sum, size) {
+      sum["persistentvolumeclaims"]++; sum["count/persistentvolumeclaims"]++; sum["requests.storage"] += quantity(size)
+    }
     function object(sum, kind, group) { # service, .apps
       sum["count/" kind "s" group]++
       if (kind == "service" || kind == "configmap") sum[kind "s"]++
-    }
-    function value(line, key) { # of {key: value, ...}
-      if (!match(line, key ": *\"?[0-9.]+[A-Za-z]*")) return 0
-      line = substr(line, RSTART, RLENGTH); sub(/.*[: "]/, "", line)
-      return line
     }
     BEGIN {
       factor["m"] = 0.001; factor["k"] = 1000; factor["M"] = 1e6; factor["G"] = 1e9; factor["T"] = 1e12
       factor["Ki"] = 1024; factor["Mi"] = 1024 ^ 2; factor["Gi"] = 1024 ^ 3; factor["Ti"] = 1024 ^ 4
     }
     /^pod\|/ { split($0, p, "|"); add(goes, p[2], p[3], p[4], p[5]) }
-    /^claim\|/ { split($0, p, "|"); goes["persistentvolumeclaims"]++; goes["count/persistentvolumeclaims"]++; goes["requests.storage"] += quantity(p[2]) }
+    /^claim\|/ { split($0, p, "|"); claim(goes, p[2]) }
     /^object\|service\/sandstore-(client|s3)$/ { goes["services.nodeports"]++ }
     /^object\|[a-z]/ { split(substr($0, 8), p, "/"); group = p[1]; sub(/^[a-z]*/, "", group); object(goes, substr(p[1], 1, length(p[1]) - length(group)), group) }
     /^apiVersion:/ { group = $2 ~ /\// ? "." $2 : ""; sub(/\/.*/, "", group) }
     /^kind:/ { object(comes, tolower($2), group) }
-    /nodePort: *[0-9]/ { comes["services.nodeports"]++ }
-    /^  replicas:/ { replicas = $2 }
-    /^ *requests: .*storage/ { comes["persistentvolumeclaims"] += replicas; comes["count/persistentvolumeclaims"] += replicas; comes["requests.storage"] += replicas * quantity(value($0, "storage")); next }
-    /^ *requests:/ { cpu = value($0, "cpu"); memory = value($0, "memory") }
-    /^ *limits:/ { for (i = 0; i < replicas; i++) add(comes, cpu, memory, value($0, "cpu"), value($0, "memory")) }
+    /^  type: (NodePort|LoadBalancer)/ { comes["services.nodeports"]++ }
+    /^wanted\|[0-9]/ {
+      split($0, p, "|")
+      for (i = 0; i < p[2]; i++) {
+        add(comes, p[3], p[4], p[5], p[6])
+        if (p[7] != "") claim(comes, p[7])
+      }
+    }
     /^quota\|/ {
       split($0, q, "|")
       hard = q[3]; gsub(/[{}"]/, "", hard); gsub(/[{}"]/, "", q[4])
@@ -158,7 +180,7 @@ spec:
   securityContext: {runAsNonRoot: true, runAsUser: 10001, seccompProfile: {type: RuntimeDefault}}
   tolerations:
     - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
-  nodeSelector: {sandstore.io/storage: ssd}
+  nodeSelector: {$(! wants_ssd_node || say 'sandstore.io/storage: ssd')}
   containers:
 $(for each in "$image" "$etcd_image"; do pull_container "$each"; done)
 YAML

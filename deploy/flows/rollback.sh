@@ -18,6 +18,7 @@ broken() { # POD REASON
 require_context
 lock k8s-rollback
 require_running
+require_spare_node
 see_settled_set
 if [ "$set_current" != "$set_update" ]; then
   # Half-way: all of the template that most pods have, not only its image.

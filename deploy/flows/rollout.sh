@@ -6,10 +6,20 @@ rolled=   # the pods that this flow has replaced
 # Sets set_... to what the StatefulSet says. set_name is empty where there is none.
 see_set() {
   local seen
-  ask seen get statefulset sandstore --ignore-not-found -o 'jsonpath={.metadata.name}|{.metadata.labels.sandstore\.io/instance}|{.spec.replicas}|{.spec.updateStrategy.rollingUpdate.partition}|{.spec.template.spec.containers[*].image}|{.status.currentRevision}|{.status.updateRevision}|{.metadata.generation}|{.status.observedGeneration}|{.metadata.annotations.sandstore\.io/previous-image}|{.metadata.annotations.sandstore\.io/manifests}'
+  ask seen get statefulset sandstore --ignore-not-found -o 'jsonpath={.metadata.name}|{.metadata.labels.sandstore\.io/instance}|{.spec.replicas}|{.spec.updateStrategy.rollingUpdate.partition}|{.spec.template.spec.containers[*].image}|{.status.currentRevision}|{.status.updateRevision}|{.metadata.generation}|{.status.observedGeneration}|{.metadata.annotations.sandstore\.io/previous-image}|{.metadata.annotations.sandstore\.io/manifests}|{.metadata.annotations.sandstore\.io/choices}'
   # Which of these a flow reads is its own affair.
   # shellcheck disable=SC2034
-  IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests <<<"$seen"
+  IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests set_choices <<<"$seen"
+  : "${set_choices:=ENVIRONMENT=laptop ARCH=amd64 REPLICAS=3}" # applied by hand, or before there was a choice
+  recall REPLICAS
+  node_count=$recalled
+}
+
+# recall NAME: sets recalled to what the deploy chose for it.
+recall() {
+  local pattern=" $1=([^ ]*)"
+  recalled=''
+  if [[ " $set_choices" =~ $pattern ]]; then recalled=${BASH_REMATCH[1]}; fi
 }
 
 # The StatefulSet, once its controller has seen the last change: only then are its revisions those.
@@ -25,21 +35,29 @@ see_settled_set() {
 
 require_running() {
   see_set
-  [ -n "$set_name" ] || die "Sand Store does not run in context $KUBE_CONTEXT" "run: make k8s-deploy PROFILE=$PROFILE"
+  [ -n "$set_name" ] || not_running
   [ -n "$set_instance" ] || die "the StatefulSet sandstore has no label $MARK: it is not ours, or older than the mark" \
     "if it is yours, say so: $kube_words label statefulset/sandstore $MARK=adopted, and its pods, services, claims alike; or deploy anew"
-  [ "$set_replicas" = "$REPLICAS" ] || die "the StatefulSet has $set_replicas replicas, not $REPLICAS: somebody scaled it" \
-    "run: $kube_words scale statefulset sandstore --replicas=$REPLICAS"
+  [ "$set_replicas" = "$node_count" ] || die "the StatefulSet has $set_replicas replicas, not $node_count: somebody scaled it" \
+    "run: $kube_words scale statefulset sandstore --replicas=$node_count"
 }
+
+require_spare_node() {
+  [ "$node_count" -ge 3 ] || [ "${ALLOW_DOWNTIME:-}" = 1 ] ||
+    die "with REPLICAS=$node_count no node can be spared: clients may have to wait while one is replaced" \
+      "a single node that keeps files in memory loses them" "if you mean it, add ALLOW_DOWNTIME=1"
+}
+
+# Of two nodes neither is in a quorum while one is broken: waiting for the other would never end.
+pod_holds_up_the_other() { [ "$node_count" = 2 ] && ! pod_is_ready; }
 
 partition() {
   change patch statefulset sandstore --type=merge -p "{\"spec\":{\"updateStrategy\":{\"rollingUpdate\":{\"partition\":$1}}}}" >"$scratch/patched"
 }
 
 # Held, the controller replaces nothing by itself, and a pod that dies comes back as what it was.
-hold() { partition "$REPLICAS"; }
+hold() { partition "$node_count"; }
 
-all_pods() { local i; for ((i = 0; i < REPLICAS; i++)); do printf 'sandstore-%s ' $i; done; }
 others_of() { all_pods | tr ' ' '\n' | grep -v "^$1\$" | tr '\n' ' '; }
 
 # Sets next to the pod that is replaced next: one that runs nothing, where it comes back right by
@@ -47,7 +65,7 @@ others_of() { all_pods | tr ' ' '\n' | grep -v "^$1\$" | tr '\n' ' '; }
 choose_next() {
   local i stale=''
   next=''
-  for ((i = REPLICAS - 1; i >= 0; i--)); do
+  for ((i = node_count - 1; i >= 0; i--)); do
     look "sandstore-$i"
     [ "$pod_revision" != "$set_update" ] || continue
     stale=${stale:-sandstore-$i}
@@ -92,7 +110,7 @@ replace() {
   look "$pod"
   if ! pod_is_dead; then
     # shellcheck disable=SC2046 # the names are words
-    await_steady "$POD_TIMEOUT" $(others_of "$pod") ||
+    pod_holds_up_the_other || await_steady "$POD_TIMEOUT" $(others_of "$pod") ||
       stop_here "$pod is not replaced, because $missing: another one less could cost the quorum"
   fi
   find_failed_create

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tries the cluster from outside, through the NodePort.
+# Tries the cluster from outside, through the NodePort or the load balancer.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 require_context

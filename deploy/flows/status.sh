@@ -4,14 +4,18 @@ source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/rollout.sh"
 require_context
-find_endpoint
-code=0
-bin/sandstore status --target "$target" --timeout 10 || code=$?
 see_set
+code=69
+if [ -n "$set_name" ]; then
+  find_endpoint
+  code=0
+  bin/sandstore status --target "$target" --timeout 10 || code=$?
+fi
 see_lock
 step "Kubernetes"
 if [ -n "$set_name" ]; then
   say "instance   ${set_instance:-none: not made by a deploy of today}"
+  say "deployed   NAMESPACE=$NAMESPACE $set_choices"
   say "image      $set_image"
   say "before     ${set_previous:-none to roll back to}"
   say "revisions  current $set_current, update $set_update$([ "$set_current" = "$set_update" ] || printf ': a rollout is half-way')"
@@ -22,8 +26,10 @@ if [ -n "$set_name" ]; then
     say "$pod  ${pod_revision:-not there}  ready: ${pod_ready:-no}  restarts: ${pod_restarts:-0}${pod_waiting:+  $pod_waiting}  $pod_image"
   done
 else
-  say "there is no StatefulSet sandstore"
+  say "there is no StatefulSet sandstore in namespace $NAMESPACE"
 fi
+find_elsewhere
+[ -z "$elsewhere" ] || say "$elsewhere"
 [ -z "$lock_holder" ] || say "at work    $lock_flow, by $lock_holder, since $lock_since"
 say ''
 ask wide get pods,pvc -l app=sandstore -o wide

@@ -2,8 +2,7 @@
 # shellcheck shell=bash
 # Seconds in which something must go. A volume with very many files takes its time.
 : "${DESTROY_TIMEOUT:=300}"
-class=sandstore-local-ssd
-kinds=statefulset,deployment,replicaset,service,configmap,secret,serviceaccount,role,rolebinding
+kinds=statefulset,deployment,replicaset,poddisruptionbudget,service,configmap,secret,serviceaccount,role,rolebinding
 
 find_ours() { ask ours get "$1" -l "$OURS" -o name; }
 
@@ -11,11 +10,12 @@ find_ours() { ask ours get "$1" -l "$OURS" -o name; }
 find_volumes() {
   local all claims
   ask claims get pvc -o "jsonpath={range .items[*]}claim|{.metadata.uid}|{.metadata.labels.app}|{.metadata.labels.sandstore\\.io/instance}{\"\\n\"}{end}"
-  ask all get pv -o 'jsonpath={range .items[*]}{.metadata.name}|{.spec.storageClassName}|{.spec.claimRef.namespace}|{.spec.claimRef.name}|{.spec.claimRef.uid}{"\n"}{end}'
-  volumes=$(printf '%s\n' "$claims" "$all" | awk -F'|' -v class="$class" '
+  ask all get pv -o 'jsonpath={range .items[*]}{.metadata.name}|{.spec.storageClassName} {.spec.persistentVolumeReclaimPolicy}|{.spec.claimRef.namespace}|{.spec.claimRef.name}|{.spec.claimRef.uid}{"\n"}{end}'
+  volumes=$(printf '%s\n' "$claims" "$all" | awk -F'|' -v class="$OWN_CLASS" -v namespace="$NAMESPACE" '
     $1 == "claim" { alive[$2] = 1; if ($3 == "sandstore" && $4 != "") ours[$2] = 1; next }
-    $2 != class || $3 != "default" { next }
-    ($5 in ours) || (!($5 in alive) && $4 ~ /^data-(sandstore-[0-9]+|etcd-cluster-0)$/) { print "persistentvolume/" $1 }')
+    $3 != namespace { next }
+    $2 ~ / Retain$/ && $2 != class " Retain" { next } # the deploy takes no such class: somebody else keeps it
+    ($5 in ours) || (!($5 in alive) && $4 ~ /^data-(sandstore-[0-9]+|etcd-cluster-[0-2])$/) { print "persistentvolume/" $1 }')
 }
 
 find_left() { # pods, claims, volumes, services or other objects: sets left
@@ -61,9 +61,9 @@ destroy_storage_class() {
   local users
   find_ours storageclass
   [ -n "$ours" ] || return 0
-  ask users get pvc --all-namespaces -o "jsonpath={range .items[?(@.spec.storageClassName==\"$class\")]}{.metadata.namespace}/{.metadata.name}{\"\\n\"}{end}"
+  ask users get pvc --all-namespaces -o "jsonpath={range .items[?(@.spec.storageClassName==\"$OWN_CLASS\")]}{.metadata.namespace}/{.metadata.name}{\"\\n\"}{end}"
   if [ -n "$users" ]; then
-    class_stays="the StorageClass $class stays, because others use it: $(printf '%s' "$users" | tr '\n' ' ')"
+    class_stays="the StorageClass $OWN_CLASS stays, because others use it: $(printf '%s' "$users" | tr '\n' ' ')"
   else
     change delete storageclass -l "$OURS" --ignore-not-found --wait=false
   fi
@@ -74,7 +74,7 @@ destroy() {
   local before kind what there pods_left services_left claims_left volumes_left
   doing="looking at what there is"
   before='' class_stays='' known="at the beginning"
-  for kind in statefulset deployment service configmap secret serviceaccount role rolebinding storageclass pvc pods; do
+  for kind in statefulset deployment poddisruptionbudget service configmap secret serviceaccount role rolebinding storageclass pvc pods; do
     find_ours $kind
     before=$before$ours${ours:+$'\n'}
   done

@@ -3,6 +3,7 @@
 # it goes on where it was.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
+source "$flows/environment.sh"
 source "$flows/config.sh"
 source "$flows/explain.sh"
 source "$flows/rollout.sh"
@@ -14,7 +15,8 @@ names_its_end=yes
 # its own default, which is what the manifest has (a test compares them).
 require_same_configuration() {
   local live differs
-  render "$set_instance" "$set_image"
+  render_config "$set_instance"
+  find_manifests_sum
   find_standards
   ask live get configmap sandstore-config -o 'jsonpath={.data}'
   differs=$({
@@ -34,8 +36,8 @@ require_same_configuration() {
     "apply it: make k8s-deploy PROFILE=$PROFILE (it wipes); or take it back"
   case $set_manifests in
   '' | by-hand | "$manifests_sum") ;;
-  v2-*) die "the manifests in deploy/k8s are others than those that were deployed, and an update changes code only" \
-    "apply them: make k8s-deploy PROFILE=$PROFILE (it wipes); or take the change back" ;;
+  v2-*) die "the manifests in deploy/k8s and $overlay are others than those that were deployed, and an update changes code only" \
+    "apply them: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes); or take the change back" ;;
   *) say "the manifests are not compared: an earlier release noted of them what cannot be compared" ;;
   esac
 }
@@ -49,7 +51,7 @@ broken() { # POD REASON
     look "$other"
     if pod_is_ready; then serving=$((serving + 1)); fi
   done
-  complain "the rollout is halted: $1 $2. $serving of the $((REPLICAS - 1)) other pods are Ready." \
+  complain "the rollout is halted: $1 $2. $serving of the $((node_count - 1)) other pods are Ready." \
     "its last words: $crash_file" \
     "look:           make k8s-logs-crash POD=$1" \
     "bring the old image back: make k8s-rollback"
@@ -85,15 +87,18 @@ lock k8s-update
 require_running
 ask running get configmap sandstore-config --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
 # shellcheck disable=SC2154 # ask has set it
-[ "$running" = "$profile" ] || die "profile '$running' runs, not '$profile': data of one is nothing to the other" "run: make k8s-deploy PROFILE=$PROFILE (it wipes)"
+[ "$running" = "$profile" ] || die "profile '$running' runs, not '$profile': data of one is nothing to the other" \
+  "update what runs: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE (it wipes)"
+recall_environment
+require_spare_node
 require_same_configuration
 require_all_steady 20
 find_endpoint
 require_primary
 
 doing="building"
-"$flows/build.sh" || { state=refused && exit 1; }
-new=$(cat "target/k8s/$profile.image")
+ARCH=$ARCH "$flows/build.sh" "$scratch/image" || { state=refused && exit 1; }
+new=$(cat "$scratch/image")
 
 # The build took minutes: what was true before it is looked at again.
 doing="looking at the cluster again"

@@ -180,6 +180,7 @@ class BadDayTest {
             "cluster.sh", 5, // call, and who looks at every failure: context, answers, readyz
             "lock.sh", 2, // the lock is given back on the way out: best effort
             "explain.sh", 2, // logs: that they cannot be had is said
+            "config.sh", 1, // kustomize, which asks no cluster
             "deploy.sh", 1, // a table for people
             "logs.sh", 3); // repeated; what fails is said
     Pattern call =

@@ -189,9 +189,9 @@ class FlowsTest {
                 index(calls, "create --dry-run=server"),
                 index(calls, "delete statefulset,"),
                 index(calls, "delete pvc -l app=sandstore,sandstore.io/instance"),
-                index(calls, "apply -f target/k8s/rendered/configmap.yaml"),
-                index(calls, "apply -f target/k8s/rendered/statefulset-etcd.yaml"),
-                index(calls, "apply -f target/k8s/rendered/statefulset-sandstore.yaml")))
+                index(calls, "apply -f target/k8s/rendered/default/configmap.yaml"),
+                index(calls, "apply -f target/k8s/rendered/default/statefulset-etcd.yaml"),
+                index(calls, "apply -f target/k8s/rendered/default/statefulset-sandstore.yaml")))
         .isSorted();
     assertThat(here.images()).containsOnly(StandIns.image(1));
     assertThat(result.output()).contains("Sand Store runs at 192.0.2.7:30080");

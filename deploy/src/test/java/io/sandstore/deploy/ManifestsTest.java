@@ -61,7 +61,7 @@ class ManifestsTest {
     }
   }
 
-  private static URLClassLoader models(String release) throws IOException {
+  static URLClassLoader models(String release) throws IOException {
     try (Stream<Path> jars = Files.list(Path.of("target/kubernetes", release))) {
       List<URL> urls = new ArrayList<>();
       for (Path jar : jars.toList()) {
@@ -72,10 +72,11 @@ class ManifestsTest {
     }
   }
 
-  private static List<String> unknownFields(ClassLoader models, Map<String, Object> manifest)
+  static List<String> unknownFields(ClassLoader models, Map<String, Object> manifest)
       throws Exception {
     String kind = (String) manifest.get("kind");
-    for (String part : List.of("", "apps.", "rbac.", "storage.")) {
+    String version = manifest.get("apiVersion").toString().replace('/', '.') + ".";
+    for (String part : List.of("", "apps.", "rbac.", "storage.", "policy.", version)) {
       Class<?> type;
       try {
         type = models.loadClass("io.fabric8.kubernetes.api.model." + part + kind);

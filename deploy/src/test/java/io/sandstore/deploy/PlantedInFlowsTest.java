@@ -285,7 +285,7 @@ class PlantedInFlowsTest {
         4,
         "anotherServicesNodePortIsFoundBeforeAnythingIsDeleted",
         "was: \"failed\"",
-        edit("preflight", "  refuse_taken_port\n", "")),
+        edit("preflight", "  refuse_taken_port NODE_PORT\n", "")),
     A_QUOTA_IS_FOUND_AFTER_THE_DESTROY(
         4,
         "aQuotaThatLeavesNoRoomIsFoundBeforeAnythingIsDeleted",
@@ -330,16 +330,16 @@ class PlantedInFlowsTest {
         "persistentvolume/shop-volume",
         edit(
             "teardown",
-            "    $2 != class || $3 != \"default\" { next }\n",
-            "    $2 == class { print \"persistentvolume/\" $1; next }\n")),
+            "    $3 != namespace { next }\n",
+            "    index($2, class) { print \"persistentvolume/\" $1; next }\n")),
     ADVICE_NAMES_VOLUMES_OF_OTHERS(
         5,
         "adviceOnFinalizersNamesOnlyWhatIsOurs",
         "not to contain:\n  \"persistentvolume/shop-volume\"",
         edit(
             "teardown",
-            "    $2 != class || $3 != \"default\" { next }\n",
-            "    $2 == class { print \"persistentvolume/\" $1; next }\n")),
+            "    $3 != namespace { next }\n",
+            "    index($2, class) { print \"persistentvolume/\" $1; next }\n")),
     A_STORAGE_CLASS_IS_TAKEN_FROM_OTHERS(
         5,
         "whatBelongsToOthersIsNotTouchedAndNotWaitedFor",

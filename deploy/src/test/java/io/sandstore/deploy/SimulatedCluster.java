@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 
 /**
  * What the flows need of a Kubernetes cluster, with a clock of its own that moves only when it is
- * told to: objects, the controllers of StatefulSets and volumes, and three Raft nodes that are
+ * told to: objects, the controllers of StatefulSets and volumes, and Raft nodes that are
  * Ready only in a quorum. Objects are the maps that manifests are.
  *
  * <p>Nothing here is random and nothing runs by itself: what goes wrong, and when, is the test's.
@@ -104,7 +104,7 @@ final class SimulatedCluster {
             "metadata", object("labels", object("sandstore.io/storage", "ssd")),
             "status",
                 object(
-                    "addresses", List.of(object("type", "InternalIP", "address", "192.0.2.7")))));
+                    "nodeInfo", object("architecture", "amd64"), "addresses", List.of(object("type", "InternalIP", "address", "192.0.2.7")))));
   }
 
   // --- Objects ---
@@ -278,7 +278,8 @@ final class SimulatedCluster {
   }
 
   boolean quorum() {
-    return nodes().filter(this::votes).count() >= 2;
+    int members = get("statefulset", "sandstore").map(set -> (Integer) map(set, "spec").get("replicas")).orElse(3);
+    return nodes().filter(this::votes).count() > members / 2;
   }
 
   private Stream<Map<String, Object>> nodes() {

@@ -9,6 +9,7 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.deploy.SimulatedCluster.Key;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -63,12 +64,15 @@ final class SimulatedKubectl {
           "storageclass", ".storage.k8s.io",
           "lease", ".coordination.k8s.io");
   private static final List<String> CLUSTER_WIDE =
-      List.of("node", "persistentvolume", "storageclass");
+      List.of("node", "namespace", "persistentvolume", "storageclass");
 
   private final SimulatedCluster cluster;
 
   /** What the kubeconfig says: its contexts all lead here. */
   String server = "https://192.0.2.7:6443";
+
+  /** The version in which this cluster has disruption budgets. */
+  String policy = "policy/v1";
 
   SimulatedKubectl(SimulatedCluster cluster) {
     this.cluster = cluster;
@@ -113,6 +117,8 @@ final class SimulatedKubectl {
     try {
       return switch (line.words().getFirst()) {
         case "config" -> Answer.of(server);
+        case "api-versions" -> Answer.of("apps/v1\n" + policy + "\nv1\n");
+        case "kustomize" -> kustomize(line.words().getLast());
         case "get" -> get(line);
         case "apply", "create" -> apply(directory, line);
         case "delete" -> delete(directory, line);
@@ -132,6 +138,16 @@ final class SimulatedKubectl {
     } catch (IllegalArgumentException e) {
       return new Answer(1, "", "error: error executing jsonpath: " + e.getMessage() + "\n");
     }
+  }
+
+  /** This needs no cluster, so the real kubectl does it. */
+  private static Answer kustomize(String overlay) throws IOException {
+    Path errors = Path.of(overlay, "errors");
+    ProcessBuilder builder = new ProcessBuilder("kubectl", "kustomize", overlay);
+    builder.environment().put("KUBECONFIG", "/dev/null");
+    Process kubectl = builder.redirectError(errors.toFile()).start();
+    String output = new String(kubectl.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    return new Answer(kubectl.onExit().join().exitValue(), output, Files.readString(errors));
   }
 
   // --- get ---
@@ -262,7 +278,7 @@ final class SimulatedKubectl {
     boolean create = line.words().getFirst().equals("create");
     String dry = line.option("--dry-run", "none");
     StringBuilder out = new StringBuilder();
-    for (Map<String, Object> manifest : manifests(directory, line)) {
+    for (Map<String, Object> manifest : manifests(directory.resolve(line.option("-f", "")))) {
       String kind = kind((String) manifest.get("kind"));
       Key key = key(kind, text(".metadata.name", manifest));
       Map<String, Object> before = cluster.objects.get(key);
@@ -334,11 +350,10 @@ final class SimulatedKubectl {
     }
   }
 
+  /** Those of a file, or of all files in a directory. */
   @SuppressWarnings("unchecked")
-  private static List<Map<String, Object>> manifests(Path directory, Line line) throws IOException {
+  static List<Map<String, Object>> manifests(Path file) throws IOException {
     List<Map<String, Object>> all = new ArrayList<>();
-    for (String name : line.options().get("-f")) {
-      Path file = directory.resolve(name);
       List<Path> files = List.of(file);
       if (Files.isDirectory(file)) {
         try (var inside = Files.list(file)) {
@@ -353,7 +368,6 @@ final class SimulatedKubectl {
           }
         }
       }
-    }
     return all;
   }
 
@@ -362,7 +376,7 @@ final class SimulatedKubectl {
   private Answer delete(Path directory, Line line) throws IOException {
     List<Map<String, Object>> going = new ArrayList<>();
     if (line.has("-f")) {
-      for (Map<String, Object> manifest : manifests(directory, line)) {
+      for (Map<String, Object> manifest : manifests(directory.resolve(line.option("-f", "")))) {
         String kind = kind((String) manifest.get("kind"));
         Optional.ofNullable(cluster.objects.get(key(kind, text(".metadata.name", manifest))))
             .ifPresent(going::add);

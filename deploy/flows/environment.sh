@@ -1,0 +1,83 @@
+# Where Sand Store runs and how large it is. The deploy chooses, and notes its choices on the StatefulSet; the
+# flows after it read them there. Sourced.
+# shellcheck shell=bash
+CHOICES='ENVIRONMENT ARCH REPLICAS NODE_MB CACHE_MB CPUS CLAIM_GB STORAGE_CLASS NODE_PORT CLIENTS'
+
+# Gives each of CHOICES a value, or ends the flow. Sets overlay, the environment's folder, and choices, as
+# NAME=VALUE words; adds to the profile's settings what follows from them.
+choose_environment() {
+  local name value
+  overlay=deploy/environments/${ENVIRONMENT:=laptop}
+  [[ $ENVIRONMENT =~ ^[a-z0-9-]+$ && -f $overlay/defaults ]] ||
+    die "there is no environment '$ENVIRONMENT'" "environments: $(cd deploy/environments && echo *)"
+  while IFS='=' read -r name value; do
+    case $name in
+    SANDSTORE_*) override "$name" "$value" ;;
+    [A-Z]*) [ -n "${!name:-}" ] || printf -v "$name" '%s' "$value" ;;
+    esac
+  done <"$overlay/defaults"
+  # A port of the machines belongs to one namespace only.
+  [ "$NAMESPACE" = default ] || : "${NODE_PORT:=any}"
+  : "${ARCH:=amd64}" "${REPLICAS:=3}" "${NODE_PORT:=30080}" "${CACHE_MB:=}" "${STORAGE_CLASS:=}" "${CLIENTS:=}"
+  check_choices
+  choices=''
+  for name in $CHOICES; do choices="$choices${choices:+ }$name=${!name}"; done
+  override SANDSTORE_NODES "$REPLICAS"
+  divide_memory
+}
+
+check_choices() {
+  local range='[0-9]{1,3}(\.[0-9]{1,3}){3}/[0-9]{1,2}'
+  require_number REPLICAS 1 7 "how many nodes there are"
+  require_number NODE_MB 256 32768 "a node's memory in MiB"
+  [ -z "$CACHE_MB" ] || require_number CACHE_MB 32 1000000 "a node's memory for blocks in MiB"
+  require_number CPUS 1 256 "how many processors a node may use"
+  require_number CLAIM_GB 1 65536 "a node's volume in GiB"
+  [ "$NODE_PORT" = any ] || require_number NODE_PORT 30000 32767 "the machines' port for clients, or 'any'"
+  [[ $STORAGE_CLASS =~ ^[a-z0-9][a-z0-9.-]*$ ]] ||
+    die "STORAGE_CLASS must name a StorageClass of the cluster, not '$STORAGE_CLASS'" "see: $kube_words get storageclass"
+  if has_load_balancer; then
+    [[ $CLIENTS =~ ^$range(,$range)*$ ]] ||
+      die "CLIENTS must say which addresses may reach the load balancer, not '$CLIENTS'" \
+        "whoever reaches it may read and change everything" "name this computer too: CLIENTS=203.0.113.7/32,10.0.0.0/8"
+  elif [ -n "$CLIENTS" ]; then
+    die "CLIENTS would keep nobody out: environment '$ENVIRONMENT' has no load balancer" "leave it out, and use the machine's firewall"
+  fi
+}
+
+has_load_balancer() { [ -f "$overlay/load-balancer.yaml" ]; }
+
+override() { settings=$(grep -v "^$1=" <<<"$settings")$'\n'$1=$2; }
+
+# Sets pod_mb, and java_options where those of the image do not fit: it is made for 640 MiB and 256 of blocks.
+divide_memory() {
+  local blocks buffers_mb=144 jvm_mb=$((92 + NODE_MB / 16)) compiler=''
+  blocks=$(setting SANDSTORE_MEMORY_MB) # those of a profile that keeps them in memory, on top of all else
+  if [ -n "$blocks" ] && [ -n "$CACHE_MB" ]; then
+    blocks=$CACHE_MB
+    override SANDSTORE_MEMORY_MB "$blocks"
+  fi
+  if [ "$NODE_MB" -lt 512 ]; then
+    # The optimising compiler alone takes tens of MiB while it works.
+    buffers_mb=48 compiler=' -XX:TieredStopAtLevel=1'
+    override SANDSTORE_BUFFERS 2
+  fi
+  pod_mb=$((NODE_MB + ${blocks:-0})) java_options=''
+  if [ "$NODE_MB" != 640 ] || [ "${blocks:-0}" -gt 256 ]; then
+    java_options="-Xmx$((NODE_MB - buffers_mb - jvm_mb))m -Xmn$((NODE_MB / 20))m -XX:MaxDirectMemorySize=$((144 + ${blocks:-0}))m$compiler"
+  fi
+}
+
+# The environment as it was deployed. Other values are refused rather than ignored.
+recall_environment() {
+  local name given
+  for name in $CHOICES; do
+    given=${!name:-}
+    recall "$name"
+    [ -z "$given" ] || [ "$given" = "$recalled" ] ||
+      die "it was deployed with $name=$recalled, and an update cannot make that $given" \
+        "leave $name out; or: make k8s-deploy $name=$given ... (it wipes)" "deployed with: $set_choices"
+    printf -v "$name" '%s' "$recalled"
+  done
+  choose_environment
+}
