@@ -108,10 +108,10 @@ k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, data include
 k8s-deploy: build ## destroy, then a new cluster of the pushed image, tried from outside: ENVIRONMENT=laptop|edge|cloud, NAMESPACE=default; S3=1: gateways, too
 	@deploy/flows/deploy.sh
 
-k8s-update: build ## build, push and roll out under load, one pod at a time
+k8s-update: build ## build, push and roll out code and configuration under load, one pod at a time
 	@deploy/flows/update.sh
 
-k8s-rollback: ## bring back the image from before the last update
+k8s-rollback: ## bring back the image and configuration from before the last update
 	@deploy/flows/rollback.sh
 
 k8s-logs: ## all pods' logs in one stream

@@ -105,14 +105,6 @@ render_config() {
     ' - deploy/k8s/configmap.yaml | sed "s|$MARK: by-hand|$MARK: $1|" >"$rendered/configmap.yaml"
 }
 
-# Sets standards to what each key is where nobody says anything, as KEY=VALUE lines.
-find_standards() {
-  local untuned
-  untuned=$(bin/sandstore profile env --untuned "$PROFILE" 2>"$scratch/profile") ||
-    die "the profile is refused" "$(cat "$scratch/profile")"
-  standards=$({ config_of deploy/k8s/configmap.yaml && printf '%s\n' "$untuned"; } | awk -F= '!($1 in seen) { print; seen[$1] = 1 }')
-}
-
 wants_ssd_node() { grep -q nodeAffinity "$rendered/statefulset-sandstore.yaml"; }
 
 # Sets etcd_image: what the rendered manifest of etcd runs.

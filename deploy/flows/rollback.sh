@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Brings the code back that ran before the last update, or before a rollout that is half-way, whoever began
+# Brings the code and configuration back that ran before the last update, or before a rollout that is half-way, whoever began
 # it: pods that have something else are replaced, one at a time.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
@@ -26,10 +26,10 @@ if [ "$set_current" != "$set_update" ]; then
   hold
   step "rolling back to what ran before this rollout (revision $number)"
   change rollout undo statefulset/sandstore "--to-revision=$number"
-elif [ -n "$set_previous" ] && [ "$set_previous" != "$set_image" ]; then
+elif [ -n "$set_previous" ] && [ "$set_previous $set_previous_config" != "$set_image $set_config" ]; then
   hold
-  step "rolling back to $set_previous"
-  change set image statefulset/sandstore "sandstore=$set_previous"
+  step "rolling back to $set_previous with $set_previous_config"
+  set_template "$set_previous" "$set_previous_config"
 elif [ -z "$set_previous" ] && [ "$set_partition" = 0 ]; then
   see_pods
   choose_next
@@ -38,6 +38,6 @@ fi
 roll_out
 see_set
 update_gateway "$set_image"
-change annotate statefulset sandstore sandstore.io/previous-image- >"$scratch/annotated"
+change annotate statefulset sandstore sandstore.io/previous-image- sandstore.io/previous-config- >"$scratch/annotated"
 say "all pods run $set_image"
-state=rolled-back
+state='rolled-back'

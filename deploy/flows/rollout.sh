@@ -6,10 +6,11 @@ rolled=   # the pods that this flow has replaced
 # Sets set_... to what the StatefulSet says. set_name is empty where there is none.
 see_set() {
   local seen
-  ask seen get statefulset sandstore --ignore-not-found -o 'jsonpath={.metadata.name}|{.metadata.labels.sandstore\.io/instance}|{.spec.replicas}|{.spec.updateStrategy.rollingUpdate.partition}|{.spec.template.spec.containers[*].image}|{.status.currentRevision}|{.status.updateRevision}|{.metadata.generation}|{.status.observedGeneration}|{.metadata.annotations.sandstore\.io/previous-image}|{.metadata.annotations.sandstore\.io/manifests}|{.metadata.annotations.sandstore\.io/choices}'
+  ask seen get statefulset sandstore --ignore-not-found -o 'jsonpath={.metadata.name}|{.metadata.labels.sandstore\.io/instance}|{.spec.replicas}|{.spec.updateStrategy.rollingUpdate.partition}|{.spec.template.spec.containers[*].image}|{.status.currentRevision}|{.status.updateRevision}|{.metadata.generation}|{.status.observedGeneration}|{.metadata.annotations.sandstore\.io/previous-image}|{.metadata.annotations.sandstore\.io/manifests}|{.metadata.annotations.sandstore\.io/choices}|{.spec.template.spec.containers[*].envFrom[0].configMapRef.name}|{.metadata.annotations.sandstore\.io/previous-config}'
   # Which of these a flow reads is its own affair.
   # shellcheck disable=SC2034
-  IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests set_choices <<<"$seen"
+  IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests set_choices set_config set_previous_config <<<"$seen"
+  : "${set_previous_config:=$set_config}"
   : "${set_choices:=ENVIRONMENT=laptop ARCH=amd64 REPLICAS=3}" # applied by hand, or before there was a choice
   recall REPLICAS
   node_count=$recalled
@@ -57,6 +58,13 @@ partition() {
 
 # Held, the controller replaces nothing by itself, and a pod that dies comes back as what it was.
 hold() { partition "$node_count"; }
+
+# set_template IMAGE CONFIGMAP: under the hold, so that no pod starts with the one and without the other.
+set_template() {
+  change set image statefulset/sandstore "sandstore=$1"
+  [ "$2" = "$set_config" ] || change patch statefulset sandstore --type=json \
+    -p "[{\"op\":\"replace\",\"path\":\"/spec/template/spec/containers/0/envFrom/0/configMapRef/name\",\"value\":\"$2\"}]"
+}
 
 others_of() { all_pods | tr ' ' '\n' | grep -v "^$1\$" | tr '\n' ' '; }
 

@@ -17,6 +17,7 @@ if [ -n "$set_name" ]; then
   say "instance   ${set_instance:-none: not made by a deploy of today}"
   say "deployed   NAMESPACE=$NAMESPACE $set_choices"
   say "image      $set_image"
+  say "ConfigMap  $set_config"
   say "before     ${set_previous:-none to roll back to}"
   say "revisions  current $set_current, update $set_update$([ "$set_current" = "$set_update" ] || printf ': a rollout is half-way')"
   say "partition  $set_partition$([ "$set_partition" = 0 ] || printf ': no pod below it is replaced')"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Flow 4: new code, one pod at a time, and not one further than the first that does not work. Interrupted,
-# it goes on where it was.
+# Flow 4: new code and configuration, one pod at a time, and not one further than the first that does not work.
+# Interrupted, it goes on where it was.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/environment.sh"
@@ -10,33 +10,67 @@ source "$flows/rollout.sh"
 source "$flows/gateway.sh"
 names_its_end=yes
 
-# An update is code. Configuration that would silently not be applied is refused by name. A key that came with
-# the new code stays out of the cluster, whose old code would not know it: the new code then runs with
-# its own default, which is what the manifest has (a test compares them).
-require_same_configuration() {
-  local live differs
+# why_fixed KEY: why it cannot change while the cluster runs; nothing if it can. A profile's settings can: they are no
+# part of what data remembers (docs/profiles.md).
+why_fixed() {
+  case ${1#SANDSTORE_} in
+  PROFILE_PARTS) say "the data was written by these parts" ;;
+  DATA_DIR) say "the data lies there" ;;
+  NODES | MEMBERS | DISCOVERY | SERVICE | ADDRESS) say "the members were counted and named by it" ;;
+  ETCD | ETCD_PREFIX) say "what etcd knows of this cluster lies there" ;;
+  CERTS) say "nodes with and without certificates do not talk to each other" ;;
+  LISTEN | HTTP | POD_LABEL) say "the Services and probes rely on it" ;;
+  MEMORY_MB | BUFFERS) say "the pods' memory was laid out for it" ;;
+  esac
+}
+
+# Sets differs to the keys that change, and new_config to the ConfigMap that the pods are to have. What runs is
+# never edited: a pod that restarts with the old code still finds the old values, and so does a rollback.
+compare_configuration() {
+  local live line reason fixed=''
   render_config "$set_instance"
-  find_manifests_sum
-  find_standards
-  ask live get configmap sandstore-config -o 'jsonpath={.data}'
+  ask live get configmap "$set_config" -o 'jsonpath={.data}'
   differs=$({
     # One JSON object of texts. A quote within one has a backslash before it, which no value here has.
     printf '%s\n' "$live" | { grep -oE '"SANDSTORE_[A-Z0-9_]*":"[^"]*"' || true; } | sed 's/^"/live=/; s/":"/=/; s/"$//'
-    printf '%s\n' "$standards" | sed 's/^/base=/'
     config_of "$rendered/configmap.yaml" | sed 's/^/here=/'
   } | awk '
     { from = substr($0, 1, 4); key = substr($0, 6); value = key; sub(/=.*/, "", key); sub(/^[^=]*=/, "", value) }
     from == "live" { live[key] = value; next }
-    from == "base" { base[key] = value; next }
     { here[key] = value }
-    !(key in live) { if (value != base[key]) printf "%s: runs without it, here it is \"%s\"\n", key, value; next }
+    !(key in live) { if (value != "") printf "%s: runs without it, here it is \"%s\"\n", key, value; next }
     live[key] != value { printf "%s: runs with \"%s\", here it is \"%s\"\n", key, live[key], value }
     END { for (key in live) if (!(key in here)) printf "%s: runs with \"%s\", here there is no such key\n", key, live[key] }')
-  [ -z "$differs" ] || die "the configuration is another one than what runs, and an update changes code only" "$differs" \
-    "apply it: make k8s-deploy PROFILE=$PROFILE (it wipes); or take it back"
+  new_config=$set_config
+  [ -n "$differs" ] || return 0
+  while read -r line; do
+    reason=$(why_fixed "${line%%:*}")
+    [ -z "$reason" ] || fixed=$fixed${fixed:+$'\n'}"$line; but $reason"
+  done <<<"$differs"
+  [ -z "$fixed" ] || die "this configuration cannot change while the cluster runs" "$fixed" \
+    "take it back; or apply it: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes)"
+  new_config=sandstore-config-$(config_of "$rendered/configmap.yaml" | cksum | cut -d' ' -f1)
+  { sed "s/^  name: sandstore-config/  name: $new_config/" "$rendered/configmap.yaml" && say 'immutable: true'; } >"$scratch/config.yaml"
+  call apply --dry-run=server -f "$scratch/config.yaml" || die "the cluster would not take the new ConfigMap" "$refusal"
+}
+
+# All but the one that runs and the one that a rollback needs.
+remove_old_configuration() {
+  local names name
+  ask names get configmap -l "$OURS" -o 'jsonpath={.items[*].metadata.name}'
+  for name in $names; do
+    case $name in
+    "$set_config" | "$set_previous_config") ;;
+    sandstore-config*) change delete configmap "$name" --ignore-not-found ;;
+    esac
+  done
+}
+
+require_same_manifests() {
+  find_manifests_sum
   case $set_manifests in
   '' | by-hand | "$manifests_sum") ;;
-  v2-*) die "the manifests in deploy/k8s and $overlay are others than those that were deployed, and an update changes code only" \
+  v2-*) die "the manifests in deploy/k8s and $overlay are others than those that were deployed, and an update changes code and configuration only" \
     "apply them: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes); or take the change back" ;;
   *) say "the manifests are not compared: an earlier release noted of them what cannot be compared" ;;
   esac
@@ -54,7 +88,7 @@ broken() { # POD REASON
   complain "the rollout is halted: $1 $2. $serving of the $((node_count - 1)) other pods are Ready." \
     "its last words: $crash_file" \
     "look:           make k8s-logs-crash POD=$1" \
-    "bring the old image back: make k8s-rollback"
+    "bring back what ran before: make k8s-rollback"
   state=halted
   exit 1
 }
@@ -85,13 +119,14 @@ read_profile
 require_context
 lock k8s-update
 require_running
-ask running get configmap sandstore-config --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
+ask running get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
 # shellcheck disable=SC2154 # ask has set it
 [ "$running" = "$profile" ] || die "profile '$running' runs, not '$profile': data of one is nothing to the other" \
   "update what runs: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE (it wipes)"
 recall_environment
 require_spare_node
-require_same_configuration
+require_same_manifests
+compare_configuration
 require_all_steady 20
 find_endpoint
 require_primary
@@ -109,25 +144,31 @@ see_settled_set
 # After a rollback that was interrupted the StatefulSet is right, and pods are not.
 see_pods
 choose_next
-if [ "$new" = "$set_image" ] && [ "$set_current" = "$set_update" ] && [ -z "$next" ]; then
+if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set_update" ] && [ -z "$next" ]; then
   partition 0
   update_gateway "$new"
-  say "the pods run this very image: nothing to do"
+  say "the pods run this very image and configuration: nothing to do"
   state=updated
   exit 0
 fi
 
 step "rolling out $new"
+if [ -n "$differs" ]; then
+  say "$differs"
+  change apply -f "$scratch/config.yaml"
+fi
 # Nothing is replaced yet: a partition left over from an earlier halt, or none, would decide else.
 hold
-if [ "$set_current" = "$set_update" ] && [ "$new" != "$set_image" ]; then
+if [ "$set_current" = "$set_update" ] && [ "$new $new_config" != "$set_image $set_config" ]; then
   # What a rollback brings back. While a rollout is half-way it stays what it was before that began.
-  change annotate statefulset sandstore --overwrite "sandstore.io/previous-image=$set_image" >"$scratch/annotated"
+  change annotate statefulset sandstore --overwrite "sandstore.io/previous-image=$set_image" \
+    "sandstore.io/previous-config=$set_config" >"$scratch/annotated"
 fi
-change set image statefulset/sandstore "sandstore=$new"
+set_template "$new" "$new_config"
 roll_out
 see_set
 [ "$set_image" = "$new" ] || die "somebody changed the image to $set_image meanwhile"
+remove_old_configuration
 update_gateway "$new"
 say "all pods run $new"
 state=updated

@@ -281,11 +281,9 @@ final class ProfileCommand {
       },
       mixinStandardHelpOptions = true)
   int env(
-      @Parameters(paramLabel = "PROFILE", description = OR_FILE) String name,
-      @Option(names = "--untuned", description = "with the defaults of before its tuning")
-          boolean untuned) {
+      @Parameters(paramLabel = "PROFILE", description = OR_FILE) String name) {
     Profile profile = Profile.named(name);
-    NodeConfig.environment(untuned ? untuned(profile) : profile)
+    NodeConfig.environment(profile)
         .forEach((key, value) -> System.out.println(key + "=" + value));
     return ExitCode.DONE.number();
   }

@@ -163,7 +163,6 @@ class ProfileCommandTest {
     Profile read = Profile.named(file.toString());
     assertThat(config.profile().id()).isEqualTo(read.id());
     assertThat(config.settings().values()).containsEntry("SANDSTORE_ELECTION_MS", 1_500_000_000L);
-    assertThat(done("env", "--untuned", file)).contains("SANDSTORE_ELECTION_MS=700\n");
     assertThat(done("env", "raft"))
         .contains("SANDSTORE_PROFILE=raft\n", "SANDSTORE_PROFILE_PARTS=\n");
   }

@@ -1220,75 +1220,74 @@ class BadDayTest {
 
   // --- 10. Configuration ---
 
+  /** What each node's pod would be told if it started now. */
+  private List<String> valuesOf(String key) {
+    return cluster
+        .all("pod")
+        .filter(pod -> text(".metadata.labels.component", pod).equals("node"))
+        .map(pod -> text(".spec.containers[0].envFrom[0].configMapRef.name", pod))
+        .map(name -> text(".data." + key, cluster.get("configmap", name).orElseThrow()))
+        .toList();
+  }
+
   @Test
-  void anUpdateWithOtherConfigurationNamesTheKeys() throws Exception {
-    in(here.flow("deploy", profile()), "deployed");
-    here.pushed = 2;
-    here.calls.clear();
-    Result result = in(here.flow("update", profile("SANDSTORE_SLOW_MS = 77")), "refused");
-    assertThat(result.output())
-        .contains("SANDSTORE_SLOW_MS: runs with \"1000\", here it is \"77\"", "k8s-deploy");
+  void whatDataDependsOnIsRefusedWithTheReason() throws Exception {
+    deployed();
+    edit("deploy/k8s/configmap.yaml", "/data/sandstore", "/data/other");
+    edit("deploy/k8s/configmap.yaml", "SANDSTORE_ADDRESS: \"\"", "SANDSTORE_ADDRESS: here:1");
+    assertThat(in(here.flow("update"), "refused").output())
+        .contains(
+            "SANDSTORE_ADDRESS: runs with \"\", here it is \"here:1\"",
+            "here it is \"/data/other\"; but the data lies there",
+            "k8s-deploy");
     assertThat(here.calls).noneMatch(call -> call.startsWith("docker build "));
   }
 
-  /**
-   * What runs has no such key, and the node's default is what the manifest says (ManifestsTest).
-   */
   @Test
-  void aReleaseWithOneMoreKeyAtItsDefaultIsRolledOut() throws Exception {
-    in(here.flow("deploy"), "deployed");
-    anotherKey();
-    here.pushed = 2;
-    in(here.flow("update"), "updated");
-    assertThat(here.images()).containsExactly(StandIns.image(2));
-    assertThat(cluster.get("configmap", "sandstore-config").toString())
-        .as("what the release before would not know, after a rollback")
-        .doesNotContain("SANDSTORE_ANOTHER");
-    here.pushed = 3;
-    in(here.flow("update"), "updated");
-    in(here.flow("rollback"), "rolled-back");
-  }
-
-  /**
-   * A key that the release before did not have: of any node, and of a profile's parts, which the
-   * manifest does not know.
-   */
-  @ParameterizedTest
-  @ValueSource(strings = {"SANDSTORE_SLOW_MS", "SANDSTORE_ELECTION_MS"})
-  void anotherKeyWithAValueOfItsOwnIsNamed(String key) throws Exception {
-    if (key.equals("SANDSTORE_ELECTION_MS")) {
-      edit("deploy/k8s/configmap.yaml", "  " + key + ": \"700\"\n", "");
-    }
+  void otherConfigurationAloneIsRolledOutAndBack() throws Exception {
     in(here.flow("deploy", profile()), "deployed");
-    map(cluster.get("configmap", "sandstore-config").orElseThrow(), "data").remove(key);
-    here.pushed = 2;
-    assertThat(in(here.flow("update", profile(key + " = 877")), "refused").output())
-        .contains(key + ": runs without it, here it is \"877\"", "k8s-deploy");
-    in(here.flow("update", profile()), "updated");
+    assertThat(in(here.flow("update", profile("SANDSTORE_SLOW_MS = 77")), "updated").output())
+        .contains("SANDSTORE_SLOW_MS: runs with \"1000\", here it is \"77\"");
+    in(here.flow("update", profile("SANDSTORE_SLOW_MS = 88")), "updated");
+    assertThat(valuesOf("SANDSTORE_SLOW_MS")).containsOnly("88");
+    assertThat(cluster.all("configmap")).as("this one and the one before").hasSize(2);
+    assertThat(here.flow("update", profile("SANDSTORE_SLOW_MS = 88")).output()).contains("nothing to do");
+    in(here.flow("rollback"), "rolled-back");
+    assertThat(valuesOf("SANDSTORE_SLOW_MS")).as("after the rollback").containsOnly("77");
   }
 
-  /** Empty is a value: it is not what the release before lacks. */
   @Test
-  void aKeyThatIsEmptyWhereItRunsIsCompared() throws Exception {
-    in(here.flow("deploy"), "deployed");
-    edit("deploy/k8s/configmap.yaml", "SANDSTORE_ADDRESS: \"\"", "SANDSTORE_ADDRESS: here:1");
-    here.pushed = 2;
-    assertThat(in(here.flow("update"), "refused").output())
-        .contains("SANDSTORE_ADDRESS: runs with \"\", here it is \"here:1\"");
+  void configurationWaitsForTheQuorumAndGoesOnWhereItWas() throws Exception {
+    deployed();
+    edit("deploy/k8s/configmap.yaml", "LOG_LEVEL: INFO", "LOG_LEVEL: WARN");
+    here.before =
+        call -> {
+          if (replaced().size() == 1 && cluster.saysReady("sandstore-2")) {
+            cluster.away("sandstore-0", 3_600_000);
+          }
+        };
+    in(here.flow("update", "POD_TIMEOUT=20"), "halted");
+    assertThat(valuesOf("SANDSTORE_LOG_LEVEL")).containsExactly("INFO", "INFO", "WARN");
+    here.before = call -> {};
+    cluster.away("sandstore-0", 0);
+    in(here.flow("update"), "updated");
+    assertThat(valuesOf("SANDSTORE_LOG_LEVEL")).containsOnly("WARN");
+    assertThat(replaced()).hasSize(3);
   }
 
-  /** The new code would refuse it, and halt the rollout at its first pod. */
+  /** A node refuses a key that it does not know. */
   @Test
-  void aKeyThatIsNoMoreIsNamed() throws Exception {
-    in(here.flow("deploy"), "deployed");
-    edit("deploy/k8s/configmap.yaml", "  SANDSTORE_BUFFERS: \"6\"\n", "");
+  void eachReleaseGetsItsOwnKeys() throws Exception {
+    deployed();
+    edit("deploy/k8s/configmap.yaml", "SANDSTORE_SQUASH: none", "SANDSTORE_ANOTHER: new");
     here.pushed = 2;
-    assertThat(in(here.flow("update"), "refused").output())
-        .contains("SANDSTORE_BUFFERS: runs with \"6\", here there is no such key", "k8s-deploy");
-  }
-
-  private void anotherKey() throws Exception {
-    edit("deploy/k8s/configmap.yaml", "\ndata:\n", "\ndata:\n  SANDSTORE_ANOTHER: \"7\"\n");
+    cluster.images.put(StandIns.image(2), Image.CRASHES);
+    assertThat(in(here.flow("update"), "halted").output())
+        .contains("SANDSTORE_ANOTHER: runs without it", "here there is no such key");
+    assertThat(valuesOf("SANDSTORE_ANOTHER")).containsExactly("", "", "new");
+    assertThat(valuesOf("SANDSTORE_SQUASH")).containsExactly("none", "none", "");
+    in(here.flow("rollback"), "rolled-back");
+    assertThat(valuesOf("SANDSTORE_ANOTHER")).containsOnly("");
   }
 
   @Test

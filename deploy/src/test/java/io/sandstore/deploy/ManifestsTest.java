@@ -120,12 +120,8 @@ class ManifestsTest {
         .contains("SANDSTORE_NAME", "metadata.name");
   }
 
-  /**
-   * An update leaves a new key out of the cluster, whose pods of before would not know it: so it
-   * has the node's default here, and the cluster runs with what the manifest says all the same.
-   */
   @Test
-  void whatANewKeyIsSetToIsTheNodesDefault() throws Exception {
+  void theConfigMapKeepsTheNodesDefaults() throws Exception {
     Map<String, String> standard = NodeConfig.values(Map.of());
     Set<String> others = new TreeSet<>();
     environment()
@@ -136,7 +132,7 @@ class ManifestsTest {
               }
             });
     assertThat(others)
-        .as("set to something else since before there was an update: no key can be added")
+        .as("only what a pod needs otherwise")
         .isSubsetOf(
             "SANDSTORE_NAME",
             "SANDSTORE_LISTEN",

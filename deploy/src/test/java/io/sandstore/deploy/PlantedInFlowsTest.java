@@ -196,7 +196,7 @@ class PlantedInFlowsTest {
         "element(s) not found",
         edit(
             "update",
-            "if [ \"$set_current\" = \"$set_update\" ] && [ \"$new\" != \"$set_image\" ]; then",
+            "if [ \"$set_current\" = \"$set_update\" ] && [ \"$new $new_config\" != \"$set_image $set_config\" ]; then",
             "if true; then")),
     STATUS_HIDES_THE_PARTITION(
         3,
@@ -276,11 +276,6 @@ class PlantedInFlowsTest {
         "keysThatAProfileDoesNotHaveAreNotInItsConfigMap",
         "SANDSTORE_HEARTBEAT_MS",
         edit("config", "    END { for (i = 1;", "    END { for (i = n + 1;")),
-    A_NEW_KEY_OF_A_PROFILE_IS_ALWAYS_AT_ITS_DEFAULT(
-        10,
-        "anotherKeyWithAValueOfItsOwnIsNamed[1]",
-        "was: \"updated\"",
-        edit("config", "profile env --untuned \"$PROFILE\"", "profile env \"$PROFILE\"")),
     ANOTHERS_NODE_PORT_IS_FOUND_AFTER_THE_DESTROY(
         4,
         "anotherServicesNodePortIsFoundBeforeAnythingIsDeleted",
@@ -604,43 +599,22 @@ class PlantedInFlowsTest {
         "aLockOfAnotherComputerIsTakenOverOnlyWhenSomebodySaysSo",
         "to contain:\n  \"at work",
         edit("status", "[ -z \"$lock_holder\" ] || say", "[ -z \"$lock_holder\" ] || :")),
-    OTHER_CONFIGURATION_IS_SILENTLY_NOT_APPLIED(
-        10,
-        "anUpdateWithOtherConfigurationNamesTheKeys",
-        "all pods run",
-        edit("update", "  [ -z \"$differs\" ] || die", "  true || die")),
-    OTHER_CONFIGURATION_IS_REFUSED_WITHOUT_ITS_KEYS(
-        10,
-        "anUpdateWithOtherConfigurationNamesTheKeys",
-        "could not find:\n  [\"SANDSTORE_SLOW_MS",
-        edit("update", "changes code only\" \"$differs\" \\", "changes code only\" \\")),
+    WHAT_DATA_DEPENDS_ON_IS_ROLLED_OUT(10, "whatDataDependsOnIsRefusedWithTheReason", "all pods run",
+        edit("update", "  [ -z \"$fixed\" ] || die", "  true || die")),
+    OTHER_CONFIGURATION_IS_SILENTLY_NOT_APPLIED(10, "otherConfigurationAloneIsRolledOutAndBack", "[\"88\"]",
+        edit("update", "set_template \"$new\" \"$new_config\"", "set_template \"$new\" \"$set_config\"")),
+    A_ROLLBACK_KEEPS_THE_NEW_CONFIGURATION(10, "otherConfigurationAloneIsRolledOutAndBack", "after the rollback",
+        edit("rollback", "\"$set_previous_config\"", "\"$set_config\"")),
     OTHER_MANIFESTS_ARE_SILENTLY_NOT_APPLIED(
         10,
         "anUpdateWithOtherManifestsIsRefused",
         "all pods run",
         edit("update", "  '' | by-hand | \"$manifests_sum\") ;;", "  *) ;;")),
-    A_NEW_KEY_NEEDS_A_WIPE(
-        10,
-        "aReleaseWithOneMoreKeyAtItsDefaultIsRolledOut",
-        "was: \"refused\"",
-        edit("update", "if (value != base[key]) printf", "printf")),
-    A_NEW_KEYS_OWN_VALUE_IS_SILENTLY_NOT_APPLIED(
-        10,
-        "anotherKeyWithAValueOfItsOwnIsNamed",
-        "all pods run",
-        edit(
-            "update",
-            "if (value != base[key]) printf \"%s: runs without it, here it is \\\"%s\\\"\\n\", key, value; next",
-            "next")),
-    AN_EMPTY_VALUE_IS_NONE(
-        10,
-        "aKeyThatIsEmptyWhereItRunsIsCompared",
-        "all pods run",
+    A_NEW_KEY_IS_OVERLOOKED(10, "eachReleaseGetsItsOwnKeys", "could not find:\n  [\"SANDSTORE_ANOTHER",
+        edit("update", "if (value != \"\") printf", "if (0) printf")),
+    AN_EMPTY_VALUE_IS_NONE(10, "whatDataDependsOnIsRefusedWithTheReason", "could not find:\n  [\"SANDSTORE_ADDRESS",
         edit("update", "\":\"[^\"]*\"' ||", "\":\"[^\"]+\"' ||")),
-    A_KEY_THAT_IS_NO_MORE_HALTS_THE_ROLLOUT(
-        10,
-        "aKeyThatIsNoMoreIsNamed",
-        "all pods run",
+    A_KEY_THAT_IS_NO_MORE_IS_OVERLOOKED(10, "eachReleaseGetsItsOwnKeys", "could not find:\n  [\"here there is no such key",
         edit("update", "if (!(key in here)) printf", "if (0) printf")),
     A_COMMENT_NEEDS_A_WIPE(
         10,

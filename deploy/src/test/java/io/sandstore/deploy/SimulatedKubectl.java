@@ -457,14 +457,16 @@ final class SimulatedKubectl {
         });
   }
 
+  @SuppressWarnings("unchecked")
   private static void jsonPatch(Map<String, Object> object, List<Map<String, Object>> steps) {
     for (boolean testing : new boolean[] {true, false}) {
       for (Map<String, Object> step : steps) {
         String[] path = ((String) step.get("path")).substring(1).split("/");
-        Map<String, Object> at = object;
+        Object parent = object;
         for (String part : Arrays.asList(path).subList(0, path.length - 1)) {
-          at = map(at, part.replace("~1", "/").replace("~0", "~"));
+          parent = parent instanceof List<?> list ? list.get(Integer.parseInt(part)) : map((Map<String, Object>) parent, part.replace("~1", "/").replace("~0", "~"));
         }
+        Map<String, Object> at = (Map<String, Object>) parent;
         String last = path[path.length - 1].replace("~1", "/").replace("~0", "~");
         boolean test = step.get("op").equals("test");
         if (testing && test && !Objects.equals(at.get(last), step.get("value"))) {

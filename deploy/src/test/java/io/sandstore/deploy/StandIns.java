@@ -391,16 +391,13 @@ final class StandIns implements AutoCloseable {
     return new Answer(leads ? 0 : 69, "NODE ADDRESS ROLE READY\n", "");
   }
 
-  /** As the command does: {@code profile env [--untuned] PROFILE}. */
+  /** As the command does: {@code profile env PROFILE}. */
   private static Answer profile(Path directory, List<String> arguments) {
     String name = arguments.getLast();
     try {
       Profile profile =
           Profile.named(
               Profile.isFile(name) ? directory.resolve(name).normalize().toString() : name);
-      if (arguments.contains("--untuned")) {
-        profile = Profile.of("untuned", profile.line());
-      }
       StringBuilder lines = new StringBuilder();
       NodeConfig.environment(profile)
           .forEach((key, value) -> lines.append(key).append('=').append(value).append('\n'));
