@@ -54,9 +54,10 @@ COPY extensions extensions
 RUN --mount=type=cache,target=/root/.m2 $BUILD -am -pl cli
 
 FROM --platform=$TARGETOS/$TARGETARCH eclipse-temurin:25-jdk AS runtime
+# The JDK's own archive is made with the native access that a node has: else each start logs errors about it.
 RUN jlink --output /opt/jre --strip-java-debug-attributes --no-header-files --no-man-pages --compress zip-6 \
     --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.unsupported,jdk.jcmd,jdk.jfr \
-    && /opt/jre/bin/java -XX:+UseCompactObjectHeaders -XX:+UseG1GC -Xshare:dump
+    && /opt/jre/bin/java -XX:+UseCompactObjectHeaders -XX:+UseG1GC --enable-native-access=ALL-UNNAMED -Xshare:dump
 COPY --from=build /src/cli/target/lib /opt/sandstore
 COPY --from=build /src/extensions /opt/sandstore/extensions
 ARG PROFILE
@@ -85,8 +86,8 @@ USER 10001:10001
 EXPOSE 9070 9080
 # 364 MiB of heap for a million files and 144 MiB of buffers; with what a JVM takes besides they fit
 # into 640 MiB. A profile that keeps blocks in memory takes SANDSTORE_MEMORY_MB more, which 'make
-# k8s-deploy' adds to the pod's limit, up to 256: for more of it, run the image with another entrypoint
-# that raises MaxDirectMemorySize. The thresholds are ten times the standard: what only a start
+# k8s-deploy' adds to the pod's limit. For more than 256 of it, and for other sizes of a node, the
+# deploy sets _JAVA_OPTIONS. The thresholds are ten times the standard: what only a start
 # needs is not worth the slow compiler.
 ENTRYPOINT ["/opt/jre/bin/java", "-Xmx364m", "-Xmn32m", "-XX:MetaspaceSize=64m", \
   "-XX:MaxDirectMemorySize=400m", \
