@@ -2,6 +2,7 @@
 # Flow 1: builds the image of a profile and pushes it. Never touches the cluster.
 # build.sh [FILE]: where to note what was pushed.
 source "$(dirname "$0")/lib.sh"
+: "${BUILD_TIMEOUT:=3600}"
 
 # The registry's credentials are there: it answers without any, or docker has some that it accepts.
 require_login() {
@@ -13,7 +14,7 @@ require_login() {
   fi
   if grep -qE '"(credsStore|credHelpers)"' "$config" 2>/dev/null || grep -qF "\"${host:-https://index.docker.io/v1/}\"" "$config" 2>/dev/null; then
     # shellcheck disable=SC2086 # no host: the default registry
-    docker login $host </dev/null >/dev/null 2>&1 && return
+    within QUERY_TIMEOUT docker login $host >/dev/null 2>&1 && return
   fi
   die "not logged in to the registry of $REGISTRY_URL; run: docker login${host:+ $host}"
 }
@@ -31,13 +32,13 @@ find_tag
 mkdir -p target/k8s
 step "building $tag"
 # shellcheck disable=SC2086 # the flags are words
-DOCKER_BUILDKIT=1 docker build --platform "linux/$ARCH" \
+DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \
   --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
   ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
   die "the image was not built; the cluster was not touched (all of it: target/k8s/build.log)"
 
 step "pushing $tag"
-docker push "$tag" 2>&1 | tee target/k8s/push.log "$scratch/pushed" ||
+within BUILD_TIMEOUT docker push "$tag" 2>&1 | tee target/k8s/push.log "$scratch/pushed" ||
   die "the image was not pushed; the cluster was not touched (all of it: target/k8s/push.log)"
 digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' "$scratch/pushed" | tail -1)
 [ -n "$digest" ] || die "docker push named no digest (target/k8s/push.log)"

@@ -6,7 +6,7 @@
 # their answers into variables: in a $(...) or a pipe, 'exit' would end a subshell only.
 # shellcheck shell=bash
 source "$flows/lock.sh"
-: "${QUERY_TIMEOUT:=60}" "${NAMESPACE:=default}"
+: "${NAMESPACE:=default}"
 
 # Every call of kubectl names its context: nothing ever uses the current one.
 kube() { kubectl --context="$KUBE_CONTEXT" --namespace="$NAMESPACE" --request-timeout=15s "$@"; }

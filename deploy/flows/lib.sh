@@ -8,6 +8,7 @@ cd "$flows/../.."
 : "${KUBE_CONTEXT:=minikube-laptop}"
 : "${PROFILE:=raft}"
 : "${ALLOW_LOCAL_CLUSTER:=}"
+: "${QUERY_TIMEOUT:=60}"
 profile=$(basename "$PROFILE" .conf) # its name
 
 say() { printf '%s\n' "$*"; }
@@ -105,9 +106,24 @@ require_registry() {
     "for example: make $1 PROFILE=$PROFILE REGISTRY_URL=<registry>/<you>"
 }
 
+# within LIMIT COMMAND...: ends it, with all that it started, after the seconds in the variable LIMIT. In perl,
+# because macOS has no timeout(1).
+within() {
+  perl -e '
+    my ($limit, $seconds, @command) = @ARGV;
+    my $child = fork // die "fork: $!\n";
+    if (!$child) { setpgrp; exec @command or exit 127 }
+    $SIG{$_} = sub { kill TERM => -$child; exit 130 } for qw(INT TERM HUP);
+    $SIG{ALRM} = sub { kill KILL => -$child; die "@command[0, 1] did not end in $seconds s; if it is only slow, raise $limit\n" };
+    alarm $seconds;
+    waitpid $child, 0;
+    exit($? ? $? >> 8 || 1 : 0)' "$1" "${!1}" "${@:2}" </dev/null
+}
+
 require_docker() {
   command -v docker >/dev/null || die "docker is not installed"
-  docker info >/dev/null 2>&1 || die "the Docker daemon does not answer: start Docker (docker info says why)"
+  command -v perl >/dev/null || die "perl is not installed"
+  within QUERY_TIMEOUT docker info >/dev/null 2>&1 || die "the Docker daemon does not answer: start Docker (docker info says why)"
 }
 
 # Sets tag. Each architecture has its own, so that a build for one box does not replace another's image.
@@ -125,7 +141,7 @@ find_pushed_image() {
   local tag answer digest
   find_tag
   # A registry that is away says nothing of its images, and one that refuses may have none to show.
-  answer=$(docker buildx imagetools inspect "$tag" 2>&1) || {
+  answer=$(within QUERY_TIMEOUT docker buildx imagetools inspect "$tag" 2>&1) || {
     case $answer in
     *'not found'* | *'manifest unknown'*) ;;
     *) die "the registry does not say what $tag is" "$answer" \

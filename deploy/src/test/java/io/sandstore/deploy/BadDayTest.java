@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -223,6 +224,24 @@ class BadDayTest {
     in(here.flow("update"), "updated");
     in(here.flow("destroy"), "destroyed");
     assertThat(here.ours()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "info, QUERY_TIMEOUT=1, the Docker daemon does not answer",
+    "build, BUILD_TIMEOUT=1, 'docker build did not end in 1 s; if it is only slow, raise BUILD_TIMEOUT'"
+  })
+  void aDockerThatHangsIsNotWaitedForForever(String verb, String limit, String words)
+      throws Exception {
+    // In a process of its own, as Docker's plug-ins are.
+    Files.writeString(
+        here.repository.resolve("programs/docker"),
+        "#!/bin/sh\n[ $1 != " + verb + " ] || /bin/sleep 120\nexit 0\n");
+    Process build = here.startFlow("build", limit);
+    assertThat(build.waitFor(LIMIT)).as("the flow ends").isTrue();
+    Result result = StandIns.finish(build);
+    assertThat(result.output()).contains(words);
+    assertThat(result.code()).isNotZero();
   }
 
   // --- 2. Updates and the quorum ---
@@ -1251,7 +1270,8 @@ class BadDayTest {
     in(here.flow("update", profile("SANDSTORE_SLOW_MS = 88")), "updated");
     assertThat(valuesOf("SANDSTORE_SLOW_MS")).containsOnly("88");
     assertThat(cluster.all("configmap")).as("this one and the one before").hasSize(2);
-    assertThat(here.flow("update", profile("SANDSTORE_SLOW_MS = 88")).output()).contains("nothing to do");
+    assertThat(here.flow("update", profile("SANDSTORE_SLOW_MS = 88")).output())
+        .contains("nothing to do");
     in(here.flow("rollback"), "rolled-back");
     assertThat(valuesOf("SANDSTORE_SLOW_MS")).as("after the rollback").containsOnly("77");
   }
