@@ -12,7 +12,7 @@ PROFILE ?= raft
 export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS
 
 .PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim linted jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
-	k8s-rollback k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e
+	k8s-rollback k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 
 help: ## this list
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
@@ -138,9 +138,13 @@ compose-down: build ## stop what compose-up started, volumes included
 parity: build ## Kubernetes against Docker Compose on this computer, in turns; wipes both
 	@deploy/flows/parity.sh
 
+ON_CLUSTER := $(MVN) verify -pl deploy -am -Dspotless.check.skip -Dsurefire.failIfNoSpecifiedTests=false -Dtest.groups=cluster -Dtest.excluded=none
+
 e2e: build ## all flows and sad paths on the cluster of KUBE_CONTEXT, which they wipe; needs REGISTRY_URL
-	$(MVN) verify -pl deploy -am -Dspotless.check.skip -Dtest=KubernetesTest -Dsurefire.failIfNoSpecifiedTests=false \
-	  -Dtest.groups=cluster -Dtest.excluded=none
+	$(ON_CLUSTER) -Dtest=KubernetesTest
+
+e2e-environments: build ## every profile and environment on that cluster, two namespaces at a time; needs REGISTRY_URL
+	$(ON_CLUSTER) -Dtest='$(or $(TEST),EnvironmentsOnKubernetesTest)'
 
 # 'make build' leaves Error Prone out: what it compiled is compiled again before it counts as checked.
 linted:

@@ -280,11 +280,9 @@ final class ProfileCommand {
         "Prints a profile as the variables of a node's environment: for an env file, or a ConfigMap."
       },
       mixinStandardHelpOptions = true)
-  int env(
-      @Parameters(paramLabel = "PROFILE", description = OR_FILE) String name) {
+  int env(@Parameters(paramLabel = "PROFILE", description = OR_FILE) String name) {
     Profile profile = Profile.named(name);
-    NodeConfig.environment(profile)
-        .forEach((key, value) -> System.out.println(key + "=" + value));
+    NodeConfig.environment(profile).forEach((key, value) -> System.out.println(key + "=" + value));
     return ExitCode.DONE.number();
   }
 

@@ -26,7 +26,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("slow")
 class EnvironmentsTest {
 
-  private static final String CLOUD = "ENVIRONMENT=cloud STORAGE_CLASS=fast CLIENTS=192.0.2.0/24,10.0.0.0/8";
+  private static final String CLOUD =
+      "ENVIRONMENT=cloud STORAGE_CLASS=fast CLIENTS=192.0.2.0/24,10.0.0.0/8";
   private static final String POD = ".spec.template.spec";
   private static final String CONTAINER = POD + ".containers[0]";
 
@@ -68,7 +69,8 @@ class EnvironmentsTest {
 
   @ParameterizedTest
   @CsvSource({"1.20, policy/v1beta1", "newest, policy/v1"})
-  void everyProfileInEveryEnvironmentIsKnownToKubernetesAndToTheNode(String release, String policy) throws Exception {
+  void everyProfileInEveryEnvironmentIsKnownToKubernetesAndToTheNode(String release, String policy)
+      throws Exception {
     here.kubectl.policy = policy;
     // In the way, so that each deploy ends as soon as its manifests are written.
     cluster.put("service", "default", "etcd-cluster", object());
@@ -76,8 +78,10 @@ class EnvironmentsTest {
       for (String profile : Profile.names()) {
         for (String environment : List.of("ENVIRONMENT=laptop", "ENVIRONMENT=edge", CLOUD)) {
           String variables = environment + " PROFILE=" + profile;
-          assertThat(run("deploy", variables, "refused")).containsAnyOf("no deploy made", "label it");
-          List<Map<String, Object>> manifests = SimulatedKubectl.manifests(here.repository.resolve("target/k8s/rendered/default"));
+          assertThat(run("deploy", variables, "refused"))
+              .containsAnyOf("no deploy made", "label it");
+          List<Map<String, Object>> manifests =
+              SimulatedKubectl.manifests(here.repository.resolve("target/k8s/rendered/default"));
           assertThat(manifests).hasSize(environment.equals(CLOUD) ? 11 : 10);
           Map<String, String> node = new TreeMap<>(Map.of("SANDSTORE_NAME", "sandstore-0"));
           for (Map<String, Object> manifest : manifests) {
@@ -96,13 +100,17 @@ class EnvironmentsTest {
   @Test
   void anEdgeBoxIsSmallAndLaterFlowsRememberWhatWasChosen() throws Exception {
     map(map(machine(), "status"), "nodeInfo").put("architecture", "arm64");
-    run("deploy", "ENVIRONMENT=edge ARCH=arm64 REPLICAS=4 CLAIM_GB=7 NODE_PORT=30123 S3=1", "deployed");
+    run(
+        "deploy",
+        "ENVIRONMENT=edge ARCH=arm64 REPLICAS=4 CLAIM_GB=7 NODE_PORT=30123 S3=1",
+        "deployed");
     assertThat(ofNodes(CONTAINER + ".resources.limits.memory")).isEqualTo("256Mi");
     assertThat(ofNodes(CONTAINER + ".env")).contains("-Xmx100m", "SANDSTORE_NAME");
     assertThat(ofNodes(CONTAINER + ".startupProbe")).contains("/livez");
     assertThat(field("persistentvolumeclaim", "data-sandstore-3", ".spec")).contains("7Gi");
     assertThat(field("role", "sandstore", ".rules")).contains("sandstore-3");
-    assertThat(field("deployment", "sandstore-s3", CONTAINER)).contains(",sandstore-3.sandstore-headless:9070");
+    assertThat(field("deployment", "sandstore-s3", CONTAINER))
+        .contains(",sandstore-3.sandstore-headless:9070");
     assertThat(field("configmap", "sandstore-config", ".data.SANDSTORE_NODES")).isEqualTo("4");
 
     here.pushed = 2;
@@ -137,12 +145,18 @@ class EnvironmentsTest {
                 .put("loadBalancer", object("ingress", List.of(object("hostname", "lb.invalid"))));
           }
         };
-    assertThat(run("deploy", CLOUD, "deployed")).contains("3 of 3 pods of etcd-cluster", "runs at lb.invalid:9070");
-    assertThat(field("service", "sandstore-client", ".spec")).contains("[\"192.0.2.0/24\",\"10.0.0.0/8\"]").doesNotContain("nodePort");
+    assertThat(run("deploy", CLOUD, "deployed"))
+        .contains("3 of 3 pods of etcd-cluster", "runs at lb.invalid:9070");
+    assertThat(field("service", "sandstore-client", ".spec"))
+        .contains("[\"192.0.2.0/24\",\"10.0.0.0/8\"]")
+        .doesNotContain("nodePort");
     assertThat(ofNodes(POD + ".topologySpreadConstraints")).contains("/hostname", "/zone");
-    assertThat(field("configmap", "sandstore-config", ".data.SANDSTORE_ETCD")).contains("etcd-cluster-2");
+    assertThat(field("configmap", "sandstore-config", ".data.SANDSTORE_ETCD"))
+        .contains("etcd-cluster-2");
     assertThat(cluster.all("poddisruptionbudget")).hasSize(2);
-    assertThat(cluster.all("persistentvolume").map(v -> text(".spec.storageClassName", v))).hasSize(6).containsOnly("fast");
+    assertThat(cluster.all("persistentvolume").map(v -> text(".spec.storageClassName", v)))
+        .hasSize(6)
+        .containsOnly("fast");
 
     cluster.wipingMs = 8_000;
     run("destroy", "", "destroyed");
@@ -154,7 +168,8 @@ class EnvironmentsTest {
   @Test
   void everyCallAndAllAdviceNameTheNamespace() throws Exception {
     here.broken.add("sandstore smoke");
-    assertThat(run("deploy", "ENVIRONMENT=edge NAMESPACE=second", "failed")).contains("namespace/second created", "make k8s-status NAMESPACE=second");
+    assertThat(run("deploy", "ENVIRONMENT=edge NAMESPACE=second", "failed"))
+        .contains("namespace/second created", "make k8s-status NAMESPACE=second");
     assertThat(field("rolebinding", "sandstore", ".subjects[0].namespace")).isEqualTo("second");
     assertThat(field("service", "sandstore-client", ".spec")).doesNotContain("nodePort");
     assertThat(here.kubectlCalls())
@@ -164,8 +179,10 @@ class EnvironmentsTest {
 
   @Test
   void whoeverForgetsTheNamespaceIsToldWhereItRuns() throws Exception {
-    Map<String, Object> labels = object("app", "sandstore", "component", "node", "sandstore.io/instance", "other");
-    cluster.put("statefulset", "second", "sandstore-foreign", object("metadata", object("labels", labels)));
+    Map<String, Object> labels =
+        object("app", "sandstore", "component", "node", "sandstore.io/instance", "other");
+    cluster.put(
+        "statefulset", "second", "sandstore-foreign", object("metadata", object("labels", labels)));
     for (String flow : List.of("update", "rollback", "status", "smoke", "destroy")) {
       assertThat(here.flow(flow).output()).as(flow).contains("add: NAMESPACE=second");
     }
@@ -191,14 +208,19 @@ class EnvironmentsTest {
         "ENVIRONMENT=cloud STORAGE_CLASS=fast | CLIENTS must say",
         CLOUD + " S3=1 | deploy without S3=1"
       })
-  void whatCannotWorkIsRefusedBeforeAnythingChanges(String variables, String words) throws Exception {
+  void whatCannotWorkIsRefusedBeforeAnythingChanges(String variables, String words)
+      throws Exception {
     assertThat(run("deploy", variables, "refused")).contains(words);
     assertThat(cluster.history).isEmpty();
   }
 
   @Test
   void aQuotaIsHeldAgainstWhatTheOverlayAsksFor() throws Exception {
-    cluster.put("resourcequota", "default", "few", object("status", object("hard", object("pods", "5"), "used", object("pods", "0"))));
+    cluster.put(
+        "resourcequota",
+        "default",
+        "few",
+        object("status", object("hard", object("pods", "5"), "used", object("pods", "0"))));
     assertThat(run("deploy", CLOUD, "refused")).contains("Sand Store needs 6");
   }
 

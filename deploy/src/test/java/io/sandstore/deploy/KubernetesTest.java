@@ -6,7 +6,6 @@ import com.sun.net.httpserver.HttpServer;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.wire.ClusterStatus;
-import io.sandstore.wire.NodeStatus;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
@@ -64,10 +63,8 @@ class KubernetesTest {
     assertThat(here.kubectl("get", "nodes", "-l", "sandstore.io/storage=ssd", "-o", "name"))
         .as("kubectl label node <node> sandstore.io/storage=ssd")
         .isNotEmpty();
-    String address =
-        here.field("nodes", "{.items[0].status.addresses[?(@.type==\"InternalIP\")].address}");
     String given = System.getenv().getOrDefault("ENDPOINT", "");
-    endpoint = given.isEmpty() ? address + ":30080" : given;
+    endpoint = given.isEmpty() ? here.machine() + ":30080" : given;
   }
 
   @AfterAll
@@ -98,13 +95,8 @@ class KubernetesTest {
         .isEqualTo(
             "etcd-cluster-0=Running sandstore-0=Running sandstore-1=Running sandstore-2=Running");
     for (String pod : PODS) {
-      assertThat(ready(pod)).as(pod).isTrue();
+      assertThat(here.ready(pod)).as(pod).isTrue();
     }
-  }
-
-  private boolean ready(String pod) throws Exception {
-    return here.field("pod/" + pod, "{.status.conditions[?(@.type==\"Ready\")].status}")
-        .equals("True");
   }
 
   @Test
@@ -114,22 +106,11 @@ class KubernetesTest {
         "the primary is the only entry",
         MINUTES,
         () -> {
-          String primary = primary();
+          String primary = Load.primary(endpoint);
           return here.field(
                   "endpoints/sandstore-client", "{.subsets[*].addresses[*].targetRef.name}")
               .equals(primary);
         });
-  }
-
-  private String primary() throws Exception {
-    try (SandstoreClient client = Load.connect(endpoint)) {
-      return client.status().getNodesList().stream()
-          .map(ClusterStatus.Entry::getStatus)
-          .filter(s -> !s.getName().isEmpty() && s.getPrimary().equals(s.getName()))
-          .map(NodeStatus::getName)
-          .findFirst()
-          .orElse("");
-    }
   }
 
   // --- What is refused leaves the cluster as it is ---
@@ -253,7 +234,7 @@ class KubernetesTest {
     try (Load load = new Load(endpoint, "/deleted-pod")) {
       load.awaitMore(20, MINUTES);
       here.kubectl("delete", "pod", pod, "--wait=true");
-      Shell.await(pod + " is back", MINUTES, () -> ready(pod));
+      Shell.await(pod + " is back", MINUTES, () -> here.ready(pod));
       load.awaitMore(20, MINUTES);
       load.verify();
     }
@@ -263,14 +244,15 @@ class KubernetesTest {
   @Test
   @Order(11)
   void thePrimaryIsKilledAndWritesGoOn() throws Exception {
-    String primary = primary();
+    String primary = Load.primary(endpoint);
     try (Load load = new Load(endpoint, "/killed-primary")) {
       load.awaitMore(50, MINUTES);
       long killed = System.nanoTime();
       here.kubectl("delete", "pod", primary, "--grace-period=0", "--force", "--wait=false");
-      Shell.await("another leads", MINUTES, () -> !List.of("", primary).contains(primary()));
+      Shell.await(
+          "another leads", MINUTES, () -> !List.of("", primary).contains(Load.primary(endpoint)));
       load.awaitMore(50, MINUTES);
-      Shell.await(primary + " is back", MINUTES, () -> ready(primary));
+      Shell.await(primary + " is back", MINUTES, () -> here.ready(primary));
       note(
           "longest time without an acknowledged write, primary's pod killed: %d ms",
           load.longestGapMillis(killed));
@@ -297,12 +279,12 @@ class KubernetesTest {
       load.awaitMore(20, MINUTES);
       here.kubectl("delete", "pod", "etcd-cluster-0", "--grace-period=0", "--force");
       load.awaitMore(50, MINUTES);
-      Shell.await("etcd is back", MINUTES, () -> ready("etcd-cluster-0"));
+      Shell.await("etcd is back", MINUTES, () -> here.ready("etcd-cluster-0"));
       load.awaitMore(20, MINUTES);
       load.verify();
     }
     for (String pod : PODS) {
-      assertThat(ready(pod)).isTrue();
+      assertThat(here.ready(pod)).isTrue();
     }
     here.kubectl("exec", "etcd-cluster-0", "--", "etcdctl", "version");
     Shell.await(
@@ -373,7 +355,7 @@ class KubernetesTest {
     try {
       Shell.await("three prefixes", MINUTES, () -> prefixes(output) == 3);
       here.kubectl("delete", "pod", PODS.get(2), "--wait=true");
-      Shell.await(PODS.get(2) + " is back", MINUTES, () -> ready(PODS.get(2)));
+      Shell.await(PODS.get(2) + " is back", MINUTES, () -> here.ready(PODS.get(2)));
       Shell.await(
           "the new pod's log is in the stream",
           MINUTES,
@@ -421,7 +403,7 @@ class KubernetesTest {
               here.field("statefulset/sandstore", "{.spec.updateStrategy.rollingUpdate.partition}"))
           .isEqualTo("3");
       for (String pod : PODS.subList(0, 2)) {
-        assertThat(ready(pod)).isTrue();
+        assertThat(here.ready(pod)).isTrue();
         assertThat(here.field("pod/" + pod, "{.spec.containers[0].image}")).isEqualTo(image);
       }
       load.awaitMore(50, MINUTES);
@@ -524,7 +506,7 @@ class KubernetesTest {
     String image = here.field("pod/sandstore-0", "{.spec.containers[0].image}");
     newer.make("k8s-rollback").fails("sandstore-2 does not start", "nothing further is replaced");
     for (String pod : PODS.subList(0, 2)) {
-      assertThat(ready(pod)).as(pod).isTrue();
+      assertThat(here.ready(pod)).as(pod).isTrue();
       assertThat(here.field("pod/" + pod, "{.spec.containers[0].image}")).isEqualTo(image);
     }
     Shell.await(
@@ -588,7 +570,7 @@ class KubernetesTest {
             here.tryKubectl("logs", "sandstore-0").output().contains("no cluster can be founded"));
     here.kubectl("apply", "-f", "deploy/k8s/statefulset-etcd.yaml");
     for (String pod : PODS) {
-      Shell.await(pod + " is ready", MINUTES, () -> ready(pod));
+      Shell.await(pod + " is ready", MINUTES, () -> here.ready(pod));
       assertThat(here.field("pod/" + pod, "{.status.containerStatuses[0].restartCount}"))
           .isEqualTo("0");
     }
@@ -606,7 +588,7 @@ class KubernetesTest {
     greedy
         .make("k8s-deploy")
         .fails("only 0 of 3 nodes", "Insufficient cpu", "Insufficient memory", "SSD has room");
-    assertThat(ready("etcd-cluster-0")).isTrue();
+    assertThat(here.ready("etcd-cluster-0")).isTrue();
   }
 
   @Test

@@ -7,6 +7,8 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -35,9 +37,15 @@ final class Load implements AutoCloseable {
   private final List<Long> times = Collections.synchronizedList(new ArrayList<>());
   private final List<Thread> threads = new ArrayList<>();
   private final SandstoreClient client;
+  private final Duration pause;
   private volatile boolean running = true;
 
   Load(String endpoint, String directory) throws IOException {
+    this(endpoint, directory, PAUSE);
+  }
+
+  Load(String endpoint, String directory, Duration pause) throws IOException {
+    this.pause = pause;
     client = connect(endpoint);
     client.mkdir(directory, 0755);
     for (int i = 0; i < WRITERS; i++) {
@@ -53,6 +61,18 @@ final class Load implements AutoCloseable {
         JvmHost.create(16), ClientConfig.of(endpoint).withTimeout(Duration.ofSeconds(60)));
   }
 
+  /** The node that calls itself so; empty if none does. */
+  static String primary(String endpoint) throws Exception {
+    try (SandstoreClient client = connect(endpoint)) {
+      return client.status().getNodesList().stream()
+          .map(ClusterStatus.Entry::getStatus)
+          .filter(s -> !s.getName().isEmpty() && s.getPrimary().equals(s.getName()))
+          .map(NodeStatus::getName)
+          .findFirst()
+          .orElse("");
+    }
+  }
+
   private void write(String directory, int writer) {
     for (int i = 0; running; i++) {
       // Mostly small files, which travel in the log; now and then one whose bytes are a block.
@@ -63,7 +83,7 @@ final class Load implements AutoCloseable {
         out.fsync();
         acknowledged.add(file);
         times.add(System.nanoTime());
-        Thread.sleep(PAUSE);
+        Thread.sleep(pause);
       } catch (IOException e) {
         errors.add(e);
       } catch (InterruptedException e) {

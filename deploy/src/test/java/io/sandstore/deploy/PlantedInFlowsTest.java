@@ -599,22 +599,43 @@ class PlantedInFlowsTest {
         "aLockOfAnotherComputerIsTakenOverOnlyWhenSomebodySaysSo",
         "to contain:\n  \"at work",
         edit("status", "[ -z \"$lock_holder\" ] || say", "[ -z \"$lock_holder\" ] || :")),
-    WHAT_DATA_DEPENDS_ON_IS_ROLLED_OUT(10, "whatDataDependsOnIsRefusedWithTheReason", "all pods run",
+    WHAT_DATA_DEPENDS_ON_IS_ROLLED_OUT(
+        10,
+        "whatDataDependsOnIsRefusedWithTheReason",
+        "all pods run",
         edit("update", "  [ -z \"$fixed\" ] || die", "  true || die")),
-    OTHER_CONFIGURATION_IS_SILENTLY_NOT_APPLIED(10, "otherConfigurationAloneIsRolledOutAndBack", "[\"88\"]",
-        edit("update", "set_template \"$new\" \"$new_config\"", "set_template \"$new\" \"$set_config\"")),
-    A_ROLLBACK_KEEPS_THE_NEW_CONFIGURATION(10, "otherConfigurationAloneIsRolledOutAndBack", "after the rollback",
+    OTHER_CONFIGURATION_IS_SILENTLY_NOT_APPLIED(
+        10,
+        "otherConfigurationAloneIsRolledOutAndBack",
+        "[\"88\"]",
+        edit(
+            "update",
+            "set_template \"$new\" \"$new_config\"",
+            "set_template \"$new\" \"$set_config\"")),
+    A_ROLLBACK_KEEPS_THE_NEW_CONFIGURATION(
+        10,
+        "otherConfigurationAloneIsRolledOutAndBack",
+        "after the rollback",
         edit("rollback", "\"$set_previous_config\"", "\"$set_config\"")),
     OTHER_MANIFESTS_ARE_SILENTLY_NOT_APPLIED(
         10,
         "anUpdateWithOtherManifestsIsRefused",
         "all pods run",
         edit("update", "  '' | by-hand | \"$manifests_sum\") ;;", "  *) ;;")),
-    A_NEW_KEY_IS_OVERLOOKED(10, "eachReleaseGetsItsOwnKeys", "could not find:\n  [\"SANDSTORE_ANOTHER",
+    A_NEW_KEY_IS_OVERLOOKED(
+        10,
+        "eachReleaseGetsItsOwnKeys",
+        "could not find:\n  [\"SANDSTORE_ANOTHER",
         edit("update", "if (value != \"\") printf", "if (0) printf")),
-    AN_EMPTY_VALUE_IS_NONE(10, "whatDataDependsOnIsRefusedWithTheReason", "could not find:\n  [\"SANDSTORE_ADDRESS",
+    AN_EMPTY_VALUE_IS_NONE(
+        10,
+        "whatDataDependsOnIsRefusedWithTheReason",
+        "could not find:\n  [\"SANDSTORE_ADDRESS",
         edit("update", "\":\"[^\"]*\"' ||", "\":\"[^\"]+\"' ||")),
-    A_KEY_THAT_IS_NO_MORE_IS_OVERLOOKED(10, "eachReleaseGetsItsOwnKeys", "could not find:\n  [\"here there is no such key",
+    A_KEY_THAT_IS_NO_MORE_IS_OVERLOOKED(
+        10,
+        "eachReleaseGetsItsOwnKeys",
+        "could not find:\n  [\"here there is no such key",
         edit("update", "if (!(key in here)) printf", "if (0) printf")),
     A_COMMENT_NEEDS_A_WIPE(
         10,

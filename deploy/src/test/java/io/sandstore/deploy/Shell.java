@@ -52,13 +52,26 @@ record Shell(Path checkout, Map<String, String> environment) {
 
   Result tryKubectl(String... words) throws Exception {
     List<String> command =
-        new ArrayList<>(List.of("kubectl", "--context=" + CONTEXT, "--namespace=default"));
+        new ArrayList<>(
+            List.of(
+                "kubectl",
+                "--context=" + CONTEXT,
+                "--namespace=" + environment.getOrDefault("NAMESPACE", "default")));
     command.addAll(Arrays.asList(words));
     return run(Duration.ofMinutes(3), command);
   }
 
   String field(String object, String path) throws Exception {
     return tryKubectl("get", object, "-o", "jsonpath=" + path).output.strip();
+  }
+
+  boolean ready(String pod) throws Exception {
+    return field("pod/" + pod, "{.status.conditions[?(@.type==\"Ready\")].status}").equals("True");
+  }
+
+  /** The address of the cluster's first machine. */
+  String machine() throws Exception {
+    return field("nodes", "{.items[0].status.addresses[?(@.type==\"InternalIP\")].address}");
   }
 
   Process start(List<String> command, Path output) throws IOException {

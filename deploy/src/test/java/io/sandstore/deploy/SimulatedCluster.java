@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 
 /**
  * What the flows need of a Kubernetes cluster, with a clock of its own that moves only when it is
- * told to: objects, the controllers of StatefulSets and volumes, and Raft nodes that are
- * Ready only in a quorum. Objects are the maps that manifests are.
+ * told to: objects, the controllers of StatefulSets and volumes, and Raft nodes that are Ready only
+ * in a quorum. Objects are the maps that manifests are.
  *
  * <p>Nothing here is random and nothing runs by itself: what goes wrong, and when, is the test's.
  */
@@ -104,7 +104,10 @@ final class SimulatedCluster {
             "metadata", object("labels", object("sandstore.io/storage", "ssd")),
             "status",
                 object(
-                    "nodeInfo", object("architecture", "amd64"), "addresses", List.of(object("type", "InternalIP", "address", "192.0.2.7")))));
+                    "nodeInfo",
+                    object("architecture", "amd64"),
+                    "addresses",
+                    List.of(object("type", "InternalIP", "address", "192.0.2.7")))));
   }
 
   // --- Objects ---
@@ -278,7 +281,10 @@ final class SimulatedCluster {
   }
 
   boolean quorum() {
-    int members = get("statefulset", "sandstore").map(set -> (Integer) map(set, "spec").get("replicas")).orElse(3);
+    int members =
+        get("statefulset", "sandstore")
+            .map(set -> (Integer) map(set, "spec").get("replicas"))
+            .orElse(3);
     return nodes().filter(this::votes).count() > members / 2;
   }
 

@@ -354,20 +354,20 @@ final class SimulatedKubectl {
   @SuppressWarnings("unchecked")
   static List<Map<String, Object>> manifests(Path file) throws IOException {
     List<Map<String, Object>> all = new ArrayList<>();
-      List<Path> files = List.of(file);
-      if (Files.isDirectory(file)) {
-        try (var inside = Files.list(file)) {
-          files = inside.filter(f -> f.toString().endsWith(".yaml")).sorted().toList();
+    List<Path> files = List.of(file);
+    if (Files.isDirectory(file)) {
+      try (var inside = Files.list(file)) {
+        files = inside.filter(f -> f.toString().endsWith(".yaml")).sorted().toList();
+      }
+    }
+    for (Path each : files) {
+      Load load = new Load(LoadSettings.builder().build());
+      for (Object document : load.loadAllFromString(Files.readString(each))) {
+        if (document != null) {
+          all.add((Map<String, Object>) document);
         }
       }
-      for (Path each : files) {
-        Load load = new Load(LoadSettings.builder().build());
-        for (Object document : load.loadAllFromString(Files.readString(each))) {
-          if (document != null) {
-            all.add((Map<String, Object>) document);
-          }
-        }
-      }
+    }
     return all;
   }
 
@@ -464,7 +464,10 @@ final class SimulatedKubectl {
         String[] path = ((String) step.get("path")).substring(1).split("/");
         Object parent = object;
         for (String part : Arrays.asList(path).subList(0, path.length - 1)) {
-          parent = parent instanceof List<?> list ? list.get(Integer.parseInt(part)) : map((Map<String, Object>) parent, part.replace("~1", "/").replace("~0", "~"));
+          parent =
+              parent instanceof List<?> list
+                  ? list.get(Integer.parseInt(part))
+                  : map((Map<String, Object>) parent, part.replace("~1", "/").replace("~0", "~"));
         }
         Map<String, Object> at = (Map<String, Object>) parent;
         String last = path[path.length - 1].replace("~1", "/").replace("~0", "~");

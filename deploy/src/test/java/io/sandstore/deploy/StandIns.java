@@ -111,7 +111,15 @@ final class StandIns implements AutoCloseable {
   StandIns(Path repository) throws IOException {
     this.repository = repository;
     for (String part :
-        List.of("deploy/flows", "deploy/k8s", "deploy/s3", "deploy/docker", "deploy/environments/laptop", "deploy/environments/edge", "deploy/environments/cloud", "profiles")) {
+        List.of(
+            "deploy/flows",
+            "deploy/k8s",
+            "deploy/s3",
+            "deploy/docker",
+            "deploy/environments/laptop",
+            "deploy/environments/edge",
+            "deploy/environments/cloud",
+            "profiles")) {
       Files.createDirectories(repository.resolve(part));
       try (Stream<Path> files = Files.list(ManifestsTest.ROOT.resolve(part))) {
         for (Path file : files.filter(Files::isRegularFile).toList()) {
@@ -186,7 +194,10 @@ final class StandIns implements AutoCloseable {
                 "KUBE_CONTEXT",
                 "PROFILE",
                 "ALLOW_LOCAL_CLUSTER",
-                "ENDPOINT", "ENVIRONMENT", "NAMESPACE", "ARCH",
+                "ENDPOINT",
+                "ENVIRONMENT",
+                "NAMESPACE",
+                "ARCH",
                 "ETCD_IMAGE"));
     env.put("PATH", repository.resolve("programs") + ":" + env.get("PATH"));
     env.put("STAND_INS", String.valueOf(server.getLocalPort()));
