@@ -122,7 +122,7 @@ require_running
 ask running get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
 # shellcheck disable=SC2154 # ask has set it
 [ "$running" = "$profile" ] || die "profile '$running' runs, not '$profile': data of one is nothing to the other" \
-  "update what runs: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE (it wipes)"
+  "update what runs: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes)"
 recall_environment
 require_spare_node
 require_same_manifests

@@ -32,6 +32,7 @@ import org.snakeyaml.engine.v2.api.LoadSettings;
 class ManifestsTest {
 
   static final Path ROOT = Path.of("").toAbsolutePath().getParent();
+  private static final ObjectMapper JSON = new ObjectMapper();
   private static final Path MANIFESTS = ROOT.resolve("deploy/k8s");
 
   // --- The schemas of the oldest and the newest Kubernetes ---
@@ -84,7 +85,7 @@ class ManifestsTest {
         continue;
       }
       List<String> unknown = new ArrayList<>();
-      collectUnknown(new ObjectMapper().convertValue(manifest, type), unknown);
+      collectUnknown(JSON.convertValue(manifest, type), unknown);
       return unknown;
     }
     throw new AssertionError("no such kind: " + kind);

@@ -467,7 +467,9 @@ final class SimulatedKubectl {
           parent =
               parent instanceof List<?> list
                   ? list.get(Integer.parseInt(part))
-                  : map((Map<String, Object>) parent, part.replace("~1", "/").replace("~0", "~"));
+                  : ((Map<String, Object>) parent)
+                      .computeIfAbsent(
+                          part.replace("~1", "/").replace("~0", "~"), name -> object());
         }
         Map<String, Object> at = (Map<String, Object>) parent;
         String last = path[path.length - 1].replace("~1", "/").replace("~0", "~");
