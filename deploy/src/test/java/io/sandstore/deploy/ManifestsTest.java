@@ -32,6 +32,7 @@ import org.snakeyaml.engine.v2.api.LoadSettings;
 class ManifestsTest {
 
   static final Path ROOT = Path.of("").toAbsolutePath().getParent();
+  private static final ObjectMapper JSON = new ObjectMapper();
   private static final Path MANIFESTS = ROOT.resolve("deploy/k8s");
 
   // --- The schemas of the oldest and the newest Kubernetes ---
@@ -61,7 +62,7 @@ class ManifestsTest {
     }
   }
 
-  private static URLClassLoader models(String release) throws IOException {
+  static URLClassLoader models(String release) throws IOException {
     try (Stream<Path> jars = Files.list(Path.of("target/kubernetes", release))) {
       List<URL> urls = new ArrayList<>();
       for (Path jar : jars.toList()) {
@@ -72,10 +73,11 @@ class ManifestsTest {
     }
   }
 
-  private static List<String> unknownFields(ClassLoader models, Map<String, Object> manifest)
+  static List<String> unknownFields(ClassLoader models, Map<String, Object> manifest)
       throws Exception {
     String kind = (String) manifest.get("kind");
-    for (String part : List.of("", "apps.", "rbac.", "storage.")) {
+    String version = manifest.get("apiVersion").toString().replace('/', '.') + ".";
+    for (String part : List.of("", "apps.", "rbac.", "storage.", "policy.", version)) {
       Class<?> type;
       try {
         type = models.loadClass("io.fabric8.kubernetes.api.model." + part + kind);
@@ -83,7 +85,7 @@ class ManifestsTest {
         continue;
       }
       List<String> unknown = new ArrayList<>();
-      collectUnknown(new ObjectMapper().convertValue(manifest, type), unknown);
+      collectUnknown(JSON.convertValue(manifest, type), unknown);
       return unknown;
     }
     throw new AssertionError("no such kind: " + kind);
@@ -119,12 +121,8 @@ class ManifestsTest {
         .contains("SANDSTORE_NAME", "metadata.name");
   }
 
-  /**
-   * An update leaves a new key out of the cluster, whose pods of before would not know it: so it
-   * has the node's default here, and the cluster runs with what the manifest says all the same.
-   */
   @Test
-  void whatANewKeyIsSetToIsTheNodesDefault() throws Exception {
+  void theConfigMapKeepsTheNodesDefaults() throws Exception {
     Map<String, String> standard = NodeConfig.values(Map.of());
     Set<String> others = new TreeSet<>();
     environment()
@@ -135,7 +133,7 @@ class ManifestsTest {
               }
             });
     assertThat(others)
-        .as("set to something else since before there was an update: no key can be added")
+        .as("only what a pod needs otherwise")
         .isSubsetOf(
             "SANDSTORE_NAME",
             "SANDSTORE_LISTEN",

@@ -111,7 +111,15 @@ final class StandIns implements AutoCloseable {
   StandIns(Path repository) throws IOException {
     this.repository = repository;
     for (String part :
-        List.of("deploy/flows", "deploy/k8s", "deploy/s3", "deploy/docker", "profiles")) {
+        List.of(
+            "deploy/flows",
+            "deploy/k8s",
+            "deploy/s3",
+            "deploy/docker",
+            "deploy/environments/laptop",
+            "deploy/environments/edge",
+            "deploy/environments/cloud",
+            "profiles")) {
       Files.createDirectories(repository.resolve(part));
       try (Stream<Path> files = Files.list(ManifestsTest.ROOT.resolve(part))) {
         for (Path file : files.filter(Files::isRegularFile).toList()) {
@@ -187,6 +195,9 @@ final class StandIns implements AutoCloseable {
                 "PROFILE",
                 "ALLOW_LOCAL_CLUSTER",
                 "ENDPOINT",
+                "ENVIRONMENT",
+                "NAMESPACE",
+                "ARCH",
                 "ETCD_IMAGE"));
     env.put("PATH", repository.resolve("programs") + ":" + env.get("PATH"));
     env.put("STAND_INS", String.valueOf(server.getLocalPort()));
@@ -391,16 +402,13 @@ final class StandIns implements AutoCloseable {
     return new Answer(leads ? 0 : 69, "NODE ADDRESS ROLE READY\n", "");
   }
 
-  /** As the command does: {@code profile env [--untuned] PROFILE}. */
+  /** As the command does: {@code profile env PROFILE}. */
   private static Answer profile(Path directory, List<String> arguments) {
     String name = arguments.getLast();
     try {
       Profile profile =
           Profile.named(
               Profile.isFile(name) ? directory.resolve(name).normalize().toString() : name);
-      if (arguments.contains("--untuned")) {
-        profile = Profile.of("untuned", profile.line());
-      }
       StringBuilder lines = new StringBuilder();
       NodeConfig.environment(profile)
           .forEach((key, value) -> lines.append(key).append('=').append(value).append('\n'));
