@@ -11,6 +11,13 @@ KUBE_CONTEXT ?= minikube-laptop
 PROFILE ?= raft
 export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS
 
+# Many shells have a NAMESPACE for other tools. Taken or ignored, it could wipe a store that was not meant.
+ifeq ($(origin NAMESPACE),environment)
+ifneq ($(filter k8s-% parity e2e%,$(MAKECMDGOALS)),)
+$(error NAMESPACE is set in the environment; say on the command line which one you mean: make $(MAKECMDGOALS) NAMESPACE=$(NAMESPACE))
+endif
+endif
+
 .PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim linted jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
 	k8s-rollback k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 

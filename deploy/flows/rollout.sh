@@ -11,7 +11,8 @@ see_set() {
   # shellcheck disable=SC2034
   IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests set_choices set_config set_previous_config <<<"$seen"
   : "${set_previous_config:=$set_config}"
-  : "${set_choices:=ENVIRONMENT=laptop ARCH=amd64 REPLICAS=3}" # applied by hand, or before there was a choice
+  # Applied by hand, or before there was a choice.
+  : "${set_choices:=ENVIRONMENT=laptop ARCH=amd64 REPLICAS=3 NODE_MB=640 CPUS=2 CLAIM_GB=20 STORAGE_CLASS=$OWN_CLASS NODE_PORT=30080}"
   recall REPLICAS
   node_count=$recalled
 }

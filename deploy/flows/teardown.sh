@@ -7,6 +7,7 @@ kinds=statefulset,deployment,replicaset,poddisruptionbudget,service,configmap,se
 find_ours() { ask ours get "$1" -l "$OURS" -o name; }
 
 # Sets volumes: those of our claims; and of claims that had our names and are gone, whose bytes are being wiped.
+# Sets retained: those that somebody has Kubernetes keep.
 find_volumes() {
   local all claims
   ask claims get pvc -o "jsonpath={range .items[*]}claim|{.metadata.uid}|{.metadata.labels.app}|{.metadata.labels.sandstore\\.io/instance}{\"\\n\"}{end}"
@@ -16,6 +17,7 @@ find_volumes() {
     $3 != namespace { next }
     $2 ~ / Retain$/ && $2 != class " Retain" { next } # the deploy takes no such class: somebody else keeps it
     ($5 in ours) || (!($5 in alive) && $4 ~ /^data-(sandstore-[0-9]+|etcd-cluster-[0-2])$/) { print "persistentvolume/" $1 }')
+  retained=$(awk -F'|' -v namespace="$NAMESPACE" '$3 == namespace && $2 ~ / Retain$/ && $4 ~ /^data-sandstore-[0-9]+$/ { printf " %s", $1 }' <<<"$all")
 }
 
 find_left() { # pods, claims, volumes, services or other objects: sets left
@@ -112,6 +114,7 @@ destroy() {
     say "deleted: nothing, there was nothing"
   fi
   [ -z "$class_stays" ] || say "$class_stays"
+  [ -z "$retained" ] || say "NOT wiped, because their reclaim policy is Retain:$retained"
   # Seen to be gone one after the other: somebody may have made one again meanwhile.
   there=${there#$'\n'}
   [ -z "$there" ] || die "something of Sand Store is there again:" "$there" \

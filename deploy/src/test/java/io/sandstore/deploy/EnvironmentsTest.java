@@ -178,6 +178,25 @@ class EnvironmentsTest {
   }
 
   @Test
+  void aNamespaceThatTheShellHappensToHaveWipesNothing() throws Exception {
+    Result result =
+        StandIns.finish(here.start(List.of("make", "k8s-destroy"), Map.of("NAMESPACE", "prod")));
+
+    assertThat(result.output()).contains("make k8s-destroy NAMESPACE=prod");
+    assertThat(here.kubectlCalls()).isEmpty();
+  }
+
+  @Test
+  void aVolumeThatSomebodyHasKeptIsInTheReceipt() throws Exception {
+    Map<String, Object> spec =
+        object("storageClassName", "fast", "persistentVolumeReclaimPolicy", "Retain");
+    spec.put("claimRef", object("namespace", "default", "name", "data-sandstore-1", "uid", "gone"));
+    cluster.put("persistentvolume", "", "kept", object("spec", spec));
+
+    assertThat(run("destroy", "", "destroyed")).containsPattern("NOT wiped.*: kept");
+  }
+
+  @Test
   void whoeverForgetsTheNamespaceIsToldWhereItRuns() throws Exception {
     Map<String, Object> labels =
         object("app", "sandstore", "component", "node", "sandstore.io/instance", "other");

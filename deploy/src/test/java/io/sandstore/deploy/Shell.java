@@ -39,6 +39,9 @@ record Shell(Path checkout, Map<String, String> environment) {
   Result make(String... words) throws Exception {
     List<String> command = new ArrayList<>(List.of("make", "--no-print-directory"));
     command.addAll(Arrays.asList(words));
+    if (environment.containsKey("NAMESPACE")) {
+      command.add("NAMESPACE=" + environment.get("NAMESPACE"));
+    }
     Result result = run(Duration.ofMinutes(15), command);
     System.out.printf(
         "$ make %s%n%s[exit %d]%n", String.join(" ", words), result.output, result.code);

@@ -346,7 +346,7 @@ class PlantedInTestsTest {
         String why = result.getThrowable().map(Throwable::getMessage).orElse("");
         System.out.printf(
             "FAILED: %s: %s%n", test.getDisplayName(), why.strip().lines().findFirst().orElse(""));
-        System.exit(test.isTest() ? 4 : 1);
+        System.exit(4);
       }
     }
   }
