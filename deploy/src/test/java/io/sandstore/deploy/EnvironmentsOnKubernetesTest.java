@@ -108,12 +108,14 @@ class EnvironmentsOnKubernetesTest {
         assertNoRestarts();
         long began = System.nanoTime();
         update();
+        // Not after the kill: a pod deleted by force may still hold its volume's lock when its
+        // successor starts, which then rightly ends and is started again.
+        assertNoRestarts();
         long gap = load.longestGapMillis(began);
         long killed = System.nanoTime();
         killPrimary(endpoint);
         load.awaitMore(20, MINUTES);
         load.verify();
-        assertNoRestarts();
         assertThat(client.readdir("/")).as("nothing of the other namespace").hasSize(1);
         return "e2e: %s %s: %d files read back; longest gap %d ms in the update, %d ms after the kill"
             .formatted(namespace, choices, load.count(), gap, load.longestGapMillis(killed));
