@@ -80,11 +80,9 @@ public final class Transfers {
     return new Deadline(clock, Math.max(sinceNanos, arrivedAtNanos) + limit.toNanos());
   }
 
-  /**
-   * How many of so many bytes may be asked for ahead, outside of the window; all on a fast link.
-   */
-  public synchronized int ahead(int bytes) {
-    return longest() < TARGET_NANOS / 4 ? bytes : (int) Math.min(bytes, window);
+  /** True while the link is full: what is asked for past the window only holds up the rest. */
+  public synchronized boolean isCongested() {
+    return longest() >= TARGET_NANOS / 4 && window < WINDOW_BYTES_AT_FIRST;
   }
 
   /** How long one attempt may take: three times the longest of late, within bounds. */

@@ -118,7 +118,10 @@ final class ReadAhead {
   }
 
   private void lookAhead(Extent extent, int at, List<Extent> following) throws IOException {
-    int left = ask(extent, at, client.clusterClient().downloads().ahead(WINDOW_BYTES));
+    if (client.clusterClient().downloads().isCongested()) {
+      return;
+    }
+    int left = ask(extent, at, WINDOW_BYTES);
     for (Extent next : following) {
       left = ask(next, next.getBlockOffset(), left);
     }
