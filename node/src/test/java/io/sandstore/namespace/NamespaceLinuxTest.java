@@ -15,6 +15,7 @@ import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Exchange;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Fault;
@@ -413,7 +414,7 @@ class NamespaceLinuxTest {
       for (Op op : ops) {
         String wanted = real.apply(op);
         String got = subject.apply(op);
-        if (!wanted.equals(got)) {
+        if (!wanted.equals(got) && !isWrongTwice(subject, op, got, wanted)) {
           return "%s gives %s, should give %s".formatted(op, got, wanted);
         }
       }
@@ -426,6 +427,19 @@ class NamespaceLinuxTest {
     } finally {
       delete(base);
     }
+  }
+
+  /**
+   * A rename with a slash behind a file's name, between a directory and what is in it. Linux 6.18
+   * names the slash first, as the namespace does, and 7.3 the other fault: without the slashes the
+   * namespace must name that one, too.
+   */
+  private static boolean isWrongTwice(Subject subject, Op op, String got, String wanted) {
+    return op instanceof Op.Mv(String from, String to, int flags)
+        && got.equals("errno " + Errno.ENOTDIR_VALUE)
+        && Set.of("errno " + Errno.EINVAL_VALUE, "errno " + Errno.ENOTEMPTY_VALUE).contains(wanted)
+        && wanted.equals(
+            subject.apply(new Op.Mv(from.replaceAll("/$", ""), to.replaceAll("/$", ""), flags)));
   }
 
   /** The lines that the other does not have. */
