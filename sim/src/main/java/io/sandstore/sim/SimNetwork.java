@@ -183,7 +183,7 @@ final class SimNetwork {
     try {
       return RaftMessage.parseFrom(header.getLogCast());
     } catch (InvalidProtocolBufferException e) {
-      throw new IllegalStateException("a member sends what it cannot mean", e);
+      return RaftMessage.getDefaultInstance(); // of another kind of log
     }
   }
 
