@@ -1,5 +1,7 @@
 package io.sandstore.sim;
 
+import java.util.HashSet;
+import java.util.Set;
 import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
 import io.sandstore.node.Node;
@@ -32,6 +34,12 @@ final class Member {
 
   /** Until when a disk refuses something, which is a reason for a process to end itself. */
   private long badDiskUntil = Long.MIN_VALUE;
+
+  /** Of which a force by this process failed. */
+  private final Set<String> notForced = new HashSet<>();
+
+  /** One of those that it forced again all the same. */
+  Optional<String> forcedAgain = Optional.empty();
 
   private boolean wiped;
 
@@ -120,6 +128,8 @@ final class Member {
   private void begin(SimProcess booted) {
     booted.stateBytesMax = simulation.stateBytesMax();
     disk.observer = (change, path) -> beforeChange(booted, change, path);
+    notForced.clear();
+    disk.forceFailed = notForced::add;
     disk.failsToRead = simulation.failsToRead(this);
     Build started = build;
     booted.host.threads().start("main", () -> main(booted, started));
@@ -127,6 +137,9 @@ final class Member {
 
   private void beforeChange(SimProcess booted, SimDisk.Change change, String path) {
     Random random = simulation.world.random;
+    if (change == SimDisk.Change.FORCE && booted.alive() && notForced.contains(path)) {
+      forcedAgain = Optional.of(path);
+    }
     if (change == SimDisk.Change.FORCE && simulation.scenario.forceNanos() > 0) {
       booted.park(random.nextLong(simulation.scenario.forceNanos()));
     }

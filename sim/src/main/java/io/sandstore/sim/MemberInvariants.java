@@ -28,6 +28,8 @@ import java.util.Set;
  *   <li><b>EndsForCause</b>: a process ends itself only if its disk failed or was damaged, or it is
  *       an older build than the cluster's feature level allows; in memory, if others went on
  *       without it.
+ *   <li><b>FailedForceIsFinal</b>: no process forces again what it failed to force: the system may
+ *       have dropped the bytes, and say that all is well.
  *   <li><b>KnowsItsLevel</b>: no state is at a feature level that its build does not know.
  *   <li><b>RisesWhenAllKnow</b>: the feature level rises only if every member knows it, or did so a
  *       moment ago.
@@ -96,6 +98,7 @@ final class MemberInvariants {
     for (Member member : members) {
       identity(member, members);
       endsForCause(member);
+failedForceIsFinal(member);
       member.inspect().ifPresent(inspection -> keepsWhatItHad(member, inspection));
       member.inspect().ifPresent(inspection -> knowsItsLevel(member, members, inspection));
       member.inspect().ifPresent(inspection -> stateHasRoom(member, inspection));
@@ -153,6 +156,13 @@ final class MemberInvariants {
       return Identity.parseFrom(file.position(IDENTITY_HEADER_BYTES));
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalStateException("an identity that cannot be read", e);
+    }
+  }
+
+  private void failedForceIsFinal(Member member) {
+    if (member.forcedAgain.isPresent()) {
+      throw simulation.violation(
+          "FailedForceIsFinal: %s forced '%s' again".formatted(member.name, member.forcedAgain.get()));
     }
   }
 

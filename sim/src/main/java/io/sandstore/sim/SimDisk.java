@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import java.util.function.Consumer;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.NoRoomException;
@@ -79,6 +80,9 @@ final class SimDisk implements Disk {
 
   /** Chance that a force fails. */
   double forceFailure;
+
+  /** Is told the path of a force that fails. */
+  Consumer<String> forceFailed = path -> {};
 
   /** Asked before every read: true makes it fail. */
   BooleanSupplier failsToRead = () -> false;
@@ -167,6 +171,7 @@ final class SimDisk implements Disk {
   private void failMaybe(String path) throws IOException {
     observer.before(Change.FORCE, path);
     if (random.nextDouble() < forceFailure) {
+      forceFailed.accept(path);
       throw new IOException("input/output error (simulated)");
     }
   }

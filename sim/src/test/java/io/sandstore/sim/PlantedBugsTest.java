@@ -217,7 +217,8 @@ class PlantedBugsTest {
         .lines()
         .filter(line -> line.startsWith("VIOLATION: "))
         .forEach(line -> System.out.println(bug + ": " + line));
-    assertThat(hunt.status()).as(hunt.output()).isEqualTo(4);
+    String end = hunt.output().substring(Math.max(0, hunt.output().length() - 2000));
+    assertThat(hunt.status()).as("%s is found; the hunt ended with: %s", bug, end).isEqualTo(4);
     assertThat(hunt.output()).contains("VIOLATION: ");
   }
 }
