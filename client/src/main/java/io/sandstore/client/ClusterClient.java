@@ -10,6 +10,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.UntrustedException;
+import io.sandstore.wire.Ask;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
@@ -96,6 +97,11 @@ final class ClusterClient implements Closeable {
     return answer;
   }
 
+  /** The name of who orders commands, as far as is known; empty before it greeted. */
+  String primary() {
+    return Readers.name(preferred);
+  }
+
   /** True if who orders commands, as far as is known, lets clients keep answers. */
   boolean givesLeases() {
     return Readers.givesLeases(preferred);
@@ -107,7 +113,8 @@ final class ClusterClient implements Closeable {
   }
 
   private RpcClient first(Header.Builder request) {
-    boolean anyone = request.hasAsk() && request.getAsk().getKeeper() == 0;
+    Ask ask = request.getAsk();
+    boolean anyone = request.hasAsk() && (ask.getKeeper() == 0 || !ask.getLeaseFrom().isEmpty());
     if (!anyone || !Readers.answers(preferred)) {
       return preferred;
     }

@@ -70,8 +70,9 @@ final class KeptFiles {
    *
    * @param keeper who asks, as the cluster knows it
    * @param drops how often something had been dropped when it was sent
+   * @param shared the primary has others to serve: bytes had better come from any member
    */
-  record Asked(long keeper, Moment sent, long drops) {}
+  record Asked(long keeper, Moment sent, long drops, boolean shared) {}
 
   private final Host host;
   private final ClusterClient clusterClient;
@@ -102,6 +103,7 @@ final class KeptFiles {
   /** The last call back that was heeded. */
   private long returned;
 
+  private boolean shared;
   private boolean renewing;
   private boolean closed;
   private long pausedUntilNanos;
@@ -129,7 +131,7 @@ final class KeptFiles {
         return Optional.empty();
       }
       keeper = keeper == 0 ? host.random().nextLong() | 1 : keeper;
-      return Optional.of(new Asked(keeper, Moment.now(host.clock()), drops));
+      return Optional.of(new Asked(keeper, Moment.now(host.clock()), drops, shared));
     }
   }
 
@@ -168,6 +170,7 @@ final class KeptFiles {
   synchronized Optional<Kept> take(Asked asked, Answer answer, Optional<Credentials> asker) {
     long now = now();
     Lease lease = answer.getLease();
+    shared = lease.getShared();
     if (!answer.hasLease() && !mayBeKept(answer)) {
       listed.remove(answer.getAttributes().getInode());
       return Optional.empty(); // which says nothing of others
@@ -360,6 +363,7 @@ final class KeptFiles {
     dropAll();
     grant = 0;
     keeper = 0;
+    shared = false;
     return last;
   }
 

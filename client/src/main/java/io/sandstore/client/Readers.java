@@ -72,7 +72,7 @@ final class Readers {
     return greeting != null && greeting.getGivesLeases();
   }
 
-  private static String name(RpcClient peer) {
+  static String name(RpcClient peer) {
     HelloReply greeting = peer.greeting();
     return greeting == null ? "" : greeting.getName();
   }

@@ -410,6 +410,9 @@ public final class SandstoreClient implements Closeable {
     Ask.Builder ask =
         Ask.newBuilder().setQuery(Query.newBuilder().setLookup(op)).setFirstBytes(FIRST_BYTES);
     toKeep.ifPresent(asked -> ask.setKeeper(asked.keeper()));
+    if (toKeep.filter(KeptFiles.Asked::shared).isPresent()) {
+      ask.setLeaseFrom(clusterClient.primary());
+    }
     credentials.ifPresent(ask::setCredentials);
     try {
       session.settle(deadline());

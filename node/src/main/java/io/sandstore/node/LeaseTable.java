@@ -94,8 +94,9 @@ final class LeaseTable {
    *
    * @param grant names all leases of this client until it has none any more
    * @param number of this one among them
+   * @param shared other clients have some, too
    */
-  record Granted(long grant, long number) {}
+  record Granted(long grant, long number, boolean shared) {}
 
   /**
    * What a client is told.
@@ -117,6 +118,9 @@ final class LeaseTable {
   private final Map<Long, Set<Held>> byFile = new HashMap<>();
   private int held;
 
+  /** When to look again for clients that ended without a word. */
+  private long sweepAt = Long.MIN_VALUE;
+
   // Of changes under way: how many touch a file, look at a name, change a name.
   private final Map<Long, Integer> files = new HashMap<>();
   private final Map<Touched.Name, Integer> looked = new HashMap<>();
@@ -131,11 +135,15 @@ final class LeaseTable {
 
   /** True if somebody may rely on a lease. */
   boolean anyLive(long at) {
+    forgetExpired(at);
+    return !keepers.isEmpty();
+  }
+
+  private void forgetExpired(long at) {
     keepers.values().stream()
         .filter(keeper -> keeper.until - at <= 0)
         .toList()
         .forEach(this::forget);
-    return !keepers.isEmpty();
   }
 
   // --- Leases ---
@@ -151,6 +159,10 @@ final class LeaseTable {
    */
   Optional<Granted> grant(
       long id, long about, Set<Long> of, long since, long until, long fresh, long at) {
+    if (at >= sweepAt) {
+      forgetExpired(at);
+      sweepAt = until;
+    }
     Keeper keeper = live(id, at);
     boolean changes =
         ofEverything > 0 || ended != since || of.stream().anyMatch(files::containsKey);
@@ -174,7 +186,7 @@ final class LeaseTable {
     held += of.size();
     Held one = new Held(keeper, about);
     of.forEach(file -> byFile.computeIfAbsent(file, f -> new LinkedHashSet<>()).add(one));
-    return Optional.of(new Granted(keeper.grant, keeper.lastLease));
+    return Optional.of(new Granted(keeper.grant, keeper.lastLease, keepers.size() > 1));
   }
 
   private static void callBackOldest(Keeper keeper) {

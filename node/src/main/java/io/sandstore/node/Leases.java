@@ -352,6 +352,7 @@ final class Leases {
         Lease.newBuilder()
             .setGrant(granted.get().grant())
             .setNumber(granted.get().number())
+            .setShared(granted.get().shared())
             .setValidUs(micros(until.getAsLong() - came))
             .build();
     return answer.toBuilder().setLease(lease).build();

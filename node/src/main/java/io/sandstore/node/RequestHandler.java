@@ -389,7 +389,7 @@ final class RequestHandler implements RpcServer.Handler {
   private Reply asked(Caller caller, Ask ask, Deadline deadline)
       throws IOException, InterruptedException {
     Reply answer = routed(ask(caller, ask, deadline));
-    if (ask.getFirstBytes() == 0) {
+    if (ask.getFirstBytes() == 0 || ask.getForwarded()) {
       return answer;
     }
     serving().evictor().uses().read(answer.header().getAnswer().getAttributes().getInode());

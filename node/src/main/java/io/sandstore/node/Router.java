@@ -129,15 +129,17 @@ final class Router implements Cluster {
 
   /** The answer to a client, which is not built before all is in it. */
   Header.Builder askRouted(Ask ask, Deadline deadline) throws IOException, InterruptedException {
+    boolean leased = !ask.getLeaseFrom().isEmpty() && ask.getLeaseFrom().equals(elsewhere());
     Supplier<Header.Builder> forward =
-        () ->
-            Header.newBuilder()
-                .setAsk(ask.toBuilder().setForwarded(true).clearFirstBytes().clearKeeper());
+        () -> {
+          Ask.Builder on = ask.toBuilder().setForwarded(true);
+          return Header.newBuilder().setAsk(leased ? on : on.clearFirstBytes().clearKeeper());
+        };
     Deadline limit =
         othersAnswer && !ask.getQuery().hasWatch()
             ? clock.deadline(deadline.leftAtMost(KNOWING_LIMIT))
             : deadline;
-    return route(log::queries, limit, () -> askHere(ask, limit), forward);
+    return route(leased ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);
   }
 
   /** The node that carries commands out; empty if it is this one or nobody knows. */

@@ -362,4 +362,14 @@ class LeaseTableTest {
       }
     }
   }
+
+  /** Loaders of training data are killed again and again, and nothing is ever written. */
+  @Test
+  void clientsThatDiedLeaveTheirRoomToOthers() {
+    for (int client = 1; client <= LeaseTable.KEEPERS_MAX; client++) {
+      grant(client, FILE, 500, 0).orElseThrow();
+    }
+    assertThat(grant(-1, FILE, 500, 0)).isEmpty();
+    assertThat(grant(-1, FILE, 1500, 1000)).isPresent();
+  }
 }

@@ -26,14 +26,17 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** What a client keeps, whom it then asks, and how others get to change it. */
@@ -433,5 +436,42 @@ class LeasesTest {
     long begin = host.clock().nanos();
     attempt.run();
     return Duration.ofNanos(host.clock().nanos() - begin);
+  }
+
+  @Test
+  void manyReadersGetTheirBytesFromAllMembersAndAreCalledBackAllTheSame() throws Exception {
+    with(
+        (host, reader, writer) -> {
+          List<SandstoreClient> many =
+              Stream.generate(() -> CalmCluster.client(host)).limit(30).toList();
+          for (int round = 0; round < 5; round++) { // they meet the nodes, and hear of each other
+            for (SandstoreClient each : many) {
+              each.open("/f", READ, 0).close();
+            }
+          }
+          List<String> senders = new ArrayList<>();
+          cluster.observe(
+              sent -> {
+                if (sent.header().getAnswer().getWhole()) {
+                  senders.add(sent.from().name);
+                }
+              });
+          List<SandFile> files = new ArrayList<>();
+          for (SandstoreClient each : many) {
+            files.add(each.open("/f", READ, 0));
+          }
+          assertThat(senders).as("bytes cross the network once").hasSameSizeAs(many);
+          assertThat(Set.copyOf(senders)).hasSize(3);
+
+          count(header -> header.hasAsk() || header.hasReadBlock());
+          for (SandFile file : files) {
+            assertThat(read(file)).isEqualTo("first");
+          }
+          assertThat(asked).isEmpty();
+          write(writer, "/f", "again");
+          for (SandFile file : files) {
+            assertThat(read(file)).isEqualTo("again");
+          }
+        });
   }
 }
