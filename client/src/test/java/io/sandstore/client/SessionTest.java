@@ -53,6 +53,7 @@ class SessionTest {
   private Session session;
   private long sessions;
   private volatile boolean distrustful;
+  private volatile boolean undecided;
 
   @BeforeEach
   void start() throws IOException {
@@ -99,6 +100,10 @@ class SessionTest {
 
     private Outcome outcome(Command command) throws IOException, InterruptedException {
       if (command.hasOpenSession()) {
+        if (undecided) {
+          clock.leap(LIMIT);
+          throw new PosixException(Errno.ETIMEDOUT, "no majority answered in time");
+        }
         return Outcome.newBuilder().setValue(++sessions).build();
       }
       Reply next;
@@ -347,5 +352,16 @@ class SessionTest {
   void aSessionThatNeverBeganIsNotClosed() throws Exception {
     session.close();
     assertThat(asked).isEmpty();
+  }
+
+  /** It may have begun: beside one of another nonce it would be left behind. */
+  @Test
+  void aSessionWhoseBeginningGotNoAnswerIsAskedForAsTheSame() throws Exception {
+    undecided = true;
+    assertThatThrownBy(this::apply).isInstanceOf(PosixException.class);
+    undecided = false;
+    apply();
+    List<Command> openings = asked.stream().filter(Command::hasOpenSession).toList();
+    assertThat(openings).hasSizeGreaterThan(1).containsOnly(openings.getFirst());
   }
 }

@@ -1,14 +1,14 @@
 package io.sandstore.sim;
 
-import java.util.HashSet;
-import java.util.Set;
 import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
 import io.sandstore.node.Node;
 import io.sandstore.sim.Invariants.Replica;
 import java.io.IOException;
+import java.util.HashSet;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** One node of a simulated cluster: its disk and its clocks stay, its process comes and goes. */
@@ -139,6 +139,8 @@ final class Member {
     Random random = simulation.world.random;
     if (change == SimDisk.Change.FORCE && booted.alive() && notForced.contains(path)) {
       forcedAgain = Optional.of(path);
+    } else if (change == SimDisk.Change.NAME) {
+      notForced.remove(path); // another file from now on
     }
     if (change == SimDisk.Change.FORCE && simulation.scenario.forceNanos() > 0) {
       booted.park(random.nextLong(simulation.scenario.forceNanos()));

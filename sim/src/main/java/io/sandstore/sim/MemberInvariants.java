@@ -98,7 +98,7 @@ final class MemberInvariants {
     for (Member member : members) {
       identity(member, members);
       endsForCause(member);
-failedForceIsFinal(member);
+      failedForceIsFinal(member);
       member.inspect().ifPresent(inspection -> keepsWhatItHad(member, inspection));
       member.inspect().ifPresent(inspection -> knowsItsLevel(member, members, inspection));
       member.inspect().ifPresent(inspection -> stateHasRoom(member, inspection));
@@ -162,7 +162,8 @@ failedForceIsFinal(member);
   private void failedForceIsFinal(Member member) {
     if (member.forcedAgain.isPresent()) {
       throw simulation.violation(
-          "FailedForceIsFinal: %s forced '%s' again".formatted(member.name, member.forcedAgain.get()));
+          "FailedForceIsFinal: %s forced '%s' again"
+              .formatted(member.name, member.forcedAgain.get()));
     }
   }
 

@@ -45,7 +45,7 @@ class PlantedBugsTest {
         edit(
             "node",
             "node/Router",
-            "return route(log::queries, limit, () -> askHere(ask, limit), forward);",
+            "return route(leased ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);",
             "return Header.newBuilder().setAnswer(namespace.ask(ask));")),
     NO_BLOCK_CHECKSUM(
         edit(
@@ -166,13 +166,7 @@ class PlantedBugsTest {
             "node",
             "node/Leases",
             "entry -> files.add(entry.getAttributes().getInode())",
-            "entry -> {}")),
-    SESSION_BEGUN_AGAIN(
-        edit(
-            "client",
-            "client/Session",
-            "    while (nonce == 0) {",
-            "    for (int i = 0; i < 1; i++) {"));
+            "entry -> {}"));
 
     private final String profile;
     private final int divisor;

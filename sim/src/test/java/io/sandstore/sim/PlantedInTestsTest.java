@@ -7,6 +7,7 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass
 import io.sandstore.sim.Planted.Edit;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -312,6 +313,13 @@ class PlantedInTestsTest {
     A_CHAIN_TAKES_MORE_THAN_IT_HAS_ROOM_FOR(
         "sim.StateRoomTest",
         edit("chain", "chain/Room", "    if (!suffices(all)) {", "    if (all < 0) {")),
+    SESSION_BEGUN_AGAIN(
+        "client.SessionTest",
+        edit(
+            "client",
+            "client/Session",
+            "    while (nonce == 0) {",
+            "    for (int i = 0; i < 1; i++) {")),
     NO_ROOM_IS_MADE_FOR_A_NEW_CLIENT(
         "namespace.SessionsTest",
         edit("node", "namespace/Sessions", "      makeRoom(nowMs);", "      // full is full"));
@@ -357,7 +365,9 @@ class PlantedInTestsTest {
   @EnumSource
   void isFoundByItsTest(Bug bug) throws Exception {
     List<Path> tests =
-        List.of(Path.of("../raft/target/test-classes"), Path.of("../node/target/test-classes"));
+        Stream.of("raft", "node", "client")
+            .map(module -> Path.of("..", module, "target/test-classes"))
+            .toList();
     Planted.Ended hunt = new Planted(directory, bug.edits).run(tests, Hunt.class, bug.test);
     hunt.output()
         .lines()
