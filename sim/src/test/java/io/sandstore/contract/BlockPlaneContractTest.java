@@ -52,9 +52,7 @@ class BlockPlaneContractTest {
   private static final int MEGABYTE = 1 << 20;
 
   static List<String> profiles() {
-    List<String> all = new ArrayList<>(Profile.all().keySet());
-    all.add("src/test/resources/profiles/blocks-down-the-chain.conf");
-    return all;
+    return List.copyOf(Profile.all().keySet());
   }
 
   private record Named(long where, int length) {}

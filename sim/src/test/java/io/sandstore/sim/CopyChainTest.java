@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 /** Which ways a block may go from member to member. */
 class CopyChainTest {
 
-  private static final String PROFILE = "src/test/resources/profiles/blocks-down-the-chain.conf";
+  private static final String PROFILE = "relay";
   private static final long BLOCK = 1L << 40;
 
   private final SimCluster cluster = new SimCluster(1, SimCluster.NAMES, name -> PROFILE);

@@ -26,10 +26,11 @@ class ProfilesTest {
   @Test
   void profilesAreFoundByName() {
     assertThat(Profile.all())
-        .containsOnlyKeys("chain", "flash", "memory", "other", "raft", "read", "toy");
+        .containsOnlyKeys("chain", "flash", "memory", "other", "raft", "read", "relay", "toy");
     assertThatThrownBy(() -> Profile.named("rafd"))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessage("no profile 'rafd'; there are [chain, flash, memory, other, raft, read, toy]");
+        .hasMessage(
+            "no profile 'rafd'; there are [chain, flash, memory, other, raft, read, relay, toy]");
   }
 
   /** Other words would keep every disk that there is out of its own cluster. */

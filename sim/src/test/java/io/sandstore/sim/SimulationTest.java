@@ -219,7 +219,7 @@ class SimulationTest {
   @Test
   void blocksThatGoDownAChainAreKeptUnderAnySeed() throws Exception {
     int seeds = Math.max(1, SEEDS / 20);
-    List<Run> runs = all("src/test/resources/profiles/blocks-down-the-chain.conf", seeds);
+    List<Run> runs = all("relay", seeds);
     assertThat(runs.stream().mapToLong(Run::acknowledged).sum()).isGreaterThan(seeds * 20L);
   }
 
