@@ -3,13 +3,18 @@ package io.sandstore.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.SandstoreClient;
+import java.net.Socket;
+import java.net.SocketException;
 import java.net.URI;
 import java.net.http.HttpClient;
+import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -81,6 +86,49 @@ class ObservabilityTest {
         .containsPattern("sandstore_log_commit_duration_seconds_count\\{stage=\"replicate\"} [1-9]")
         .containsPattern("sandstore_network_bytes_total\\{direction=\"received\"} [1-9]")
         .containsPattern("sandstore_log_member_lag_entries\\{member=\"sandstore-[012]\"} [0-9]");
+  }
+
+  /** The port asks nobody who he is. Together they send more than a node's heap holds. */
+  @Test
+  void strangersWhoNeverEndTheirRequestsAreCutOffAndEndNoNode() throws Exception {
+    String primary = cluster.awaitAll();
+    URI live = URI.create(page(primary, "/livez"));
+    List<Socket> strangers = new ArrayList<>();
+    try {
+      for (int i = 0; i < 1000; i++) {
+        Socket stranger = new Socket(live.getHost(), live.getPort());
+        strangers.add(stranger);
+        String begun = "GET /livez HTTP/1.1\r\nA: " + "a".repeat(i % 2 == 0 ? 370_000 : 10);
+        try {
+          stranger.getOutputStream().write(begun.getBytes(StandardCharsets.US_ASCII));
+        } catch (SocketException e) {
+          // Cut off already.
+        }
+      }
+      for (Socket stranger : strangers) {
+        stranger.setSoTimeout((int) TestCluster.LIMIT.toMillis());
+        try {
+          stranger.getInputStream().readAllBytes();
+        } catch (SocketException e) {
+          // That is an end, too.
+        }
+      }
+    } finally {
+      for (Socket stranger : strangers) {
+        stranger.close();
+      }
+    }
+    assertThat(get(live.toString())).isEqualTo("ok\n");
+  }
+
+  @Test
+  void aBrowserRunsNothingButThePageAndShowsItInNoOther() throws Exception {
+    URI ui = URI.create(page(cluster.awaitAll(), "/ui"));
+    HttpHeaders headers = send(HttpRequest.newBuilder(ui)).headers();
+    assertThat(headers.firstValue("Content-Security-Policy").orElseThrow())
+        .contains("frame-ancestors 'none'")
+        .doesNotContain("unsafe");
+    assertThat(headers.firstValue("X-Content-Type-Options")).contains("nosniff");
   }
 
   private static long count(String metrics, String operation, String outcome) {
@@ -165,11 +213,16 @@ class ObservabilityTest {
     String witness =
         cluster.nodes.names().stream().filter(n -> !n.equals(primary)).findFirst().orElseThrow();
     try (Browser browser = new Browser(directory.resolve("browser"));
+        SandstoreClient gateway = cluster.client();
         TestCluster.Writer writer = cluster.new Writer("/watched")) {
       browser.resize(1200, 1400);
       browser.prefer("light");
       browser.open(cluster.nodes.dashboard(witness));
       FaultsTest.await(() -> state(browser).startsWith("All 3 nodes"));
+      assertThat(browser.evaluate("$('warnings').textContent").asText()).startsWith("INSECURE");
+      gateway.showAsDoor("s3", "<b>there</b>:9000", () -> 7);
+      FaultsTest.await(
+          () -> browser.evaluate("$('doors').textContent").asText().contains("by 7<b>there</b>"));
       writer.awaitMore(50);
       FaultsTest.await(
           () -> browser.evaluate("+document.getElementById('ops').textContent").asInt() > 0);

@@ -8,7 +8,10 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -24,6 +27,7 @@ final class Dashboard {
   private final NodeConfig config;
   private final Semaphore watchers = new Semaphore(WATCHERS_MAX);
   private final byte[] page;
+  private final String policy;
 
   Dashboard(Node node, NodeConfig config) throws IOException {
     this.node = node;
@@ -31,16 +35,26 @@ final class Dashboard {
     try (InputStream in = Dashboard.class.getResourceAsStream("ui.html")) {
       page = Objects.requireNonNull(in, "ui.html is missing").readAllBytes();
     }
+    policy =
+        "default-src 'none'; style-src %s; script-src %s; ".formatted(own("style"), own("script"))
+            + "connect-src 'self'; img-src data:; base-uri 'none'; frame-ancestors 'none'";
+  }
+
+  /** Names the page's one element of a kind by its digest: a browser heeds no other. */
+  private String own(String tag) {
+    String content = new String(page, StandardCharsets.UTF_8).split("</?" + tag + ">", -1)[1];
+    try {
+      byte[] digest =
+          MessageDigest.getInstance("SHA-256").digest(content.getBytes(StandardCharsets.UTF_8));
+      return "'sha256-" + Base64.getEncoder().encodeToString(digest) + "'";
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("every JDK has it", e);
+    }
   }
 
   /** The page; it needs nothing else from anywhere. */
   void page(HttpExchange exchange) throws IOException {
-    exchange
-        .getResponseHeaders()
-        .set(
-            "Content-Security-Policy",
-            "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; "
-                + "connect-src 'self'; img-src data:");
+    exchange.getResponseHeaders().set("Content-Security-Policy", policy);
     HttpEndpoint.answer(exchange, 200, "text/html; charset=utf-8", page);
   }
 
@@ -52,11 +66,10 @@ final class Dashboard {
     }
     try {
       exchange.getResponseHeaders().set("Content-Type", "text/event-stream");
-      exchange.getResponseHeaders().set("Cache-Control", "no-store");
       exchange.sendResponseHeaders(200, 0);
       OutputStream out = exchange.getResponseBody();
       while (true) {
-        String message = "data: " + StatusJson.line(message()) + "\n\n";
+        String message = "data: " + StatusJson.line(message()) + "\nretry: 1000\n\n";
         out.write(message.getBytes(StandardCharsets.UTF_8));
         out.flush();
         Thread.sleep(EVERY);

@@ -14,6 +14,7 @@ import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.slf4j.Logger;
@@ -38,6 +39,24 @@ final class HttpEndpoint implements Closeable {
   private static final String TEXT = "text/plain; charset=utf-8";
   private static final int BACKLOG = 64;
   private static final int LEVEL_BYTES_MAX = 200;
+
+  static {
+    // The JDK's server has next to no bounds by itself, and takes them in no other way.
+    System.setProperty("jdk.httpserver.maxConnections", "256");
+    System.setProperty("sun.net.httpserver.maxIdleConnections", "64");
+    System.setProperty("sun.net.httpserver.maxReqHeaderSize", "16384"); // bytes
+    System.setProperty("sun.net.httpserver.maxReqTime", "5"); // seconds
+    System.setProperty("sun.net.httpserver.maxRspTime", "600"); // a dashboard asks again
+  }
+
+  /** Of every answer, after OWASP's HTTP Security Response Headers Cheat Sheet. */
+  private static final Map<String, String> HEADERS =
+      Map.of(
+          "Cache-Control", "no-store",
+          "Cross-Origin-Resource-Policy", "same-origin",
+          "Referrer-Policy", "no-referrer",
+          "X-Content-Type-Options", "nosniff",
+          "X-Frame-Options", "DENY");
 
   private final HttpServer server;
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
@@ -90,6 +109,7 @@ final class HttpEndpoint implements Closeable {
         path,
         exchange -> {
           try (exchange) {
+            HEADERS.forEach(exchange.getResponseHeaders()::set);
             if (!exchange.getRequestURI().getPath().equals(path)) {
               text(exchange, 404, "no such page\n");
             } else if (from == From.THIS_MACHINE

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Door;
 import io.sandstore.wire.Event;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
@@ -53,10 +54,15 @@ public final class StatusJson {
     node.put("not_ready", List.copyOf(s.getNotReadyList()));
     node.put("members", s.getMembersList().stream().map(Member::getName).toList());
     node.put("behind", s.getBehindMap());
+    node.put("doors", s.getDoorsList().stream().map(StatusJson::door).toList());
     node.put("events", s.getEventsList().stream().map(StatusJson::event).toList());
   }
 
   private static Map<String, Object> event(Event event) {
     return Map.of("time_ms", event.getTimeMs(), "text", event.getText());
+  }
+
+  private static Map<String, Object> door(Door door) {
+    return Map.of("kind", door.getKind(), "name", door.getName(), "clients", door.getClients());
   }
 }

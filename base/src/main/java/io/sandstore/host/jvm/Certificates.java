@@ -59,6 +59,10 @@ public final class Certificates {
   /** Names the directory, for nodes and for clients. */
   public static final String VARIABLE = "SANDSTORE_CERTS";
 
+  /** What is said of a node without any. */
+  public static final String NONE =
+      "INSECURE: no certificates; whoever reaches the port may do everything (docs/security.md)";
+
   public static final String AUTHORITIES = "ca.pem";
   public static final String CERTIFICATE = "cert.pem";
   public static final String KEY = "key.pem";

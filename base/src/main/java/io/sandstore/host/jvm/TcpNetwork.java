@@ -153,7 +153,7 @@ public final class TcpNetwork implements Network {
 
   @Override
   public String warning() {
-    return certificates.flatMap(Certificates::warning).orElse("");
+    return certificates.map(own -> own.warning().orElse("")).orElse(Certificates.NONE);
   }
 
   private TcpLink tracked(TcpLink link) {
