@@ -47,6 +47,9 @@ final class FuseSession {
   /** How long a request may take although a signal wants it to end. */
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
+  /** A request that takes longer is logged. */
+  private static final Duration SLOW = Duration.ofSeconds(1);
+
   /** Those that change nothing, so that they can be given up. */
   private static final Set<Integer> HARMLESS =
       Set.of(
@@ -331,6 +334,7 @@ final class FuseSession {
   }
 
   private void run(FuseRequest request) {
+    long begin = System.nanoTime();
     int error = 0;
     ByteBuffer payload = Replies.NOTHING;
     try {
@@ -349,6 +353,10 @@ final class FuseSession {
       if (memory != null) {
         memories.add(memory);
       }
+    }
+    long millis = (System.nanoTime() - begin) / 1_000_000;
+    if (millis > SLOW.toMillis() && request.opcode() != Fuse.SETLKW) {
+      LOG.warn("operation {} of inode {} took {} ms", request.opcode(), request.node(), millis);
     }
   }
 
