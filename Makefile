@@ -27,8 +27,8 @@ help: ## this list
 demo: build ## three nodes, real files in and out, a killed primary, nothing left behind: PROFILE=raft
 	@bin/sandstore demo --profile '$(PROFILE)'
 
-up: build ## start three nodes on this machine and keep them: PROFILE=raft, or ../mine.conf; S3=1: a gateway, too; SECURE=1: TLS
-	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(SECURE),--secure)
+up: build ## start three nodes on this machine and keep them: PROFILE=raft, or ../mine.conf; S3=1: a gateway, too; INSECURE=1: no TLS
+	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(filter 1,$(INSECURE)),--insecure)
 
 status: build ## what the nodes say of themselves
 	@bin/sandstore status

@@ -1,6 +1,7 @@
 package io.sandstore.cli;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.jvm.Certificates;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.wire.ClusterStatus;
@@ -34,7 +35,10 @@ final class ClusterCommand {
   Path directory = Path.of(".cluster");
 
   @Command(
-      description = "Starts the cluster, or what of it does not run, and waits for a primary.",
+      description = {
+        "Starts the cluster, or what of it does not run, and waits for a primary. It refuses everybody",
+        "without one of the certificates that are made in its directory; $SANDSTORE_CERTS names one."
+      },
       mixinStandardHelpOptions = true)
   int up(
       @Option(
@@ -45,15 +49,12 @@ final class ClusterCommand {
       @Option(names = "--s3", description = "with an S3 gateway at " + LocalGateway.ADDRESS)
           boolean s3,
       @Option(
-              names = "--secure",
-              description =
-                  "with TLS, by certificates that are made in the directory: from then on the nodes"
-                      + " refuse everybody else. Commands find them there; elsewhere set"
-                      + " $SANDSTORE_CERTS")
-          boolean secure)
+              names = "--insecure",
+              description = "without TLS: whoever reaches the nodes may do everything")
+          boolean insecure)
       throws Exception {
     Map<String, String> environment = LocalNodes.environment(profile); // or it is refused
-    return alone(() -> start(profile, environment, s3, secure));
+    return alone(() -> start(profile, environment, s3, insecure));
   }
 
   /** Two that start the same nodes at once would each know half of them afterwards. */
@@ -65,14 +66,18 @@ final class ClusterCommand {
     }
   }
 
-  private int start(String profile, Map<String, String> environment, boolean s3, boolean secure)
+  private int start(String profile, Map<String, String> environment, boolean s3, boolean insecure)
       throws Exception {
     long begin = System.nanoTime();
     LocalCluster cluster =
         LocalNodes.complete(
             LocalCluster.standard(directory.toAbsolutePath(), environment), profile);
-    if (secure) {
+    if (!insecure) {
       cluster.secure();
+    } else if (Files.exists(LocalCluster.certificates(directory))) {
+      throw new IllegalArgumentException(
+          "this cluster has certificates: stop it (sandstore cluster down), and remove "
+              + LocalCluster.certificates(directory));
     }
     cluster.startAll();
     String primary = cluster.awaitPrimary(cluster.names().size(), Duration.ofSeconds(60));
@@ -80,12 +85,14 @@ final class ClusterCommand {
     System.out.printf(
         "three nodes at %s, primary %s, after %.1f s%n",
         cluster.seeds(), primary, (System.nanoTime() - begin) / 1e9);
-    LocalCluster.clientCertificates(directory)
-        .ifPresent(own -> System.out.println("by TLS only; for clients: SANDSTORE_CERTS=" + own));
+    System.out.println(
+        LocalCluster.clientCertificates(directory.toAbsolutePath())
+            .map(own -> "by TLS only; a client's certificate: SANDSTORE_CERTS=" + own)
+            .orElse(Certificates.NONE));
     System.out.println("dashboard: " + cluster.dashboard(primary));
     if (s3) {
       LocalGateway gateway = new LocalGateway(directory.toAbsolutePath());
-      gateway.start();
+      gateway.start(LocalGateway.ADDRESS, cluster.seeds());
       System.out.println(
           "S3: http://%s, key and secret in %s".formatted(LocalGateway.ADDRESS, gateway.keys()));
     }

@@ -37,7 +37,7 @@ final class DemoCommand implements Callable<Integer> {
   @Option(names = "--tree", description = "what to copy (default: this JDK, all of it)")
   Path tree = Path.of(System.getProperty("java.home"));
 
-  @Option(names = "--port", description = "the nodes take the three ports behind this one")
+  @Option(names = "--port", description = "of the S3 gateway; the nodes take the three behind it")
   int port = 9170;
 
   @Option(names = LocalNodes.OPTION, description = LocalNodes.DESCRIPTION, defaultValue = "raft")
@@ -54,33 +54,40 @@ final class DemoCommand implements Callable<Integer> {
     Path work = Files.createTempDirectory("sandstore-demo");
     LocalCluster cluster =
         LocalNodes.complete(new LocalCluster(work.resolve("cluster"), port, environment), profile);
-    Thread cleaner = new Thread(() -> clean(cluster, work));
+    DemoDoors doors = new DemoDoors(work.resolve("cluster"));
+    Thread cleaner = new Thread(() -> clean(cluster, doors, work));
     Runtime.getRuntime().addShutdownHook(cleaner);
     boolean same;
     try {
-      same = run(cluster, work);
+      same = run(cluster, doors, work);
     } finally {
       Runtime.getRuntime().removeShutdownHook(cleaner);
-      clean(cluster, work);
+      clean(cluster, doors, work);
     }
-    System.out.println(keep ? "data and logs: " + work : "nothing is left running or on disk");
+    System.out.println(
+        Files.exists(work) ? "data and logs: " + work : "nothing is left running or on disk");
     return same ? 0 : ExitCode.DATA.number();
   }
 
-  private void clean(LocalCluster cluster, Path work) {
+  private void clean(LocalCluster cluster, DemoDoors doors, Path work) {
     try {
-      cluster.stopAll();
+      try {
+        doors.close();
+      } finally {
+        cluster.stopAll();
+      }
       if (!keep) {
-        new LocalCluster(work, port, Map.of()).wipe();
+        LocalCluster.wipe(work);
       }
     } catch (IOException e) {
       System.err.println("not everything was cleaned up in " + work + ": " + e.getMessage());
     }
   }
 
-  private boolean run(LocalCluster cluster, Path work) throws Exception {
-    say("Three nodes");
+  private boolean run(LocalCluster cluster, DemoDoors doors, Path work) throws Exception {
+    say("Three nodes, which speak TLS and refuse strangers");
     long begin = System.nanoTime();
+    cluster.secure();
     cluster.startAll();
     String primary = cluster.awaitPrimary(3, Duration.ofSeconds(60));
     double upSeconds = (System.nanoTime() - begin) / 1e9;
@@ -103,6 +110,10 @@ final class DemoCommand implements Callable<Integer> {
       }
       say("Metadata: create, stat and remove 500 files");
       measureMetadata(client);
+
+      say("Two doors: a file in and out by other programs");
+      doors.copyByMount(client);
+      doors.copyByS3(client, "127.0.0.1:" + port, cluster.seeds());
 
       say("Copy again, and kill the primary half-way");
       boolean survived = copyAndKill(cluster, client, copy, plan);

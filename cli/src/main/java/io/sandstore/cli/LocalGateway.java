@@ -38,7 +38,7 @@ final class LocalGateway {
   }
 
   /** Starts it unless it runs, and waits until it can be used. */
-  void start() throws IOException, InterruptedException {
+  void start(String address, String seeds) throws IOException, InterruptedException {
     if (running().process().isPresent()) {
       return;
     }
@@ -66,13 +66,13 @@ final class LocalGateway {
                     "--keys",
                     keys().toString(),
                     "--listen",
-                    ADDRESS,
+                    address,
                     "--target",
-                    LocalCluster.SEEDS))
+                    seeds))
             .redirectErrorStream(true)
             .redirectOutput(file("log").toFile());
-    LocalCluster.clientCertificates(directory)
-        .ifPresent(own -> builder.environment().put(Certificates.VARIABLE, own.toString()));
+    String own = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
+    builder.environment().put(Certificates.VARIABLE, own);
     Process process = builder.start();
     process.getOutputStream().close();
     running().write(process.toHandle());

@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Host;
+import io.sandstore.host.jvm.Certificates;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.Kept;
 import io.sandstore.mount.MountPoint;
@@ -125,11 +126,16 @@ final class MountCommand implements Callable<Integer> {
         log.isEmpty()
             ? Files.createTempFile("sandstore-mount-", ".log")
             : Path.of(log).toAbsolutePath();
-    Process process =
+    ProcessBuilder keeper =
         new ProcessBuilder(Kept.keeper(command(point.directory())))
             .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
-            .start();
+            .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()));
+    seeds
+        .certificates()
+        .ifPresent(
+            own ->
+                keeper.environment().put(Certificates.VARIABLE, own.toAbsolutePath().toString()));
+    Process process = keeper.start();
     process.getOutputStream().close();
     try {
       awaitMounted(point, before, process, output);

@@ -131,7 +131,7 @@ final class NodeCommand implements Callable<Integer> {
   /** A node is whom its certificate names, and nobody else. */
   private static Optional<Certificates> certificates(NodeConfig config) {
     Optional<Certificates> certificates = Certificates.in(config.operations().certificates());
-    certificates.ifPresent(
+    certificates.ifPresentOrElse(
         own -> {
           if (!own.subject().isNode(config.name())) {
             throw new IllegalArgumentException(
@@ -139,7 +139,8 @@ final class NodeCommand implements Callable<Integer> {
                     .formatted(config.operations().certificates(), own.subject(), config.name()));
           }
           log.info("all links are by TLS, as {}, until {}", own.subject(), own.until());
-        });
+        },
+        () -> log.warn(Certificates.NONE));
     return certificates;
   }
 

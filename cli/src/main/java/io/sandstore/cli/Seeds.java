@@ -5,6 +5,7 @@ import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.testkit.LocalCluster;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -14,7 +15,7 @@ import picocli.CommandLine.Option;
 final class Seeds {
 
   /** Where 'cluster up' keeps what it has, unless it is told. */
-  static final Path LOCAL = Path.of(".cluster");
+  private static final Path LOCAL = Path.of(".cluster");
 
   private static final List<String> LOCAL_ADDRESSES = List.of(LocalCluster.SEEDS.split(",", -1));
 
@@ -34,18 +35,26 @@ final class Seeds {
     return fromEnvironment.isEmpty() ? LocalCluster.SEEDS : fromEnvironment;
   }
 
-  /**
-   * A machine whose links are as the nodes there take them: with the certificates that the
-   * environment names, or else, for the local cluster, those that it made in {@link #LOCAL}.
-   */
+  /** A machine whose links are as the nodes there take them. */
   Host host(int buffers) {
-    Optional<Path> local =
-        LOCAL_ADDRESSES.containsAll(List.of(text().split(",", -1)))
-            ? LocalCluster.clientCertificates(LOCAL)
-            : Optional.empty();
-    return environment(Certificates.VARIABLE).isEmpty() && local.isPresent()
-        ? JvmHost.create(buffers, Telemetry.NONE, local.map(Certificates::new))
-        : JvmHost.create(buffers);
+    return JvmHost.create(buffers, Telemetry.NONE, certificates().map(Certificates::new));
+  }
+
+  /**
+   * Those that the environment names, or else, for the local cluster, those that it made: here, or
+   * in the checkout that this program is of.
+   */
+  Optional<Path> certificates() {
+    String named = environment(Certificates.VARIABLE);
+    if (!named.isEmpty()) {
+      return Optional.of(Path.of(named));
+    }
+    if (!LOCAL_ADDRESSES.containsAll(List.of(text().split(",", -1)))) {
+      return Optional.empty();
+    }
+    Path checkout = Path.of(System.getProperty("sandstore.checkout", ""));
+    return LocalCluster.clientCertificates(
+        Files.isDirectory(LOCAL) ? LOCAL : checkout.resolve(LOCAL));
   }
 
   static String environment(String name) {

@@ -115,10 +115,12 @@ final class StatusCommand implements Callable<Integer> {
       if (!s.getReady()) {
         System.out.printf("%-12s not ready: %s%n", "", String.join("; ", s.getNotReadyList()));
       }
-      if (!s.getWarning().isEmpty()) {
-        System.out.printf("%-12s warning: %s%n", "", s.getWarning());
-      }
     }
+    all.getNodesList().stream()
+        .map(node -> node.getStatus().getWarning())
+        .filter(warning -> !warning.isEmpty())
+        .distinct()
+        .forEach(warning -> System.out.println("warning: " + warning));
     printLevels(all);
     printGeneration(all);
     printDoors(all);

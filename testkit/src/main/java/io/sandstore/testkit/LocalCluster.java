@@ -131,7 +131,7 @@ public final class LocalCluster {
     for (String name : NAMES) {
       if (!before && process(name).isPresent()) {
         throw new IllegalArgumentException(
-            "the nodes run without TLS: stop them first (sandstore cluster down)");
+            "the nodes run without TLS: stop them first (sandstore cluster down), or say --insecure");
       }
     }
     Authority authority =
