@@ -34,6 +34,9 @@ import picocli.CommandLine.Option;
     mixinStandardHelpOptions = true)
 final class DemoCommand implements Callable<Integer> {
 
+  /** What a node of a profile in memory is given unasked. */
+  private static final long MEMORY_MB_MAX = 1024;
+
   @Option(names = "--tree", description = "what to copy (default: this JDK, all of it)")
   Path tree = Path.of(System.getProperty("java.home"));
 
@@ -50,7 +53,9 @@ final class DemoCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws Exception {
-    Map<String, String> environment = LocalNodes.environment(profile);
+    // Two copies, and the blocks that the kill leaves without a file.
+    long megabytes = Math.min(MEMORY_MB_MAX, 3 * (TreeCopy.plan(tree).bytes() >> 20));
+    Map<String, String> environment = LocalNodes.environment(profile, megabytes);
     Path work = Files.createTempDirectory("sandstore-demo");
     LocalCluster cluster =
         LocalNodes.complete(new LocalCluster(work.resolve("cluster"), port, environment), profile);

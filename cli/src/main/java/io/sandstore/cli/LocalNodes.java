@@ -27,11 +27,18 @@ final class LocalNodes {
    * @throws IllegalArgumentException if there is no such profile, or it is refused, with the reason
    */
   static Map<String, String> environment(String name) {
+    return environment(name, 0);
+  }
+
+  /**
+   * @param megabytes that blocks in memory get at least, where nobody says how many
+   */
+  static Map<String, String> environment(String name, long megabytes) {
     Map<String, String> environment = new TreeMap<>();
     for (Settings.Key key : Profile.named(name).keys()) {
       if (key.name().equals(MEMORY)) { // their processes are given as much
         String wanted = Seeds.environment(MEMORY);
-        environment.put(MEMORY, wanted.isEmpty() ? Long.toString(key.standard()) : wanted);
+        environment.put(MEMORY, wanted.isEmpty() ? Long.toString(Math.max(megabytes, key.standard())) : wanted);
       }
     }
     environment.put("SANDSTORE_RESERVE_MB", "128");
