@@ -87,9 +87,9 @@ exercise: | jdk tools ## random operations on a file of a mount, and with its pr
 hadoop: | jdk tools ## what Hadoop expects of a file system, asked of its S3A on a gateway: its own contract tests
 	$(MVN) verify -Phadoop -pl compare/hadoop -am -Dquick -Dspotless.check.skip -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false
 
-compare: build ## Sand Store against etcd and HDFS on this machine, in turns: ROUNDS=3, PEERS=..., PROFILE=raft,flash
+compare: build ## Sand Store against etcd and HDFS on this machine, in turns: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help
 	@$(MVN) -q -Pcompare -pl compare -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
-	@bin/compare --profiles '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(PEERS),--peers $(PEERS))
+	@bin/compare --profiles '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(PEERS),--peers $(PEERS)) $(COMPARE_FLAGS)
 
 programs: build ## Lucene, git, sftp, zip and javac in a cluster and in a directory: ROUNDS=3, DOCUMENTS=20000, ONLY=Lucene
 	@$(MVN) -q -Pprograms -pl compare/programs -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }

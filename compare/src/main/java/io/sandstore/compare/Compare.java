@@ -16,6 +16,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -35,7 +37,14 @@ public final class Compare implements Callable<Integer> {
     SANDSTORE,
     UNMEASURED,
     ETCD,
-    HDFS;
+    HDFS,
+    MOUNT,
+    MOUNT_CACHED,
+    GLUSTERFS,
+    GLUSTERFS_CACHED,
+    CEPHFS,
+    CEPHFS_CACHED,
+    LOCAL;
 
     private Contender peer(String profile) {
       return switch (this) {
@@ -43,11 +52,15 @@ public final class Compare implements Callable<Integer> {
         case UNMEASURED -> new SandstoreContender(profile, Map.of("SANDSTORE_METRICS", "off"));
         case ETCD -> new EtcdContender();
         case HDFS -> new HdfsContender();
+        case MOUNT, MOUNT_CACHED -> new MountContender(profile, this == MOUNT_CACHED);
+        case GLUSTERFS, GLUSTERFS_CACHED -> new GlusterContender(this == GLUSTERFS_CACHED);
+        case CEPHFS, CEPHFS_CACHED -> new CephContender(this == CEPHFS_CACHED);
+        case LOCAL -> new LocalContender();
       };
     }
 
     private boolean hasProfile() {
-      return this == SANDSTORE || this == UNMEASURED;
+      return this == SANDSTORE || this == UNMEASURED || this == MOUNT || this == MOUNT_CACHED;
     }
   }
 
@@ -63,7 +76,8 @@ public final class Compare implements Callable<Integer> {
       split = ",",
       description =
           "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}); unmeasured is sandstore without "
-              + "its metrics")
+              + "its metrics, mount is sandstore through FUSE, local a plain directory; if none of "
+              + "ours is named, glusterfs and cephfs bring the mount that caches as they do")
   List<Who> peers = List.of(Who.SANDSTORE, Who.ETCD, Who.HDFS);
 
   @Option(
@@ -102,27 +116,52 @@ public final class Compare implements Callable<Integer> {
   Path csv = Path.of("target/compare.csv");
 
   private static final int BLOCK_BYTES = 1 << 20;
+  private static final int STOP_SECONDS = 30;
 
   /** One stream of 1 GiB is the question; many at once would fill the disk. */
   private static final Set<Bench.Phase> ALONE =
       EnumSet.of(Bench.Phase.SEQ_WRITE, Bench.Phase.SEQ_READ);
 
   public static void main(String[] args) {
-    System.exit(
-        new CommandLine(new Compare()).setCaseInsensitiveEnumValuesAllowed(true).execute(args));
+    Thread main = Thread.currentThread();
+    CompletableFuture<Integer> status = new CompletableFuture<>();
+    // At Ctrl-C: no row of a peer that is being taken down, and some time to remove what is open.
+    Runnable stop =
+        () -> {
+          main.interrupt();
+          status.completeOnTimeout(1, STOP_SECONDS, TimeUnit.SECONDS).join();
+        };
+    Runtime.getRuntime().addShutdownHook(new Thread(stop));
+    status.complete(
+        new CommandLine(new Compare())
+            .setCaseInsensitiveEnumValuesAllowed(true)
+            .setExecutionExceptionHandler((failure, _, _) -> explain(failure))
+            .execute(args));
+    System.exit(status.join());
+  }
+
+  private static int explain(Exception failure) {
+    if (failure instanceof RuntimeException bug) {
+      throw bug;
+    }
+    // The messages of the JDK's own kinds are often a bare path.
+    boolean worded = failure.getClass() == IOException.class;
+    System.err.println("compare: " + (worded ? failure.getMessage() : failure));
+    return 1;
   }
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    Files.createDirectories(directory);
-    Files.deleteIfExists(csv);
-    Files.writeString(csv, BenchResult.CSV_HEADER + "\n");
     List<Entrant> entrants = entrants();
     for (Entrant entrant : entrants) {
       try (Contender peer = entrant.peer()) {
+        peer.requireMachine();
         System.out.printf("%s: %s%n", entrant.name(), peer.guarantees());
       }
     }
+    Files.createDirectories(directory);
+    Files.deleteIfExists(csv);
+    Files.writeString(csv, BenchResult.CSV_HEADER + "\n");
     for (int round = 1; round <= rounds; round++) {
       for (Entrant entrant : entrants) {
         MachineCeilings machine = MachineCeilings.measure(directory);
@@ -147,9 +186,22 @@ public final class Compare implements Callable<Integer> {
     return 0;
   }
 
+  private List<Who> peersAndOurs() {
+    List<Who> all = new ArrayList<>(peers);
+    if (peers.stream().noneMatch(Who::hasProfile)) {
+      if (peers.contains(Who.GLUSTERFS) || peers.contains(Who.CEPHFS)) {
+        all.add(Who.MOUNT);
+      }
+      if (peers.contains(Who.GLUSTERFS_CACHED) || peers.contains(Who.CEPHFS_CACHED)) {
+        all.add(Who.MOUNT_CACHED);
+      }
+    }
+    return all;
+  }
+
   private List<Entrant> entrants() {
     List<Entrant> all = new ArrayList<>();
-    for (Who who : peers) {
+    for (Who who : peersAndOurs()) {
       String name = who.name().toLowerCase(Locale.ROOT);
       if (!who.hasProfile()) {
         all.add(new Entrant(name, who, ""));

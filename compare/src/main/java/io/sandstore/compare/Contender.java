@@ -14,6 +14,9 @@ interface Contender extends AutoCloseable {
   /** What it can be asked to do. */
   Set<Bench.Phase> phases();
 
+  /** Fails with what to do if this machine lacks something; asked before anybody's turn. */
+  default void requireMachine() throws IOException {}
+
   /** Starts it with empty disks, and waits until it serves. */
   void start(Path directory) throws IOException, InterruptedException;
 

@@ -41,6 +41,11 @@ final class EtcdContender implements Contender {
   }
 
   @Override
+  public void requireMachine() throws IOException {
+    Rig.requireInstalled("etcd-server", "etcd");
+  }
+
+  @Override
   public Set<Bench.Phase> phases() {
     return EnumSet.of(Bench.Phase.CREATE, Bench.Phase.STAT);
   }

@@ -42,15 +42,26 @@ final class SandstoreContender implements Contender {
   }
 
   @Override
+  public void requireMachine() throws IOException {
+    if (Profile.named(profile).needsViews()) {
+      Rig.requireInstalled("etcd-server", "etcd");
+    }
+  }
+
+  @Override
   public Set<Bench.Phase> phases() {
     return EnumSet.allOf(Bench.Phase.class);
   }
 
+  /** The nodes, not yet started. */
+  LocalCluster cluster(Path directory) {
+    return new LocalCluster(directory, BASE_PORT, environment)
+        .withEtcd(Profile.named(profile).needsViews());
+  }
+
   @Override
   public void start(Path directory) throws IOException, InterruptedException {
-    LocalCluster started =
-        new LocalCluster(directory, BASE_PORT, environment)
-            .withEtcd(Profile.named(profile).needsViews());
+    LocalCluster started = cluster(directory);
     cluster = Optional.of(started);
     started.startAll();
     started.awaitPrimary(3, Duration.ofSeconds(60));
