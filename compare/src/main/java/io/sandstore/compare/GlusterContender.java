@@ -32,6 +32,18 @@ final class GlusterContender extends DirectoryContender {
       end-volume
       """;
 
+  /** Before a command: runs it by a script, among mounts that nobody else sees. */
+  private static final String APART = "unshare --mount --propagation slave sh -ec %s sh ";
+
+  /** Whatever they are told, glusterd and gluster write to two places of the system. */
+  private static final String HIDE_SYSTEM =
+      """
+      for place in /var/lib/glusterd /run/gluster; do
+        mount -t tmpfs -o X-mount.mkdir none $place
+      done
+      exec "$@"
+      """;
+
   /** What answers without asking a brick. Write-behind stays: fsync empties it, as it does ours. */
   private static final List<String> CACHES = List.of("quick-read", "stat-prefetch", "open-behind");
 
@@ -77,7 +89,11 @@ final class GlusterContender extends DirectoryContender {
     Files.writeString(configuration, CONFIGURATION.formatted(rig.path(""), HOST, PORT));
     Path pids = rig.path("run");
     rig.setUp(() -> Files.createDirectory(pids), () -> stopBricks(pids));
-    rig.daemon("glusterd", "glusterd --no-daemon --log-file=- --volfile=%s", configuration);
+    rig.daemon(
+        "glusterd",
+        APART + "glusterd --no-daemon --log-file=- --volfile=%s",
+        HIDE_SYSTEM,
+        configuration);
     rig.await(() -> volume(rig, "list"));
     volume(rig, create + " force", bricks); // by force: all are on one host
     volume(rig, "set compare cluster.quorum-type auto");
@@ -102,8 +118,8 @@ final class GlusterContender extends DirectoryContender {
 
   private static void volume(Rig rig, String command, Object... values) throws IOException {
     rig.run(
-        "gluster --mode=script --log-file=/dev/null --glusterd-sock=%s volume " + command,
-        Stream.concat(Stream.of(rig.path("socket")), Stream.of(values)).toArray());
+        APART + "gluster --mode=script --log-file=/dev/null --glusterd-sock=%s volume " + command,
+        Stream.concat(Stream.of(HIDE_SYSTEM, rig.path("socket")), Stream.of(values)).toArray());
   }
 
   /** Bricks and the healer detach themselves from glusterd, and stay when it ends. */
