@@ -11,35 +11,6 @@ final class CephContender extends DirectoryContender {
 
   private static final String MONITOR = "[v2:127.0.0.1:9330]";
 
-  /** Without authentication, as the others are; and every path is the turn's own. */
-  private static final String CONFIGURATION =
-      """
-      [global]
-      fsid = %2$s
-      mon host = %3$s
-      public addr = 127.0.0.1
-      auth cluster required = none
-      auth service required = none
-      auth client required = none
-      ms mon client mode = crc
-      keyring = %1$s/keyring
-      run dir = %1$s
-      crash dir = %1$s
-      admin socket = ""
-      log file = %1$s/$name.debug
-      mon cluster log file = %1$s/cluster.debug
-      mon data = %1$s/$name
-      osd data = %1$s/$name
-      mds data = %1$s/$name
-      osd pool default size = 3
-      osd pool default min size = 2
-      osd pool default pg autoscale mode = off
-      # The copies are on one host.
-      osd crush chooseleaf type = 0
-      # Loop devices and virtual disks say that they rotate, and would be treated so.
-      bluestore debug enforce settings = ssd
-      """;
-
   private static final String FRESH = " --fuse_disable_pagecache=true";
 
   private final boolean cached;
@@ -67,7 +38,7 @@ final class CephContender extends DirectoryContender {
   Path mount(Rig rig) throws IOException, InterruptedException {
     Path conf = rig.path("ceph.conf");
     UUID cluster = UUID.randomUUID();
-    Files.writeString(conf, CONFIGURATION.formatted(rig.path(""), cluster, MONITOR));
+    Files.writeString(conf, configuration(rig.path(""), cluster));
     Files.createFile(rig.path("keyring"));
     Path map = rig.path("monmap");
     rig.run("monmaptool -c %s --create --fsid %s --addv a %s %s", conf, cluster, MONITOR, map);
@@ -96,5 +67,36 @@ final class CephContender extends DirectoryContender {
     rig.run("ceph -c %s osd new %s %s", conf, id, number);
     rig.run("ceph-osd -c %s -i %s --mkfs --osd-uuid %s", conf, number, id);
     rig.daemon(name, "ceph-osd -c %s -i %s -f", conf, number);
+  }
+
+  /** Without authentication, as the others are; and every path is the turn's own. */
+  private static String configuration(Path directory, UUID cluster) {
+    return """
+      [global]
+      fsid = %2$s
+      mon host = %3$s
+      public addr = 127.0.0.1
+      auth cluster required = none
+      auth service required = none
+      auth client required = none
+      ms mon client mode = crc
+      keyring = %1$s/keyring
+      run dir = %1$s
+      crash dir = %1$s
+      admin socket = ""
+      log file = %1$s/$name.debug
+      mon cluster log file = %1$s/cluster.debug
+      mon data = %1$s/$name
+      osd data = %1$s/$name
+      mds data = %1$s/$name
+      osd pool default size = 3
+      osd pool default min size = 2
+      osd pool default pg autoscale mode = off
+      # The copies are on one host.
+      osd crush chooseleaf type = 0
+      # Loop devices and virtual disks say that they rotate, and would be treated so.
+      bluestore debug enforce settings = ssd
+      """
+        .formatted(directory, cluster, MONITOR);
   }
 }

@@ -18,20 +18,6 @@ final class GlusterContender extends DirectoryContender {
   /** Where bricks look for their glusterd. */
   private static final int PORT = 24007;
 
-  private static final String CONFIGURATION =
-      """
-      volume management
-        type mgmt/glusterd
-        option working-directory %1$s/state
-        option run-directory %1$s/run
-        option cluster-test-mode %1$s/logs
-        option glusterd-sockfile %1$s/socket
-        option transport-type socket
-        option transport.socket.bind-address %2$s
-        option transport.socket.listen-port %3$d
-      end-volume
-      """;
-
   /** Before a command: runs it by a script, among mounts that nobody else sees. */
   private static final String APART = "unshare --mount --propagation slave sh -ec %s sh ";
 
@@ -86,7 +72,7 @@ final class GlusterContender extends DirectoryContender {
       bricks[i] = rig.ext4("disk-" + i).resolve("brick");
     }
     Path configuration = rig.path("glusterd.vol");
-    Files.writeString(configuration, CONFIGURATION.formatted(rig.path(""), HOST, PORT));
+    Files.writeString(configuration, configuration(rig.path("")));
     Path pids = rig.path("run");
     rig.setUp(() -> Files.createDirectory(pids), () -> stopBricks(pids));
     rig.daemon(
@@ -133,5 +119,21 @@ final class GlusterContender extends DirectoryContender {
         }
       }
     }
+  }
+
+  private static String configuration(Path directory) {
+    return """
+      volume management
+        type mgmt/glusterd
+        option working-directory %1$s/state
+        option run-directory %1$s/run
+        option cluster-test-mode %1$s/logs
+        option glusterd-sockfile %1$s/socket
+        option transport-type socket
+        option transport.socket.bind-address %2$s
+        option transport.socket.listen-port %3$d
+      end-volume
+      """
+        .formatted(directory, HOST, PORT);
   }
 }
