@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.rpc.PosixException;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.FileRegion;
 import io.sandstore.host.Frame;
@@ -53,6 +54,19 @@ final class SimNetwork {
   /** Two ends of a link. */
   static final class Connection {
     private boolean broken;
+
+    /** Ids of the requests for a change that arrive twice. */
+    private final Set<Long> doubled = new HashSet<>();
+
+    /**
+     * Such an answer is lost. The other copy may have been taken, and whoever sends something twice
+     * over TCP knows that it did: here nobody would.
+     */
+    private boolean refusesOneOfTwo(Header answer) {
+      return answer.hasFault()
+          && doubled.contains(answer.getId())
+          && PosixException.of(answer.getFault()).isOfOneNode();
+    }
 
     /** False once one of the ends has closed. */
     boolean isOpen() {
@@ -239,7 +253,7 @@ final class SimNetwork {
       boolean greeting = sent++ == 0;
       boolean lost = isCut(process, peer) || (!greeting && world.random.nextDouble() < loss);
       observer.accept(new Sent(process, peer, frame.header(), connection));
-      if (lost) {
+      if (lost || connection.refusesOneOfTwo(frame.header())) {
         return;
       }
       if (comesLate(frame.header())) {
@@ -248,6 +262,9 @@ final class SimNetwork {
       }
       deliver(packet, greeting);
       if (!greeting && world.random.nextDouble() < duplication) {
+        if (frame.header().hasMutate()) {
+          connection.doubled.add(frame.header().getId());
+        }
         deliver(packet, false);
       }
     }
