@@ -13,7 +13,7 @@ export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER
 
 # Many shells have a NAMESPACE for other tools. Taken or ignored, it could wipe a store that was not meant.
 ifeq ($(origin NAMESPACE),environment)
-ifneq ($(filter k8s-% parity e2e%,$(MAKECMDGOALS)),)
+ifneq ($(filter k8s-% parity e2e% $(if $(filter k8s,$(WHERE)),experiment),$(MAKECMDGOALS)),)
 $(error NAMESPACE is set in the environment; say on the command line which one you mean: make $(MAKECMDGOALS) NAMESPACE=$(NAMESPACE))
 endif
 endif
@@ -95,9 +95,9 @@ programs: build ## Lucene, git, sftp, zip and javac in a cluster and in a direct
 	@$(MVN) -q -Pprograms -pl compare/programs -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/programs --profile '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(DOCUMENTS),--documents $(DOCUMENTS)) $(if $(ONLY),--only '$(ONLY)')
 
-experiment: build ## profiles on file systems, in turns, with a report: PROFILES=raft,flash SUBSTRATES=ext4,xfs ROUNDS=3, RESUME=ID
+experiment: build ## profiles on file systems, in turns, with a report: PROFILES=raft,flash SUBSTRATES=ext4,xfs ROUNDS=3, RESUME=ID; WHERE=k8s with REGISTRY_URL=...
 	@bin/experiment run $(if $(RESUME),--resume $(RESUME),--profiles '$(or $(PROFILES),raft)' --substrates '$(or $(SUBSTRATES),plain)') \
-	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(EXPERIMENT_FLAGS)
+	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(WHERE),--where $(WHERE)) $(EXPERIMENT_FLAGS)
 
 format: | jdk tools ## format all sources
 	@$(MVN) -q spotless:apply
@@ -109,7 +109,7 @@ clean: ## remove everything that was built
 k8s-build: $(if $(filter %.conf,$(PROFILE)),build) ## build a profile's image and push it: REGISTRY_URL=..., PROFILE=raft
 	@deploy/flows/build.sh
 
-k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, data included
+k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, data and an experiment's substrate included
 	@deploy/flows/destroy.sh
 
 k8s-deploy: build ## destroy, then a new cluster of the pushed image, tried from outside: ENVIRONMENT=laptop|edge|cloud, NAMESPACE=default; S3=1: gateways, too

@@ -29,6 +29,7 @@ answer='' refusal=''  # of the last call
 definite() {
   printf '%s' "$refusal" | grep -qE \
     -e 'Error from server \((Forbidden|Invalid|NotFound|BadRequest|AlreadyExists|MethodNotAllowed|Unauthorized)\)' \
+    -e '^command terminated with exit code' \
     -e '^(The [A-Za-z]+ .* is invalid|error: (You must be logged in|error validating|error executing|error parsing|unknown|invalid))'
 }
 
@@ -106,6 +107,21 @@ answers() {
     [ "$attempt" = 3 ] || sleep 2
   done
   return 1
+}
+
+has_namespace() {
+  local there
+  [ "$NAMESPACE" != default ] || return 0
+  ask there get namespace "$NAMESPACE" --ignore-not-found -o name
+  [ -n "$there" ]
+}
+
+provide_namespace() {
+  local there
+  if has_namespace; then return 0; fi
+  printf '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"%s"}}\n' "$NAMESPACE" >"$scratch/namespace.json"
+  ask there apply -f "$scratch/namespace.json"
+  say "$there"
 }
 
 # Somebody must have said which node has the SSD.

@@ -53,16 +53,6 @@ await_load_balancer() {
   until bin/sandstore status --target "$target" --timeout 10 >/dev/null 2>&1 || [ "$(now)" -ge "$deadline" ]; do sleep 1; done
 }
 
-provide_namespace() {
-  local there
-  [ "$NAMESPACE" != default ] || return 0
-  ask there get namespace "$NAMESPACE" --ignore-not-found -o name
-  [ -z "$there" ] || return 0
-  printf '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"%s"}}\n' "$NAMESPACE" >"$scratch/namespace.json"
-  ask there apply -f "$scratch/namespace.json"
-  say "$there"
-}
-
 require_profile
 require_registry k8s-deploy
 require_docker
@@ -88,6 +78,8 @@ step "configuration and services"
 for file in "$rendered"/*.yaml; do
   case ${file##*/} in statefulset-* | gateway.yaml) ;; *) change apply -f "$file" ;; esac
 done
+
+[ -z "$SUBSTRATE_MOUNT" ] || offer_volumes "$instance"
 
 step "etcd"
 change apply -f "$rendered/statefulset-etcd.yaml"

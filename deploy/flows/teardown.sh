@@ -1,5 +1,6 @@
 # Flow 2's heart, which the deploy begins with. Sourced.
 # shellcheck shell=bash
+source "$flows/substrate.sh"
 # Seconds in which something must go. A volume with very many files takes its time.
 : "${DESTROY_TIMEOUT:=300}"
 kinds=statefulset,deployment,replicaset,poddisruptionbudget,service,configmap,secret,serviceaccount,role,rolebinding
@@ -97,8 +98,10 @@ destroy() {
   # A StatefulSet leaves its claims: deleting them is what wipes the disk.
   still_locked
   change delete pvc -l "$OURS" --ignore-not-found --wait=false
+  withdraw_volumes
   for what in claims volumes services 'other objects'; do await_gone "$what"; done
   destroy_storage_class
+  remove_left_substrate
 
   step "receipt"
   doing="counting what is left"

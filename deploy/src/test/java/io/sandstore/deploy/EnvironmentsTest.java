@@ -178,6 +178,11 @@ class EnvironmentsTest {
   }
 
   @Test
+  void aNamespaceThatIsMissingCountsAsDestroyed() throws Exception {
+    assertThat(run("destroy", "NAMESPACE=second", "destroyed")).contains("has no namespace second");
+  }
+
+  @Test
   void aNamespaceThatTheShellHappensToHaveWipesNothing() throws Exception {
     Result result =
         StandIns.finish(here.start(List.of("make", "k8s-destroy"), Map.of("NAMESPACE", "prod")));

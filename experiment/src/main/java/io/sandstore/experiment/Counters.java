@@ -1,48 +1,61 @@
 package io.sandstore.experiment;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
-import java.util.Optional;
+import java.util.Arrays;
+import java.util.stream.Stream;
 
 /**
- * What a device and the nodes have done since they began.
+ * What a device, its machine and the nodes have done since they began.
  *
  * @param writtenBytes to the device
  * @param flushes of the device's cache
  * @param processor time of the nodes
+ * @param ticks of all processors, busy or not
+ * @param stolenTicks those that somebody else had
  */
-record Counters(long writtenBytes, long flushes, Duration processor) {
+record Counters(long writtenBytes, long flushes, Duration processor, long ticks, long stolenTicks) {
 
   /** /sys/block/NAME/stat: Documentation/admin-guide/iostats.rst; a sector is 512 bytes there. */
   private static final int SECTORS_WRITTEN = 6;
 
   private static final int FLUSHES = 15;
 
-  static Counters now(Optional<String> device, List<ProcessHandle> nodes) throws IOException {
-    Duration processor =
-        nodes.stream()
-            .flatMap(node -> node.info().totalCpuDuration().stream())
-            .reduce(Duration.ZERO, Duration::plus);
-    if (device.isEmpty()) {
-      return new Counters(0, 0, processor);
-    }
-    String name = String.valueOf(Path.of(device.get()).toRealPath().getFileName());
-    // A partition has its counters too, below its disk.
-    Path stat = Path.of("/sys/class/block", name, "stat");
-    String[] field = Files.readString(stat).strip().split("\\s+");
+  /** /proc/stat; what follows it is counted in the fields before it, too. */
+  private static final int STOLEN = 7;
+
+  static Counters now(Disk disk, Nodes nodes) throws IOException {
+    Duration processor = nodes.processorTime();
+    long[] device = numbers(disk.statistics(), FLUSHES + 1);
+    long[] machine = numbers(disk.shell().ask("head", "-1", "/proc/stat"), STOLEN + 1);
     return new Counters(
-        512 * Long.parseLong(field[SECTORS_WRITTEN]),
-        field.length > FLUSHES ? Long.parseLong(field[FLUSHES]) : 0,
-        processor);
+        512 * device[SECTORS_WRITTEN],
+        device[FLUSHES],
+        processor,
+        Arrays.stream(machine).sum(),
+        machine[STOLEN]);
+  }
+
+  /** The first numbers of a line; 0 for those that this system does not have. */
+  private static long[] numbers(String line, int count) {
+    long[] all =
+        Stream.of(line.split("\\D+"))
+            .filter(word -> !word.isEmpty())
+            .mapToLong(Long::parseLong)
+            .toArray();
+    return Arrays.copyOf(all, count);
   }
 
   Counters since(Counters before) {
     return new Counters(
         writtenBytes - before.writtenBytes,
         flushes - before.flushes,
-        processor.minus(before.processor));
+        processor.minus(before.processor),
+        ticks - before.ticks,
+        stolenTicks - before.stolenTicks);
+  }
+
+  double stolenPercent() {
+    return 100.0 * stolenTicks / Math.max(1, ticks);
   }
 }

@@ -13,18 +13,24 @@ import java.util.Optional;
  */
 final class Disk implements AutoCloseable {
 
+  private static final Path REMOVE = Path.of("substrates/remove.sh");
+
+  private final Shell shell;
   private final Path home;
   private final Path mount;
   private final Path image;
   private final Substrate substrate;
   private String device = "";
+  private String below = "";
+  private boolean gone;
 
   /**
    * Nothing is there yet.
    *
    * @param home a directory of its own, on the disk that is asked about
    */
-  Disk(Path home, Substrate substrate) {
+  Disk(Shell shell, Path home, Substrate substrate) {
+    this.shell = shell;
     this.home = home;
     this.mount = home.resolve("mount");
     this.image = home.resolve("image");
@@ -38,25 +44,30 @@ final class Disk implements AutoCloseable {
    * @param bytes of the image
    */
   synchronized void make(Optional<String> whole, long bytes) throws IOException {
-    clear();
-    Files.createDirectories(mount);
+    if (gone) {
+      throw new IOException("broken off");
+    }
+    remove();
+    shell.run("mkdir", "-p", mount.toString());
+    below = new Machine(shell).device(home);
     if (substrate.isPlain()) {
       return;
     }
     if (whole.isPresent()) {
       device = whole.get();
-      Shell.run("wipefs", "--all", "--quiet", device);
+      below = device;
+      shell.run("wipefs", "--all", "--quiet", device);
     } else {
-      Shell.run("fallocate", "-l", Long.toString(bytes), image.toString());
-      device = Shell.run("losetup", "--direct-io=on", "--find", "--show", image.toString());
+      shell.run("fallocate", "-l", Long.toString(bytes), image.toString());
+      device = shell.run("losetup", "--direct-io=on", "--find", "--show", image.toString());
     }
-    Shell.run(substrate.mkfsOn(device));
+    shell.run(substrate.mkfsOn(device));
     List<String> command = new ArrayList<>(List.of("mount", "-t", substrate.type()));
     if (!substrate.options().isEmpty()) {
       command.addAll(List.of("-o", substrate.options()));
     }
     command.addAll(List.of(device, mount.toString()));
-    Shell.run(command);
+    shell.run(command);
   }
 
   /** Where files go. */
@@ -64,65 +75,64 @@ final class Disk implements AutoCloseable {
     return mount;
   }
 
-  /** What counts its requests, if it is a device of its own. */
-  Optional<String> device() {
-    return device.isEmpty() ? Optional.empty() : Optional.of(device);
+  /** Of the machine that has it. */
+  Shell shell() {
+    return shell;
+  }
+
+  /** The kernel's counts of its requests; empty unless it is a device of its own. */
+  String statistics() throws IOException {
+    return device.isEmpty()
+        ? ""
+        : shell.script(
+            "name=$(readlink -f \"$1\"); cat \"/sys/class/block/${name##*/}/stat\"", device);
+  }
+
+  /** Temperature and wear of the drive that it lies on; empty: not known. */
+  String health() throws IOException {
+    return Smart.of(shell, below);
+  }
+
+  /**
+   * Fails unless a node has written to its directory here: figures of another disk must not get
+   * this one's name.
+   *
+   * @param volume the directory that the node's process really has
+   */
+  void requireHolds(String node, Path volume) throws IOException {
+    String files =
+        shell.script(
+            "[ ! \"$1\" -ef \"$2\" ] || find \"$1\" -type f | head -1",
+            mount.resolve(node).toString(),
+            volume.toString());
+    if (files.isEmpty()) {
+      throw new IOException("the data of " + node + " is not on the substrate in " + mount);
+    }
   }
 
   /** All that was written is on the device, so that its counters tell of it. */
   void sync() throws IOException {
-    Shell.run("sync", "-f", mount.toString());
+    shell.run("sync", "-f", mount.toString());
   }
 
   /** Options as the kernel took them: its defaults are part of what is measured. */
   String mounted() throws IOException {
     if (substrate.isPlain()) {
-      return Files.getFileStore(mount).type() + ", as it is";
+      return new Machine(shell).fileSystem(mount) + ", as it is";
     }
-    return Shell.run(
+    return shell.run(
         "findmnt", "--noheadings", "--raw", "--output", "FSTYPE,OPTIONS", mount.toString());
   }
 
-  /** Whatever the path is made of: another file system is there than around it. */
-  private boolean isMounted() throws IOException {
-    return Files.exists(mount)
-        && !Files.getAttribute(mount, "unix:dev").equals(Files.getAttribute(home, "unix:dev"));
+  private void remove() throws IOException {
+    System.out.print(shell.script(Files.readString(REMOVE), home.toString()).indent(2));
   }
 
-  private List<String> loops() {
-    if (!Files.exists(image)) {
-      return List.of();
-    }
-    return Shell.ask("losetup", "--noheadings", "--output", "NAME", "-j", image.toString())
-        .lines()
-        .map(String::strip)
-        .filter(line -> !line.isEmpty())
-        .toList();
-  }
-
-  private void clear() throws IOException {
-    if (isMounted()) {
-      Shell.run("umount", mount.toString());
-    }
-    for (String loop : loops()) {
-      Shell.run("losetup", "-d", loop);
-    }
-    io.sandstore.testkit.LocalCluster.wipe(home);
-  }
-
-  /** Takes it away, and makes sure. */
   @Override
   public synchronized void close() throws IOException {
-    boolean there = Files.exists(home);
-    clear();
-    if (Files.exists(home)) {
-      throw new IOException(home + " is not gone");
-    }
-    if (there) {
-      System.out.println(
-          device.isEmpty()
-              ? "  removed " + home
-              : "  unmounted and removed " + substrate.name() + " on " + device);
+    if (!gone) {
+      remove();
+      gone = true;
     }
   }
 }

@@ -2,7 +2,6 @@ package io.sandstore.experiment;
 
 import io.sandstore.bench.Bench;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDateTime;
@@ -20,7 +19,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code make experiment}: profiles on file systems of this machine, in turns. */
+/** {@code make experiment}: profiles on file systems, here or on Kubernetes, in turns. */
 @Command(
     name = "run",
     description =
@@ -36,14 +35,24 @@ final class Experiment implements Callable<Integer> {
   private static final int FAILED = 1;
   private static final int INTERRUPTED = 130;
 
-  /** Of a directory that is emptied before and after each turn: nobody else's has this name. */
-  private static final String TURN = "sandstore-experiment-turn";
-
-  private static final int TIDY_ATTEMPTS = 25;
+  private static final Path LOCAL_IMAGES = Path.of("target/experiment-disk");
+  private static final Duration TIDY_PATIENCE = Duration.ofSeconds(10);
   private static final Duration TIDY_PAUSE = Duration.ofMillis(200);
 
   /** Of what was measured on: where it was. */
   private static final String WHERE = "file systems";
+
+  enum Where {
+    LOCAL,
+    K8S
+  }
+
+  @Option(
+      names = "--where",
+      description =
+          "local, or k8s: the cluster of KUBE_CONTEXT, with the images that were pushed to "
+              + "REGISTRY_URL (default: local)")
+  Where where = Where.LOCAL;
 
   @Option(names = "--profiles", split = ",", description = "(default: ${DEFAULT-VALUE})")
   List<String> profiles = List.of("raft");
@@ -101,8 +110,12 @@ final class Experiment implements Callable<Integer> {
   @Option(names = "--yes", description = "what is on --device may be lost")
   boolean yes;
 
-  @Option(names = "--dir", description = "where images lie (default: ${DEFAULT-VALUE})")
-  Path images = Path.of("target/experiment-disk");
+  @Option(
+      names = "--dir",
+      description =
+          "where images lie (default: target/experiment-disk; on Kubernetes the directory of "
+              + "the local-path provisioner)")
+  Optional<Path> images = Optional.empty();
 
   @Option(names = "--out", description = "where reports go (default: ${DEFAULT-VALUE})")
   Path out = Path.of("target/experiments");
@@ -117,13 +130,16 @@ final class Experiment implements Callable<Integer> {
       names = "--resume",
       paramLabel = "ID",
       description =
-          "goes on with an experiment that was broken off; of all else only --device and --dir need be said again")
+          "goes on with an experiment that was broken off; of all else only --where, --device and --dir need be said again")
   Optional<String> resume = Optional.empty();
 
   /** What there is to be taken away if somebody ends us now. */
   private List<AutoCloseable> open = List.of();
 
   private volatile boolean ending;
+
+  /** How to go on after an interruption; empty until there is a plan. */
+  private volatile String goOn = "";
 
   public static void main(String[] args) {
     CommandLine line =
@@ -142,28 +158,38 @@ final class Experiment implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    confirmDevice();
-    Path directory;
-    Plan plan;
-    if (resume.isPresent()) {
-      directory = out.resolve(resume.get());
-      plan = Plan.read(directory);
-      requireSamePlace(plan);
-    } else {
-      plan = plan();
-      directory = out.resolve(plan.id());
-      plan.write(directory);
-    }
+    Site site =
+        switch (where) {
+          case LOCAL ->
+              new LocalSite(images.orElse(LOCAL_IMAGES).toAbsolutePath().normalize(), port);
+          case K8S -> new KubernetesSite(images);
+        };
     Thread working = Thread.currentThread();
     Thread tidier = new Thread(() -> tidy(working));
     Runtime.getRuntime().addShutdownHook(tidier);
-    try {
-      run(plan, directory);
+    try (site) {
+      hold(site);
+      return conduct(site);
+    } catch (IOException | InterruptedException e) {
+      if (ending) {
+        return INTERRUPTED;
+      }
+      throw e;
     } finally {
       if (!ending) {
         Runtime.getRuntime().removeShutdownHook(tidier);
       }
     }
+  }
+
+  private int conduct(Site site) throws IOException, InterruptedException {
+    Plan plan = resume.isPresent() ? resumed(site, resume.get()) : plan(site);
+    confirmDevice(site.shell());
+    String id = resume.orElse(plan.id());
+    Path directory = out.resolve(id);
+    plan.write(directory);
+    goOn = "; goes on with --resume " + id + (where == Where.K8S ? " --where k8s" : "");
+    run(site, plan, directory);
     if (ending) {
       return INTERRUPTED;
     }
@@ -177,21 +203,31 @@ final class Experiment implements Callable<Integer> {
         && turns.stream().anyMatch(turn -> turn.problem().isEmpty());
   }
 
-  private String place() {
-    return device.map(name -> "on " + name).orElse("in " + images.toAbsolutePath().normalize());
+  /**
+   * Opens the site. Returns what must be the same for all turns, or they say nothing of each other.
+   */
+  private Map<String, String> enter(Site site, List<Turn.Pair> pairs) throws IOException {
+    Map<String, String> facts =
+        new LinkedHashMap<>(site.open(pairs.stream().map(Turn.Pair::profile).distinct().toList()));
+    String place = device.map(name -> "on " + name).orElse("in " + site.directory());
+    facts.put(WHERE, where == Where.K8S ? place + " of the node" : place);
+    return facts;
   }
 
-  /** Turns on one disk say nothing beside those on another one. */
-  private void requireSamePlace(Plan plan) {
-    String before = plan.machine().getOrDefault(WHERE, place());
-    if (!before.equals(place())) {
-      throw new IllegalArgumentException(
-          "the turns so far were taken %s, these would be %s: say the same --device or --dir"
-              .formatted(before, place()));
+  private Plan resumed(Site site, String id) throws IOException {
+    Plan plan = Plan.read(out.resolve(id));
+    for (Map.Entry<String, String> now : enter(site, plan.pairs()).entrySet()) {
+      String before = plan.machine().getOrDefault(now.getKey(), now.getValue());
+      if (!before.equals(now.getValue())) {
+        throw new IllegalArgumentException(
+            "%s: so far %s, now %s; it goes on with the same images, --where, --device and --dir only"
+                .formatted(now.getKey(), before, now.getValue()));
+      }
     }
+    return plan;
   }
 
-  private Plan plan() throws IOException {
+  private Plan plan(Site site) throws IOException {
     if (rounds < 1 || seconds < 1 || warmUpSeconds < 0 || diskGibibytes < 4 || files < 0) {
       throw new IllegalArgumentException(
           "rounds and duration are at least 1, an image has at least 4 GiB");
@@ -209,9 +245,8 @@ final class Experiment implements Callable<Integer> {
         pairs.add(new Turn.Pair(profile, name));
       }
     }
-    Files.createDirectories(images);
-    Map<String, String> machine = new LinkedHashMap<>(Machine.describe(images, pairs));
-    machine.put(WHERE, place());
+    Map<String, String> machine = enter(site, pairs);
+    machine.putAll(new Machine(site.shell()).describe(site.directory(), profiles));
     for (String substrate : substrates) {
       Substrate read = Substrate.read(SUBSTRATES, substrate);
       machine.put("substrate " + read.name(), read.description() + ": " + read.mkfs());
@@ -239,14 +274,14 @@ final class Experiment implements Callable<Integer> {
   }
 
   /** Nobody loses a partition by a wrong letter. */
-  private void confirmDevice() throws IOException {
+  private void confirmDevice(Shell shell) throws IOException {
     if (device.isEmpty()) {
       return;
     }
     String name = device.get();
-    String shown = Shell.run("lsblk", "--output", "NAME,SIZE,FSTYPE,LABEL,MOUNTPOINTS,MODEL", name);
-    if (!Shell.ask("findmnt", "--noheadings", "--source", name).isEmpty()
-        || !Shell.ask("lsblk", "--noheadings", "--output", "MOUNTPOINTS", name).isBlank()) {
+    String shown = shell.run("lsblk", "--output", "NAME,SIZE,FSTYPE,LABEL,MOUNTPOINTS,MODEL", name);
+    if (!shell.ask("findmnt", "--noheadings", "--source", name).isEmpty()
+        || !shell.ask("lsblk", "--noheadings", "--output", "MOUNTPOINTS", name).isBlank()) {
       throw new IllegalArgumentException(name + " is mounted; nothing was changed\n" + shown);
     }
     if (!yes) {
@@ -255,7 +290,7 @@ final class Experiment implements Callable<Integer> {
     }
   }
 
-  private void run(Plan plan, Path directory) throws IOException, InterruptedException {
+  private void run(Site site, Plan plan, Path directory) throws IOException, InterruptedException {
     Map<String, Substrate> known = new LinkedHashMap<>();
     for (String name : substrates) {
       Substrate substrate = Substrate.read(SUBSTRATES, name);
@@ -273,7 +308,7 @@ final class Experiment implements Callable<Integer> {
                 ? known.get(pair.substrate())
                 : Substrate.read(SUBSTRATES, pair.substrate());
         System.out.printf("turn %d of %d: %s%n", turn, plan.rounds() * plan.pairs().size(), pair);
-        Turn taken = take(plan, round, pair, substrate);
+        Turn taken = take(site, plan, round, pair, substrate);
         if (!ending) {
           Plan.keep(directory, taken);
           System.out.println("  " + summary(taken));
@@ -299,48 +334,29 @@ final class Experiment implements Callable<Integer> {
             .toList());
   }
 
-  private Turn take(Plan plan, int round, Turn.Pair pair, Substrate substrate)
+  private Turn take(Site site, Plan plan, int round, Turn.Pair pair, Substrate substrate)
       throws IOException, InterruptedException {
-    String lacks = substrate.lacks();
+    String lacks = substrate.lacks(site.shell());
     if (!lacks.isEmpty()) {
       return Turn.without(round, pair, lacks, true);
     }
-    // As the kernel names it, which is asked what is mounted there.
-    Path home = Files.createDirectories(images).toRealPath().resolve(TURN);
-    Disk disk = new Disk(home, substrate);
-    PairTurn nodes = new PairTurn(plan, pair.profile(), disk, port);
-    String problem;
-    hold(nodes, disk);
+    Disk disk = new Disk(site.shell(), site.home(), substrate);
+    Nodes nodes = site.nodes(pair.profile(), disk);
+    List<String> problems = new ArrayList<>();
+    hold(nodes, disk, site);
     try (disk;
         nodes) {
       try {
-        nodes.endThoseLeft();
         disk.make(device, plan.diskGibibytes() * GIBIBYTE);
-        return nodes.run(round, pair);
+        return new PairTurn(plan, disk, nodes).run(round, pair);
       } catch (IOException | IllegalArgumentException e) {
-        problem = e.getMessage() + lastWords(nodes);
+        problems.add(String.valueOf(e.getMessage()));
+        problems.addAll(nodes.lastWords());
       }
     } catch (IOException e) {
-      problem = String.valueOf(e.getMessage());
+      problems.add(String.valueOf(e.getMessage()));
     }
-    return Turn.without(round, pair, problem, false);
-  }
-
-  /** A node that ended says why in its log, which goes with the substrate. */
-  private static String lastWords(PairTurn nodes) {
-    StringBuilder words = new StringBuilder();
-    for (String name : nodes.names()) {
-      try {
-        Path file = nodes.log(name);
-        List<String> log = Files.exists(file) ? Files.readAllLines(file) : List.of();
-        if (!log.isEmpty()) {
-          words.append("; ").append(name).append(" said last: ").append(log.getLast());
-        }
-      } catch (IOException e) {
-        words.append("; ").append(name).append(" has no log");
-      }
-    }
-    return words.toString();
+    return Turn.without(round, pair, String.join("; ", problems), false);
   }
 
   /** From now on these are taken away if somebody ends us, in this order. */
@@ -358,9 +374,11 @@ final class Experiment implements Callable<Integer> {
       ending = true;
       left = open;
     }
+    System.err.println("experiment: taking away what is there");
     working.interrupt();
     String problem = takeAway(left);
-    for (int i = 1; i < TIDY_ATTEMPTS && !problem.isEmpty(); i++) {
+    long end = System.nanoTime() + TIDY_PATIENCE.toNanos();
+    while (!problem.isEmpty() && System.nanoTime() < end) {
       try {
         Thread.sleep(TIDY_PAUSE);
       } catch (InterruptedException e) {
@@ -369,12 +387,12 @@ final class Experiment implements Callable<Integer> {
       problem = takeAway(left);
     }
     System.err.println(
-        "experiment: broken off, %s; goes on with --resume %s"
+        "experiment: broken off, %s%s"
             .formatted(
                 problem.isEmpty()
                     ? "nothing is left running or mounted"
                     : "and not all was taken away: " + problem,
-                newest().orElse("ID")));
+                goOn));
   }
 
   /** What went wrong; empty: nothing. */
@@ -388,17 +406,6 @@ final class Experiment implements Callable<Integer> {
       }
     }
     return problem;
-  }
-
-  private Optional<String> newest() {
-    if (resume.isPresent()) {
-      return resume;
-    }
-    try (java.util.stream.Stream<Path> all = Files.list(out)) {
-      return all.map(path -> String.valueOf(path.getFileName())).max(String::compareTo);
-    } catch (IOException e) {
-      return Optional.empty();
-    }
   }
 
   /** The names below which the commands stand. */

@@ -3,7 +3,6 @@ package io.sandstore.experiment;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,8 +33,8 @@ final class Fio {
    *
    * @param seconds at most, of each that goes by time
    */
-  static List<Turn.Control> measure(Path directory, int seconds) throws IOException {
-    Path files = Files.createDirectories(directory.resolve("fio"));
+  static List<Turn.Control> measure(Shell shell, Path directory, int seconds) throws IOException {
+    Path file = directory.resolve("fio");
     List<Turn.Control> controls = new ArrayList<>();
     for (Job job : Job.values()) {
       List<String> command =
@@ -43,15 +42,15 @@ final class Fio {
               List.of(
                   "fio",
                   "--name=control",
-                  "--filename=" + files.resolve("file"),
+                  "--filename=" + file,
                   "--size=" + SEQUENTIAL_MIB + "M",
                   "--runtime=" + seconds,
                   "--output-format=json",
                   "--randseed=1"));
       command.addAll(List.of(job.options.split(" ", -1)));
-      controls.add(parse(job, Shell.run(command)));
+      controls.add(parse(job, shell.run(command)));
     }
-    io.sandstore.testkit.LocalCluster.wipe(files);
+    shell.run("rm", file.toString());
     return controls;
   }
 

@@ -4,25 +4,20 @@ import io.sandstore.bench.Bench;
 import io.sandstore.bench.BenchResult;
 import io.sandstore.bench.SandstoreSubject;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.replication.Profile;
 import io.sandstore.testkit.Failover;
-import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
-/** Three fresh nodes of a profile on a fresh substrate: measured, hurt, and taken away. */
-final class PairTurn implements AutoCloseable {
+/** Three fresh nodes of a profile on a fresh substrate: started, measured and hurt. */
+final class PairTurn {
 
   private static final int BLOCK_BYTES = 1 << 20;
-  private static final Duration READY = Duration.ofSeconds(90);
 
   /** One stream of 1 GiB is the question; many at once would fill the disk. */
   private static final Set<Bench.Phase> ALONE =
@@ -30,38 +25,30 @@ final class PairTurn implements AutoCloseable {
 
   private final Plan plan;
   private final Disk disk;
-  private final LocalCluster cluster;
-  private boolean closed;
+  private final Nodes nodes;
 
-  /**
-   * @param port nodes take the three behind it
-   */
-  PairTurn(Plan plan, String profile, Disk disk, int port) {
+  PairTurn(Plan plan, Disk disk, Nodes nodes) {
     this.plan = plan;
     this.disk = disk;
-    this.cluster =
-        new LocalCluster(
-                disk.directory().resolve("cluster"),
-                port,
-                Profile.environment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")))
-            .withEtcd(Profile.named(profile).needsViews());
+    this.nodes = nodes;
   }
 
   Turn run(int round, Turn.Pair pair) throws IOException, InterruptedException {
     Map<String, String> facts = new TreeMap<>();
     facts.put("mounted as", disk.mounted());
     if (plan.aged()) {
-      facts.put("aged", Aging.age(disk.directory()));
+      facts.put("aged", Aging.age(disk.shell(), disk.directory()));
     }
     List<Turn.Control> controls =
-        Shell.has("fio") ? Fio.measure(disk.directory(), plan.seconds()) : List.of();
+        disk.shell().has("fio")
+            ? Fio.measure(disk.shell(), disk.directory(), plan.seconds())
+            : List.of();
     long begin = System.nanoTime();
-    start();
-    cluster.awaitPrimary(cluster.names().size(), READY);
+    nodes.start();
     long startMillis = Duration.ofNanos(System.nanoTime() - begin).toMillis();
     List<Turn.Phase> phases = new ArrayList<>();
     Turn.Outage outage;
-    try (SandstoreClient client = cluster.client()) {
+    try (SandstoreClient client = nodes.client()) {
       try (SandstoreSubject subject = new SandstoreSubject(client, BLOCK_BYTES)) {
         subject.fill(plan.files());
         warmUp(subject);
@@ -74,6 +61,10 @@ final class PairTurn implements AutoCloseable {
         }
       }
       outage = killPrimary(client);
+    }
+    String health = disk.health();
+    if (!health.isEmpty()) {
+      facts.put("drive after %s, round %d".formatted(pair.profile(), round), health);
     }
     return new Turn(
         round,
@@ -105,11 +96,11 @@ final class PairTurn implements AutoCloseable {
     subject.prepare(phase);
     disk.sync();
     CountingSubject counting = new CountingSubject(subject);
-    Counters before = Counters.now(disk.device(), nodes());
+    Counters before = Counters.now(disk, nodes);
     Bench.Shape shape = new Bench.Shape(concurrency, Duration.ofSeconds(plan.seconds()), 0);
     BenchResult result = new Bench(counting, BLOCK_BYTES).run(phase, shape);
     disk.sync();
-    Counters spent = Counters.now(disk.device(), nodes()).since(before);
+    Counters spent = Counters.now(disk, nodes).since(before);
     long operations = Math.max(1, counting.operations());
     return new Turn.Phase(
         result.name() + " x" + concurrency,
@@ -126,53 +117,12 @@ final class PairTurn implements AutoCloseable {
         spent.writtenBytes(),
         spent.flushes(),
         spent.processor().toNanos() / 1e3 / operations,
-        result.stealPercent().orElse(0));
-  }
-
-  private List<ProcessHandle> nodes() throws IOException {
-    List<ProcessHandle> nodes = new ArrayList<>();
-    for (String name : cluster.names()) {
-      cluster.process(name).ifPresent(nodes::add);
-    }
-    return nodes;
+        spent.stolenPercent());
   }
 
   private Turn.Outage killPrimary(SandstoreClient client) throws IOException, InterruptedException {
-    String primary = cluster.awaitPrimary(cluster.names().size(), READY);
-    Optional<ProcessHandle> process = cluster.process(primary);
-    if (process.isEmpty()) {
-      throw new IOException(primary + " does not run any more");
-    }
-    Failover.Outcome outcome =
-        Failover.measure(client, "/failover", "kill -9 " + process.get().pid());
+    String kill = disk.shell().line("sh", "-c", "kill -9 " + nodes.primaryProcess());
+    Failover.Outcome outcome = Failover.measure(client, "/failover", kill);
     return new Turn.Outage(outcome.outageMillis(), outcome.perTenth());
-  }
-
-  /** Where the nodes' logs are, as long as the substrate is there. */
-  Path log(String name) {
-    return cluster.log(name);
-  }
-
-  List<String> names() {
-    return cluster.names();
-  }
-
-  /** Ends nodes that an earlier run left here which was killed in the middle. */
-  void endThoseLeft() throws IOException {
-    cluster.stopAll();
-  }
-
-  /** Not after they were taken away, which somebody may do who ends the experiment. */
-  private synchronized void start() throws IOException {
-    if (closed) {
-      throw new IOException("broken off");
-    }
-    cluster.startAll();
-  }
-
-  @Override
-  public synchronized void close() throws IOException {
-    closed = true;
-    cluster.stopAll();
   }
 }

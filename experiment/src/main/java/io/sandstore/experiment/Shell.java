@@ -1,73 +1,111 @@
 package io.sandstore.experiment;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/** Other programs, waited for. */
-final class Shell {
+/**
+ * Other programs on some machine, waited for.
+ *
+ * @param prefix the words that take a command there
+ */
+record Shell(List<String> prefix) {
+
+  static final Shell HERE = new Shell(List.of());
 
   private static final Duration LIMIT = Duration.ofMinutes(10);
+  private static final Duration GRACE = Duration.ofSeconds(20);
 
-  private Shell() {}
+  /** One that puts these words before each command. */
+  Shell through(String... words) {
+    return new Shell(whole(List.of(words)));
+  }
+
+  private List<String> whole(List<String> command) {
+    return Stream.concat(prefix.stream(), command.stream()).toList();
+  }
 
   /**
    * Runs a program.
    *
-   * @return what it wrote, errors included
+   * @return its standard output
    * @throws IOException if it is missing, fails, or does not end within ten minutes
    */
-  static String run(List<String> command) throws IOException {
-    Path said = Files.createTempFile("experiment", "");
+  String run(List<String> command) throws IOException {
+    if (Thread.currentThread().isInterrupted()) {
+      throw new IOException("interrupted");
+    }
+    Path output = Files.createTempFile("experiment", ".out");
+    Path errors = Files.createTempFile("experiment", ".err");
     try {
       Process process =
-          new ProcessBuilder(command)
-              .redirectErrorStream(true)
-              .redirectOutput(said.toFile())
+          new ProcessBuilder(whole(command))
+              .redirectOutput(output.toFile())
+              .redirectError(errors.toFile())
               .start();
       process.getOutputStream().close();
       try {
         if (!process.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)) {
-          throw new IOException(String.join(" ", command) + " did not end within " + LIMIT);
+          throw new IOException(command.getFirst() + " did not end within " + LIMIT);
         }
       } finally {
-        process.destroyForcibly(); // nobody waits for it any more
+        end(process);
       }
-      String output = Files.readString(said, StandardCharsets.UTF_8).strip();
       if (process.exitValue() != 0) {
-        throw new IOException(String.join(" ", command) + ": " + output);
+        Path why = Files.size(errors) > 0 ? errors : output;
+        throw new IOException(command.getFirst() + ": " + Files.readString(why).strip());
       }
-      return output;
+      return Files.readString(output).strip();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted", e);
     } finally {
-      Files.delete(said);
+      Files.delete(output);
+      Files.delete(errors);
     }
   }
 
-  static String run(String... command) throws IOException {
+  String run(String... command) throws IOException {
     return run(List.of(command));
   }
 
-  /** What it says, or nothing where it is missing or fails. */
-  static String ask(String... command) {
-    try {
-      return run(command);
-    } catch (IOException e) {
-      return "";
+  /** Asks first, and waits: a flow has a lock to give back, which the next one needs. */
+  private static void end(Process process) throws InterruptedException {
+    process.destroy();
+    if (!process.waitFor(GRACE.toSeconds(), TimeUnit.SECONDS)) {
+      process.descendants().forEach(ProcessHandle::destroyForcibly);
+      process.destroyForcibly();
     }
   }
 
+  /** Runs a text of {@code sh}, in which the arguments are $1 and so on. */
+  String script(String text, String... arguments) throws IOException {
+    return run(Stream.concat(Stream.of("sh", "-ec", text, "sh"), Stream.of(arguments)).toList());
+  }
+
+  /**
+   * What it says, whether it succeeds or not; nothing where it is missing.
+   *
+   * @throws IOException if the machine was not reached, which is no answer
+   */
+  String ask(String... command) throws IOException {
+    return script("\"$@\" || true", command);
+  }
+
   /** True if there is such a program. */
-  static boolean has(String program) {
-    String path = System.getenv().getOrDefault("PATH", "");
-    return Arrays.stream((path + ":/usr/sbin:/sbin").split(":", -1))
-        .anyMatch(directory -> Files.isExecutable(Path.of(directory, program)));
+  boolean has(String program) throws IOException {
+    return !ask("command", "-v", program).isEmpty();
+  }
+
+  /** The command as a line for this machine's {@code sh}. */
+  String line(String... command) {
+    return whole(List.of(command)).stream()
+        .map(word -> "'" + word.replace("'", "'\\''") + "'")
+        .collect(Collectors.joining(" "));
   }
 }

@@ -112,27 +112,26 @@ record Substrate(
     return command;
   }
 
-  /** Why it cannot be had here, and what to do about it; empty: it can. */
-  String lacks() throws IOException {
+  /** Why it cannot be had on a machine, and what to do about it; empty: it can. */
+  String lacks(Shell shell) throws IOException {
     if (isPlain()) {
       return "";
     }
-    if (!System.getProperty("os.name").equals("Linux")) {
+    if (!shell.run("uname").equals("Linux")) {
       return "loop devices are Linux's";
     }
-    if (!Shell.ask("id", "-u").equals("0")) {
+    if (!shell.ask("id", "-u").equals("0")) {
       return "needs root, for a loop device: sudo make experiment ...";
     }
     String program = mkfs.split("\\s+")[0];
-    if (!Shell.has(program)) {
+    if (!shell.has(program)) {
       return program
           + " is missing"
           + (debianPackage.isEmpty() ? "" : ": apt install " + debianPackage);
     }
-    Shell.ask("modprobe", type);
+    shell.ask("modprobe", type);
     boolean known =
-        Files.readAllLines(Path.of("/proc/filesystems")).stream()
-            .anyMatch(line -> line.strip().equals(type));
+        shell.run("cat", "/proc/filesystems").lines().anyMatch(line -> line.strip().equals(type));
     return known ? "" : "this kernel has no driver for " + type;
   }
 }

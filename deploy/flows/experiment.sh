@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# experiment.sh RUN PROFILE...: what 'make experiment WHERE=k8s' begins with. Names each profile's image, and
+# starts the pod through which commands run on the SSD's node.
+source "$(dirname "$0")/lib.sh"
+source "$flows/cluster.sh"
+source "$flows/teardown.sh"
+: "${PULL_TIMEOUT:=120}"
+run=$1
+shift
+
+require_registry 'experiment WHERE=k8s'
+require_docker
+for PROFILE; do
+  profile=$(basename "$PROFILE" .conf)
+  find_pushed_image
+  say "image $PROFILE: $image"
+done
+require_context
+require_ssd_node
+provide_namespace
+lock experiment
+ask answer get pods -l $EXPERIMENT -o name
+[ -z "$answer" ] || die "another experiment is at work in namespace $NAMESPACE, or was killed there" \
+  "if it is gone, take away what it left: make k8s-destroy"
+find_ours statefulset,pvc
+[ -z "$ours" ] || die "namespace $NAMESPACE has a Sand Store, which an experiment would wipe" \
+  "go beside it with NAMESPACE=<another>, or remove it: make k8s-destroy"
+
+# /on-node runs a command among the mounts of the container's parent: the runtime, which gives pods their volumes.
+# One at a time, because a command outlives an interrupted 'kubectl exec', and tidying up must come after it.
+cat >"$scratch/pod.yaml" <<YAML
+apiVersion: v1
+kind: Pod
+metadata:
+  name: $SUBSTRATE_POD
+  labels: {$EXPERIMENT: "$run"}
+spec:
+  hostPID: true
+  automountServiceAccountToken: false
+  terminationGracePeriodSeconds: 0
+  nodeSelector: {sandstore.io/storage: ssd}
+  tolerations:
+    - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
+  containers:
+    - name: substrate
+      image: $image
+      securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
+      command:
+        - sh
+        - -ec
+        - |
+          printf '#!/bin/sh\nexec flock --close /on-node nsenter --mount --target %s -- "\$@"\n' \$PPID >/on-node
+          chmod +x /on-node
+          exec sleep infinity
+      startupProbe: {exec: {command: [/on-node, "true"]}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 30}
+YAML
+doing="starting a privileged pod on the SSD's node"
+deadline=$(($(now) + PULL_TIMEOUT))
+# A namespace gets its account a moment after it was made, and takes no pod before.
+until call apply -f "$scratch/pod.yaml"; do
+  [[ $refusal = *serviceaccount* && $(now) -lt $deadline ]] || die "the cluster takes no privileged pod" "$refusal"
+  sleep 1
+done
+until ask answer get pod $SUBSTRATE_POD -o 'jsonpath={.status.containerStatuses[*].started}' && [ "$answer" = true ]; do
+  if [ "$(now)" -ge $deadline ]; then
+    ask answer get events --field-selector involvedObject.name=$SUBSTRATE_POD
+    die "pod $SUBSTRATE_POD did not start in $PULL_TIMEOUT s" "$answer"
+  fi
+  sleep 1
+done

@@ -1,0 +1,55 @@
+# What the deploy and the destroy know of an experiment's substrate (decision 49). Sourced by teardown.sh.
+# shellcheck shell=bash
+# Set by an experiment for the flows of its turns: where its substrate is mounted on the node.
+: "${SUBSTRATE_MOUNT:=}"
+SUBSTRATE_POD=sandstore-substrate
+EXPERIMENT=sandstore.io/experiment
+VOLUME_FOR=sandstore.io/substrate-for # a volume has no namespace of its own
+
+# offer_volumes INSTANCE: a claim takes a volume that is reserved for it, and the provisioner is not asked.
+offer_volumes() {
+  local node hostname pod
+  ask node get pod $SUBSTRATE_POD -o 'jsonpath={.spec.nodeName}'
+  ask hostname get node "$node" -o 'jsonpath={.metadata.labels.kubernetes\.io/hostname}'
+  for pod in $(all_pods); do
+    cat <<YAML
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata:
+  name: substrate-$NAMESPACE-$pod
+  labels: {app: sandstore, $MARK: "$1", $VOLUME_FOR: "$NAMESPACE"}
+spec:
+  storageClassName: $OWN_CLASS
+  accessModes: [ReadWriteOnce]
+  capacity: {storage: ${CLAIM_GB}Gi}
+  claimRef: {namespace: "$NAMESPACE", name: data-$pod}
+  hostPath: {path: "$SUBSTRATE_MOUNT/$pod", type: Directory}
+  nodeAffinity:
+    required:
+      nodeSelectorTerms:
+        - matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: ["$hostname"]}]
+YAML
+  done >"$scratch/volumes.yaml"
+  change apply -f "$scratch/volumes.yaml"
+}
+
+# No provisioner made them, so none deletes them.
+withdraw_volumes() {
+  local offered
+  ask offered get pv -l "$OURS,$VOLUME_FOR=$NAMESPACE" -o name
+  [ -z "$offered" ] || change delete pv -l "$OURS,$VOLUME_FOR=$NAMESPACE" --ignore-not-found --wait=false
+}
+
+# The pod goes last: it alone knows where the substrate is.
+remove_left_substrate() {
+  local seen home
+  [ -z "$SUBSTRATE_MOUNT" ] || return 0
+  ask seen get pods -l $EXPERIMENT -o 'jsonpath={range .items[*]}home={.metadata.annotations.sandstore\.io/home}{end}'
+  [ -n "$seen" ] || return 0
+  doing="removing the substrate of an experiment" home=${seen#home=}
+  [ -z "$home" ] || call exec $SUBSTRATE_POD -- /on-node sh -c "$(cat substrates/remove.sh)" sh "$home" ||
+    die "the substrate in $home of the node is still there" "$refusal" "when nothing uses it any more: make k8s-destroy"
+  [ -z "$home" ] || say "$answer"
+  change delete pods -l $EXPERIMENT --ignore-not-found --timeout="${DESTROY_TIMEOUT}s"
+}

@@ -1,0 +1,134 @@
+package io.sandstore.experiment;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+
+/** The node of a cluster that has the SSD, reached through a privileged pod (decision 49). */
+final class KubernetesSite implements Site {
+
+  private static final String POD = "sandstore-substrate";
+  private static final Path PROVISIONERS_DEFAULT = Path.of("/opt/local-path-provisioner");
+
+  private final String context = variable("KUBE_CONTEXT", "minikube-laptop");
+  private final String namespace = variable("NAMESPACE", "default");
+  private final Shell kubectl =
+      Shell.HERE.through("kubectl", "--context=" + context, "--namespace=" + namespace);
+
+  /** On the pod, so that an experiment that was refused does not delete that of another. */
+  private final String run = UUID.randomUUID().toString();
+
+  private final Map<String, String> facts = new LinkedHashMap<>();
+  private Optional<Path> directory;
+  private boolean mayHavePod;
+  private volatile boolean mayHaveSubstrate;
+
+  /**
+   * Nothing is asked of the cluster yet.
+   *
+   * @param directory on the node; empty: that of the local-path provisioner
+   */
+  KubernetesSite(Optional<Path> directory) {
+    if (directory.isPresent() && !directory.get().isAbsolute()) {
+      throw new IllegalArgumentException("--dir is a directory of the node: begin it with /");
+    }
+    this.directory = directory;
+  }
+
+  /** As the flows read it. */
+  private static String variable(String name, String otherwise) {
+    String value = System.getenv().getOrDefault(name, "");
+    return value.isEmpty() ? otherwise : value;
+  }
+
+  @Override
+  public synchronized Map<String, String> open(List<String> profiles) throws IOException {
+    List<String> flow = new ArrayList<>(List.of("deploy/flows/experiment.sh", run));
+    flow.addAll(profiles);
+    mayHavePod = true;
+    Shell.HERE
+        .run(flow)
+        .lines()
+        .filter(line -> line.startsWith("image "))
+        .map(line -> line.split(": ", 2))
+        .forEach(image -> facts.put(image[0], image[1]));
+    String node = kubectl.run("get", "pod", POD, "--output=jsonpath={.spec.nodeName}");
+    facts.put("Kubernetes", "node %s of context %s".formatted(node, context));
+    if (directory.isEmpty()) {
+      String config =
+          kubectl.run(
+              "get",
+              "configmaps",
+              "--all-namespaces",
+              "--field-selector=metadata.name=local-path-config",
+              "--output=jsonpath={.items[*].data.config\\.json}");
+      directory = Optional.of(provisionersDirectory(config, node));
+    }
+    shell().run("mkdir", "-p", directory().toString());
+    kubectl.run("annotate", "pod", POD, "sandstore.io/home=" + home()); // for 'make k8s-destroy'
+    return facts;
+  }
+
+  /** Where the local-path provisioner puts a node's volumes, by its config.json. */
+  static Path provisionersDirectory(String config, String node) throws IOException {
+    JsonNode entries = new ObjectMapper().readTree(config).path("nodePathMap");
+    for (String name : List.of(node, "DEFAULT_PATH_FOR_NON_LISTED_NODES")) {
+      for (JsonNode entry : entries) {
+        if (entry.path("node").asText().equals(name) && entry.path("paths").has(0)) {
+          return Path.of(entry.path("paths").path(0).asText());
+        }
+      }
+    }
+    return PROVISIONERS_DEFAULT;
+  }
+
+  @Override
+  public Shell shell() {
+    return kubectl.through("exec", POD, "--", "/on-node");
+  }
+
+  @Override
+  public Path directory() {
+    return directory.orElseThrow();
+  }
+
+  @Override
+  public Path home() {
+    return directory().resolve("sandstore-experiment-" + namespace);
+  }
+
+  @Override
+  public Nodes nodes(String profile, Disk disk) {
+    mayHaveSubstrate = true;
+    return new Pods(kubectl, profile, facts.getOrDefault("image " + profile, ""), disk);
+  }
+
+  @Override
+  public synchronized void close() throws IOException {
+    if (!mayHavePod) {
+      return;
+    }
+    try {
+      if (mayHaveSubstrate) {
+        shell()
+            .script(
+                "[ ! -e \"$1\" ] || { echo \"$1 is still there\" >&2; exit 1; }",
+                home().toString());
+        mayHaveSubstrate = false;
+      }
+      kubectl.run(
+          "delete", "pods", "--selector=sandstore.io/experiment=" + run, "--request-timeout=15s");
+      mayHavePod = false;
+    } catch (IOException e) {
+      throw new IOException(
+          "%s; run: make k8s-destroy NAMESPACE=%s".formatted(e.getMessage(), namespace), e);
+    }
+  }
+}

@@ -1,0 +1,50 @@
+package io.sandstore.experiment;
+
+import io.sandstore.replication.Profile;
+import io.sandstore.testkit.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * This machine.
+ *
+ * @param port nodes take the three behind it
+ */
+record LocalSite(Path directory, int port) implements Site {
+
+  @Override
+  public Map<String, String> open(List<String> profiles) throws IOException {
+    Files.createDirectories(directory);
+    return Map.of();
+  }
+
+  @Override
+  public Shell shell() {
+    return Shell.HERE;
+  }
+
+  @Override
+  public Path home() {
+    return directory.resolve("sandstore-experiment-turn");
+  }
+
+  @Override
+  public Nodes nodes(String profile, Disk disk) throws IOException {
+    LocalCluster cluster =
+        new LocalCluster(
+                disk.directory().resolve("cluster"),
+                port,
+                Profile.environment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")))
+            .withEtcd(Profile.named(profile).needsViews());
+    cluster.stopAll(); // those of a run that was killed in the middle
+    return new LocalNodes(cluster);
+  }
+
+  @Override
+  public void close() {
+    // Nothing outlasts a turn here.
+  }
+}

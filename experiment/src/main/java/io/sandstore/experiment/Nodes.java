@@ -1,0 +1,27 @@
+package io.sandstore.experiment;
+
+import io.sandstore.client.SandstoreClient;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+
+/** The three nodes of a turn. They can be closed at any time, and do not start after that. */
+interface Nodes extends AutoCloseable {
+
+  /** Returns when they serve, with their data on the turn's disk. */
+  void start() throws IOException, InterruptedException;
+
+  SandstoreClient client();
+
+  /** Of all together, since they began. */
+  Duration processorTime() throws IOException;
+
+  /** The id of the primary's process, on the machine that has the disk. */
+  long primaryProcess() throws IOException, InterruptedException;
+
+  /** A node that ended says why in its log, which goes with the turn. A line for each. */
+  List<String> lastWords() throws IOException;
+
+  @Override
+  void close() throws IOException;
+}

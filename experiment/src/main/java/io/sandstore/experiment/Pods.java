@@ -1,0 +1,138 @@
+package io.sandstore.experiment;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.NodeStatus;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/** Nodes that the flows deploy and destroy, with their volumes on the turn's disk. */
+final class Pods implements Nodes {
+
+  private static final List<String> NAMES = List.of("sandstore-0", "sandstore-1", "sandstore-2");
+  private static final String RUNS_AT = "Sand Store runs at ";
+
+  /** The unit of times in /proc. */
+  private static final Duration TICK = Duration.ofMillis(10);
+
+  /** Every runtime names a container's control group by its id; some put a helper beside it. */
+  private static final String FIND_PROCESS =
+      """
+      cd /proc
+      for file in $(grep -ls "$1" [0-9]*/cgroup); do
+        if grep -qsx java "${file%/*}/comm"; then echo "${file%/*}"; exit; fi
+      done
+      echo "no process of container $1 runs on the node that has the substrate" >&2
+      exit 1
+      """;
+
+  private final Shell kubectl;
+  private final Shell flows;
+  private final String image;
+  private final Disk disk;
+  private final Map<String, Long> processes = new LinkedHashMap<>();
+  private String endpoint = "";
+  private boolean deployed;
+  private boolean closed;
+
+  Pods(Shell kubectl, String profile, String image, Disk disk) {
+    this.kubectl = kubectl;
+    this.image = image;
+    this.disk = disk;
+    this.flows =
+        Shell.HERE.through(
+            "env",
+            "PROFILE=" + profile,
+            "REPLICAS=" + NAMES.size(),
+            "SUBSTRATE_MOUNT=" + disk.directory());
+  }
+
+  @Override
+  public synchronized void start() throws IOException {
+    if (closed) {
+      throw new IOException("broken off");
+    }
+    for (String pod : NAMES) {
+      // As the provisioner makes them: the nodes are not root.
+      disk.shell().run("mkdir", "-m", "777", disk.directory().resolve(pod).toString());
+    }
+    deployed = true;
+    String said = flows.run("deploy/flows/deploy.sh");
+    endpoint =
+        said.lines()
+            .filter(line -> line.startsWith(RUNS_AT))
+            .findFirst()
+            .orElseThrow(() -> new IOException("the deploy named no address: " + said))
+            .substring(RUNS_AT.length());
+    for (String pod : NAMES) {
+      if (!field(pod, ".spec.containers[0].image").equals(image)) {
+        throw new IOException("another image was pushed since the experiment began with " + image);
+      }
+      String container =
+          field(pod, ".status.containerStatuses[0].containerID").replaceFirst(".*/", "");
+      long process = Long.parseLong(disk.shell().script(FIND_PROCESS, container));
+      disk.requireHolds(pod, Path.of("/proc/" + process + "/root/data"));
+      processes.put(pod, process);
+    }
+    System.out.println("  deployed at " + endpoint + ", the nodes' data is in " + disk.directory());
+  }
+
+  private String field(String pod, String path) throws IOException {
+    return kubectl.run("get", "pod", pod, "--output=jsonpath={" + path + "}");
+  }
+
+  @Override
+  public SandstoreClient client() {
+    return SandstoreClient.connect(endpoint);
+  }
+
+  /** Fails if a node was restarted, whose figures would be of no use. */
+  @Override
+  public Duration processorTime() throws IOException {
+    List<String> userAndSystem = new ArrayList<>(List.of("cut", "-d", " ", "-f", "14,15"));
+    processes.values().forEach(process -> userAndSystem.add("/proc/" + process + "/stat"));
+    String ticks = disk.shell().run(userAndSystem);
+    return TICK.multipliedBy(Stream.of(ticks.split("\\s")).mapToLong(Long::parseLong).sum());
+  }
+
+  @Override
+  public long primaryProcess() throws IOException {
+    try (SandstoreClient client = client()) {
+      return client.status().getNodesList().stream()
+          .map(ClusterStatus.Entry::getStatus)
+          .filter(node -> !node.getPrimary().isEmpty())
+          .max(Comparator.comparingLong(NodeStatus::getTerm))
+          .map(node -> processes.get(node.getPrimary()))
+          .orElseThrow(() -> new IOException("the nodes have no primary"));
+    }
+  }
+
+  @Override
+  public List<String> lastWords() throws IOException {
+    List<String> words = new ArrayList<>();
+    for (String pod : processes.keySet()) {
+      words.add(pod + " said last: " + kubectl.run("logs", "--tail=1", pod));
+    }
+    return words;
+  }
+
+  @Override
+  public synchronized void close() throws IOException {
+    closed = true;
+    if (deployed) {
+      flows
+          .run("deploy/flows/destroy.sh")
+          .lines()
+          .dropWhile(line -> !line.startsWith("deleted:"))
+          .forEach(line -> System.out.println("  " + line));
+      deployed = false;
+    }
+  }
+}
