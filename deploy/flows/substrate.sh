@@ -34,11 +34,9 @@ YAML
   change apply -f "$scratch/volumes.yaml"
 }
 
-# No provisioner made them, so none deletes them.
+# withdraw_volumes VOLUMES: no provisioner made those that were offered, so none deletes them.
 withdraw_volumes() {
-  local offered
-  ask offered get pv -l "$OURS,$VOLUME_FOR=$NAMESPACE" -o name
-  [ -z "$offered" ] || change delete pv -l "$OURS,$VOLUME_FOR=$NAMESPACE" --ignore-not-found --wait=false
+  [[ $1 != */substrate-* ]] || change delete pv -l "$OURS,$VOLUME_FOR=$NAMESPACE" --ignore-not-found --wait=false
 }
 
 # The pod goes last: it alone knows where the substrate is.

@@ -98,7 +98,7 @@ destroy() {
   # A StatefulSet leaves its claims: deleting them is what wipes the disk.
   still_locked
   change delete pvc -l "$OURS" --ignore-not-found --wait=false
-  withdraw_volumes
+  withdraw_volumes "$volumes"
   for what in claims volumes services 'other objects'; do await_gone "$what"; done
   destroy_storage_class
   remove_left_substrate
