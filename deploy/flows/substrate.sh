@@ -39,7 +39,7 @@ withdraw_volumes() {
   [[ $1 != */substrate-* ]] || change delete pv -l "$OURS,$VOLUME_FOR=$NAMESPACE" --ignore-not-found --wait=false
 }
 
-# The pod goes last: it alone knows where the substrate is.
+# Adds it to before, the receipt's list. The pod goes last: it alone knows where the substrate is.
 remove_left_substrate() {
   local seen home
   [ -z "$SUBSTRATE_MOUNT" ] || return 0
@@ -50,4 +50,5 @@ remove_left_substrate() {
     die "the substrate in $home of the node is still there" "$refusal" "when nothing uses it any more: make k8s-destroy"
   [ -z "$home" ] || say "$answer"
   change delete pods -l $EXPERIMENT --ignore-not-found --timeout="${DESTROY_TIMEOUT}s"
+  before=$before$'\n'"pod/$SUBSTRATE_POD and its substrate"
 }
