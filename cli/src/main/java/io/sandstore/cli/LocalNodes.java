@@ -38,7 +38,8 @@ final class LocalNodes {
     for (Settings.Key key : Profile.named(name).keys()) {
       if (key.name().equals(MEMORY)) { // their processes are given as much
         String wanted = Seeds.environment(MEMORY);
-        environment.put(MEMORY, wanted.isEmpty() ? Long.toString(Math.max(megabytes, key.standard())) : wanted);
+        environment.put(
+            MEMORY, wanted.isEmpty() ? Long.toString(Math.max(megabytes, key.standard())) : wanted);
       }
     }
     environment.put("SANDSTORE_RESERVE_MB", "128");

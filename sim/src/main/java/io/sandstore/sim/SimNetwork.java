@@ -1,11 +1,11 @@
 package io.sandstore.sim;
 
-import io.sandstore.rpc.PosixException;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.FileRegion;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Link;
 import io.sandstore.host.Network;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.RaftMessage;
 import io.sandstore.wire.SnapshotChunk;
