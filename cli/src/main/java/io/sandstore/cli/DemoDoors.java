@@ -62,8 +62,9 @@ final class DemoDoors {
             -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@" http://%s/by-s3/file
         }
         s3 -T in && s3 -o out
-        """;
-    copy("curl, by S3", curl.formatted(gateway.keys().getFileName(), address));
+        """
+            .formatted(gateway.keys().getFileName(), address);
+    copy("curl, by S3", curl);
     requireSame(client.readAll("/by-s3/file"));
     close();
   }
