@@ -40,6 +40,9 @@ final class DirectorySubject implements Bench.Subject {
   private static final long SEQUENTIAL_BYTES = 1L << 30;
   private static final int LISTED = 100;
 
+  /** Or a short phase would measure how fast a cache fills. */
+  private static final long FORCE_EVERY_BYTES = 64 << 20;
+
   private final VirtualThreadSchedulerMXBean scheduler =
       ManagementFactory.getPlatformMXBean(VirtualThreadSchedulerMXBean.class);
   private final int usualCarriers = scheduler.getParallelism();
@@ -150,7 +153,7 @@ final class DirectorySubject implements Bench.Subject {
     return 0;
   }
 
-  /** Fills a file, makes all of it durable, and begins again at its start. */
+  /** Fills a file, durably, and begins again at its start. */
   private Bench.Operation sequentialWrite(Path path) throws IOException {
     FileChannel file = FileChannel.open(path, CREATE_NEW, WRITE);
     afterPhase.add(
@@ -162,10 +165,9 @@ final class DirectorySubject implements Bench.Subject {
     long[] at = {0};
     return () -> {
       write(file, blockBytes, at[0]);
-      at[0] += blockBytes;
-      if (at[0] >= SEQUENTIAL_BYTES) {
+      at[0] = (at[0] + blockBytes) % SEQUENTIAL_BYTES;
+      if (at[0] % FORCE_EVERY_BYTES == 0) {
         file.force(true);
-        at[0] = 0;
       }
       return blockBytes;
     };
