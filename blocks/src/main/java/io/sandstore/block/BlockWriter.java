@@ -8,6 +8,7 @@ import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Member;
@@ -125,6 +126,49 @@ public final class BlockWriter {
     } finally {
       release(copies, limit);
     }
+  }
+
+  /**
+   * Who must get a block before a file refers to it. One that joins copies what files have, and
+   * counts from then on: of a block that was written before and is in none yet it knows nothing.
+   */
+  List<Member> lacking(long id, long where) {
+    if (!onAll) {
+      return List.of();
+    }
+    Configuration members = catalog.configuration();
+    HolderMask mask = new HolderMask();
+    long left = mask.among(where, members);
+    boolean tooLate = left == 0 || id < catalog.blockFloor();
+    if (tooLate || mask.isComplete(left, members)) {
+      return List.of();
+    }
+    return Placement.of(id, members).stream()
+        .filter(member -> !HolderMask.has(left, member))
+        .filter(member -> !member.getLearner() || !isSuspect(member))
+        .toList();
+  }
+
+  /**
+   * Stores a block on more members; those that are only coming to be can be done without.
+   *
+   * @return where of these it is then
+   */
+  long copy(long id, ByteBuffer data, List<Member> members, Deadline deadline) throws IOException {
+    ChunkSums sums = store.sums(Optional.empty(), data);
+    List<Member> having = new ArrayList<>();
+    for (Member member : members) {
+      Copy copy = new Copy(member, new CompletableFuture<>());
+      store(id, data, sums, copy, member.getLearner() ? clock.deadline(STRAGGLER_LIMIT) : deadline);
+      if (copy.stored.state() == Future.State.SUCCESS) {
+        having.add(member);
+      } else if (member.getLearner()) {
+        leaveOut(member, copy.stored.exceptionNow());
+      } else {
+        throw refusal(copy.stored.exceptionNow(), having.size(), members.size());
+      }
+    }
+    return where(having);
   }
 
   /** Down the chain: where the block is then. */
@@ -264,8 +308,12 @@ public final class BlockWriter {
       return false;
     }
     Long until = leftOutUntil.get(name);
+    return (until != null && clock.nanos() < until) || isSuspect(member);
+  }
+
+  private boolean isSuspect(Member member) {
     try {
-      return (until != null && clock.nanos() < until) || cluster.peer(name).isSuspect();
+      return cluster.peer(member.getName()).isSuspect();
     } catch (IOException e) {
       return true; // no address of it is known
     }

@@ -158,6 +158,24 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
+  public long topUp(long block, int length, long where, Deadline deadline)
+      throws IOException, InterruptedException {
+    List<Member> lacking = parts().writer.lacking(block, where);
+    if (lacking.isEmpty()) {
+      return where;
+    }
+    try (Reply whole =
+        read(ReadBlock.newBuilder().setBlock(block).setLength(length).build(), deadline)) {
+      return where | parts().writer.copy(block, whole.payload(), lacking, deadline);
+    } catch (PosixException e) {
+      // Who had it has ended. Once the members are known to be others, the command is refused.
+      throw e.errno() == Errno.ENOENT
+          ? new PosixException(Errno.EAGAIN, "no member has block " + block)
+          : e;
+    }
+  }
+
+  @Override
   public Reply read(ReadBlock request, Deadline deadline) throws IOException, InterruptedException {
     return parts().repair.reader().read(request, deadline);
   }

@@ -160,6 +160,7 @@ public final class Node implements Closeable {
             peers,
             commands,
             namespace,
+            blocks,
             holds,
             () -> lacks(planes),
             uses,

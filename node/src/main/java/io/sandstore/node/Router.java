@@ -5,6 +5,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Route;
@@ -19,7 +20,9 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.LockFile;
+import io.sandstore.wire.Merge;
 import io.sandstore.wire.Mutate;
+import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.RetainOrphans;
@@ -62,6 +65,7 @@ final class Router implements Cluster {
   private final Peers peers;
   private final CommandLog log;
   private final Namespace namespace;
+  private final BlockPlane blocks;
   private final BlockHolds holds;
   private final Supplier<String> lacks;
   private final CacheUses uses;
@@ -81,6 +85,7 @@ final class Router implements Cluster {
       Peers peers,
       CommandLog log,
       Namespace namespace,
+      BlockPlane blocks,
       BlockHolds holds,
       Supplier<String> lacks,
       CacheUses uses,
@@ -91,6 +96,7 @@ final class Router implements Cluster {
     this.peers = peers;
     this.log = log;
     this.namespace = namespace;
+    this.blocks = blocks;
     this.holds = holds;
     this.lacks = lacks;
     this.uses = uses;
@@ -238,8 +244,27 @@ final class Router implements Cluster {
       }
       default -> {}
     }
-    return Header.newBuilder()
-        .setOutcome(leases.propose(withCaller(proposed, mutate, deadline), mutate, deadline));
+    proposed = withCaller(toppedUp(proposed, deadline), mutate, deadline);
+    return Header.newBuilder().setOutcome(leases.propose(proposed, mutate, deadline));
+  }
+
+  /** With its new blocks on all members that must have them by now. */
+  private Command toppedUp(Command command, Deadline deadline)
+      throws IOException, InterruptedException {
+    boolean hasBlocks = command.getWrite().getExtentsCount() > 0 || command.hasMerge();
+    if (!hasBlocks || namespace.hasAnswered(command)) {
+      return command;
+    }
+    Command.Builder now = command.toBuilder();
+    if (command.hasMerge()) {
+      Merge.Builder op = now.getMergeBuilder();
+      op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
+    } else {
+      for (NewExtent.Builder op : now.getWriteBuilder().getExtentsBuilderList()) {
+        op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
+      }
+    }
+    return now.build();
   }
 
   private void requirePrimary() throws PosixException {

@@ -7,6 +7,7 @@ import io.sandstore.block.HolderMask;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Route;
@@ -59,6 +60,7 @@ class RouterTest {
         new Peers(host, Map::of, Hello::getDefaultInstance),
         log,
         namespace,
+        proxy(BlockPlane.class, (self, method, arguments) -> null),
         new BlockHolds(host.clock()),
         () -> full.get() ? "no space left" : "",
         new CacheUses(host.clock()),

@@ -42,6 +42,20 @@ public interface BlockPlane extends Closeable {
       throws IOException, InterruptedException;
 
   /**
+   * Called before a command that refers to a new block is proposed: members may have come since it
+   * was written, whose copies the profile counts on.
+   *
+   * @param length of the block, in bytes
+   * @param where as {@link #write} said it
+   * @return where the block is now
+   * @throws io.sandstore.rpc.PosixException as {@link #write}
+   */
+  default long topUp(long block, int length, long where, Deadline deadline)
+      throws IOException, InterruptedException {
+    return where;
+  }
+
+  /**
    * The asked bytes as an answer, to be released by the caller.
    *
    * @throws io.sandstore.rpc.PosixException ENOENT if nobody has the block: the file changed since

@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Random;
 import java.util.Set;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
@@ -85,6 +86,33 @@ class GenerationsTest {
       cluster.awaitWhole();
       assertThat(generations(cluster)).containsOnly(2L);
     }
+  }
+
+  /** Who joins copies what files have, and a block that was only shipped is of none yet. */
+  @Test
+  void aBlockFromBeforeOthersJoinedIsAtAllOfThemWhenItIsAcknowledged() {
+    SimCluster cluster = cluster(1);
+    List<String> away = List.of("n-1", "n-2");
+    away.forEach(cluster::kill);
+    SandstoreClient client = cluster.anotherClient();
+    byte[] bytes = new byte[(64 << 10) + 1];
+    new Random(1).nextBytes(bytes);
+    SandFile[] file = new SandFile[1];
+    cluster.inClient(
+        () -> {
+          file[0] = client.open("/f", CREATE, 0644);
+          file[0].write(ByteBuffer.wrap(bytes));
+          cluster.sleep(Duration.ofMillis(100));
+        });
+    away.forEach(name -> cluster.restart(name, false));
+    cluster.awaitWhole();
+    cluster.inClient(
+        () -> {
+          assertThat(cluster.client.stat("/f").size()).as("not part of the file yet").isZero();
+          file[0].fsync();
+        });
+    cluster.kill("n-0");
+    cluster.inClient(() -> assertThat(client.readAll("/f")).isEqualTo(bytes));
   }
 
   private static List<Long> generations(SimCluster cluster) {
