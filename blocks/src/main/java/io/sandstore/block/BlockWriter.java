@@ -131,6 +131,7 @@ public final class BlockWriter {
   /**
    * Who must get a block before a file refers to it. One that joins copies what files have, and
    * counts from then on: of a block that was written before and is in none yet it knows nothing.
+   * One that refused a moment ago is asked all the same: in another moment it may count.
    */
   List<Member> lacking(long id, long where) {
     if (!onAll) {
@@ -139,7 +140,7 @@ public final class BlockWriter {
     Configuration members = catalog.configuration();
     HolderMask mask = new HolderMask();
     long left = mask.among(where, members);
-    boolean tooLate = left == 0 || id < catalog.blockFloor();
+    boolean tooLate = left == 0 || id < catalog.blockFloor() || catalog.blockLength(id) > 0;
     if (tooLate || mask.isComplete(left, members)) {
       return List.of();
     }
@@ -154,12 +155,21 @@ public final class BlockWriter {
    *
    * @return where of these it is then
    */
-  long copy(long id, ByteBuffer data, List<Member> members, Deadline deadline) throws IOException {
+  long copy(long id, ByteBuffer data, List<Member> members) throws IOException {
     ChunkSums sums = store.sums(Optional.empty(), data);
     List<Member> having = new ArrayList<>();
     for (Member member : members) {
+      if (member.getName().equals(cluster.self()) && store.has(id)) {
+        having.add(member); // to store it again may take a buffer, while the data holds one
+        continue;
+      }
       Copy copy = new Copy(member, new CompletableFuture<>());
-      store(id, data, sums, copy, member.getLearner() ? clock.deadline(STRAGGLER_LIMIT) : deadline);
+      store(
+          id,
+          data,
+          sums,
+          copy,
+          clock.deadline(member.getLearner() ? STRAGGLER_LIMIT : STORE_LIMIT));
       if (copy.stored.state() == Future.State.SUCCESS) {
         having.add(member);
       } else if (member.getLearner()) {

@@ -24,9 +24,11 @@ import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /** Blocks in the stores of this member and others, three copies each. */
@@ -66,6 +68,12 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   /** Of a node that keeps blocks in memory. */
   public static final List<Settings.Key> KEYS_IN_MEMORY = List.of(MEMORY, SCRUB, COLLECT);
+
+  /** More than one command has. */
+  private static final int TOPPED_UP_MAX = 8192;
+
+  /** Where blocks got more copies: a command that comes again goes on from there. */
+  private final Map<Long, Long> toppedUp = new ConcurrentHashMap<>();
 
   private final Host host;
   private final long self;
@@ -160,13 +168,19 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public long topUp(long block, int length, long where, Deadline deadline)
       throws IOException, InterruptedException {
-    List<Member> lacking = parts().writer.lacking(block, where);
+    long known = where | toppedUp.getOrDefault(block, 0L);
+    List<Member> lacking = parts().writer.lacking(block, known);
     if (lacking.isEmpty()) {
-      return where;
+      return known;
     }
     try (Reply whole =
         read(ReadBlock.newBuilder().setBlock(block).setLength(length).build(), deadline)) {
-      return where | parts().writer.copy(block, whole.payload(), lacking, deadline);
+      long more = parts().writer.copy(block, whole.payload(), lacking);
+      if (toppedUp.size() >= TOPPED_UP_MAX) {
+        toppedUp.clear();
+      }
+      toppedUp.merge(block, more, (a, b) -> a | b);
+      return known | more;
     } catch (PosixException e) {
       // Who had it has ended. Once the members are known to be others, the command is refused.
       throw e.errno() == Errno.ENOENT
