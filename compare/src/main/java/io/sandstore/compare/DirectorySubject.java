@@ -80,6 +80,12 @@ final class DirectorySubject implements Bench.Subject {
         write.run();
       }
     }
+    if (phase == Bench.Phase.SEQ_READ) { // not every cache keeps what was written
+      Bench.Operation read = sequentialRead();
+      for (long at = 0; at < SEQUENTIAL_BYTES; ) {
+        at += read.run();
+      }
+    }
     endPhase();
   }
 
