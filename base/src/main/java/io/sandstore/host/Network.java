@@ -28,6 +28,11 @@ public interface Network {
     return "";
   }
 
+  /** What this process shows besides its certificate; empty: nothing. */
+  default String token() {
+    return "";
+  }
+
   /** Accepts links at an address; each is handed to {@code accept} on a thread of its own. */
   Listener listen(String address, Consumer<Link> accept) throws IOException;
 

@@ -26,7 +26,14 @@ public record Subject(String cluster, Role role, String name) {
     /** Reads and changes files. */
     USER,
     /** Reads files. */
-    READER;
+    READER,
+    /** Nothing by itself: it shows a token, and is that one's user. Many may share one. */
+    GUEST;
+
+    /** True of those whom the cluster has to know, and whose word for who they are is not taken. */
+    public boolean isConfined() {
+      return this == USER || this == READER;
+    }
 
     /** As URIs and people say it. */
     public String word() {
@@ -48,11 +55,16 @@ public record Subject(String cluster, Role role, String name) {
       Pattern.compile("sandstore://(" + WORD + ")/([a-z]+)/(" + WORD + ")");
 
   public Subject {
-    if (!NAME.matcher(cluster).matches() || !NAME.matcher(name).matches()) {
+    if (!isName(cluster) || !isName(name)) {
       throw new IllegalArgumentException(
           "'%s' of '%s': names have up to 63 letters, digits, dots and dashes"
               .formatted(name, cluster));
     }
+  }
+
+  /** True of up to 63 letters and digits, with dots, dashes and underscores between them. */
+  public static boolean isName(String text) {
+    return NAME.matcher(text).matches();
   }
 
   /** Reads a URI; empty: it names nobody here. */

@@ -24,6 +24,30 @@ public sealed interface Caller {
   /** A person's tool, for whom there are places when clients have taken all of theirs. */
   record Operator(Role role, String name) implements Caller {}
 
+  /** One who shows a token: whose it is, is for those to say who know the cluster's accounts. */
+  record Guest(String token, boolean operates) implements Caller {
+    @Override
+    public Role role() {
+      return Role.GUEST;
+    }
+
+    @Override
+    public String name() {
+      return Token.parse(token).map(Token::name).orElse(Integer.toHexString(token.hashCode()));
+    }
+
+    /** Without the token. */
+    @Override
+    public String toString() {
+      return who();
+    }
+
+    /** As the user of its token. */
+    public Caller as(Role role, String name) {
+      return said(Hello.newBuilder().setOperator(operates).build(), role, name);
+    }
+  }
+
   /** Another node, by its name. */
   record Node(String name) implements Caller {
     @Override
@@ -48,9 +72,17 @@ public sealed interface Caller {
               Errno.EACCES, "the certificate of %s cannot speak as another".formatted(subject));
         }
         Role role = subject.role() == Role.NODE ? Role.ADMIN : subject.role();
-        yield said(hello, role, subject.name());
+        yield role == Role.GUEST ? guest(hello) : said(hello, role, subject.name());
       }
     };
+  }
+
+  private static Caller guest(Hello hello) throws PosixException {
+    if (hello.getToken().isEmpty()) {
+      throw new PosixException(
+          Errno.EACCES, "a guest needs what 'sandstore token add' prints, in SANDSTORE_TOKEN");
+    }
+    return new Guest(hello.getToken(), hello.getOperator());
   }
 
   private static Caller said(Hello hello, Role role, String name) {

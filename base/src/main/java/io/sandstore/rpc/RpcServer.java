@@ -84,6 +84,11 @@ public final class RpcServer implements Closeable {
       return true;
     }
 
+    /** True once the link is to end behind the next answer: who calls has to greet again. */
+    default boolean areOver() {
+      return false;
+    }
+
     /** The answer to a request. The payload is whole, and only valid during the call. */
     Reply handle(Header request, ByteBuffer payload, Deadline deadline)
         throws IOException, InterruptedException;
@@ -328,6 +333,7 @@ public final class RpcServer implements Closeable {
   private static Kind kind(Caller caller) {
     return switch (caller) {
       case Caller.Client client -> Kind.CLIENT;
+      case Caller.Guest guest -> Kind.CLIENT;
       case Caller.Operator operator -> Kind.OPERATOR;
       case Caller.Node node -> Kind.NODE;
     };
@@ -405,6 +411,9 @@ public final class RpcServer implements Closeable {
       Header sealed = Payloads.seal(header, answer.payload(), host.telemetry()).build();
       guest.heardAt = host.clock().nanos(); // before the caller can know, and go on from there
       link.send(new Frame(sealed, answer.payload(), answer.region(), () -> {}));
+      if (requests.areOver()) {
+        link.close();
+      }
     } catch (IOException e) {
       log.debug("answer to {} not sent: {}", link.remote(), e.toString());
     }

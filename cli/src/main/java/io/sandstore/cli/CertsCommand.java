@@ -56,7 +56,8 @@ final class CertsCommand {
               paramLabel = "ROLE",
               description =
                   "what the clients may do: read files (reader), change them (user), see and move what"
-                      + " runs, but no file (operator), or all (admin; the default)",
+                      + " runs, but no file (operator), what a token allows (guest), or all (admin; the default);"
+                      + " readers and users need 'sandstore user add', too",
               defaultValue = "admin")
           String role)
       throws IOException {
@@ -66,7 +67,9 @@ final class CertsCommand {
             .orElseThrow(
                 () ->
                     new IllegalArgumentException(
-                        "a client is a reader, user, operator or admin, not '" + role + "'"));
+                        "a client is a reader, user, operator, guest or admin, not '"
+                            + role
+                            + "'"));
     Map<String, Role> wanted = new LinkedHashMap<>();
     for (String node : nodes == null ? List.<String>of() : nodes) {
       wanted.put(node, Role.NODE);

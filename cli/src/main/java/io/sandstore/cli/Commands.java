@@ -133,6 +133,20 @@ final class Commands {
               "sandstore certs create /etc/sandstore/certs --node a,b,c --client ann",
               "sandstore certs rotate /etc/sandstore/certs"),
           new Entry(
+              "user",
+              "Adds, lists and revokes users.",
+              "sandstore user add ann --group lab --tree /data=reader --tree /home/ann=user",
+              "sandstore user revoke ann"),
+          new Entry("group", "Adds, lists and revokes groups.", "sandstore group add lab"),
+          new Entry(
+              "token",
+              "Adds, lists and revokes access tokens.",
+              "sandstore token add ann --days 7"),
+          new Entry(
+              "key",
+              "Adds, lists and revokes users' keys for S3.",
+              "sandstore key add ann --keys ~/.s3-keys"),
+          new Entry(
               "profile",
               "Shows profiles: what each is made of and promises.",
               "sandstore profile explain raft ../mine.conf",
@@ -187,6 +201,10 @@ final class Commands {
       case "node" -> new NodeCommand();
       case "profile" -> new ProfileCommand();
       case "certs" -> new CertsCommand();
+      case "user" -> new AccountCommands.Users();
+      case "group" -> new AccountCommands.Groups();
+      case "token" -> new AccountCommands.Tokens();
+      case "key" -> new AccountCommands.Keys();
       case "recover" -> new RecoverCommand();
       case "completion" -> new CompletionCommand();
       default -> throw new IllegalArgumentException("no class for " + name);

@@ -33,15 +33,7 @@ final class S3Command implements Callable<Integer> {
       description = "where to serve (default: 127.0.0.1:9000)")
   String listen = "127.0.0.1:9000";
 
-  @Option(
-      names = "--keys",
-      paramLabel = "FILE",
-      description =
-          "lines of an access key and its secret, in a file that only its owner can read (default:"
-              + " the lines in $"
-              + VARIABLE
-              + ")")
-  String keys = "";
+  @Mixin final OwnKeys keys = new OwnKeys();
 
   @Option(
       names = "--root",
@@ -63,12 +55,7 @@ final class S3Command implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    AccessKeys known =
-        keys.isEmpty()
-            ? AccessKeys.parse(
-                List.of(Seeds.environment(VARIABLE).split("\n", -1)),
-                "without --keys, $" + VARIABLE)
-            : AccessKeys.read(Path.of(keys));
+    AccessKeys known = keys.read();
     Gateway.Options options =
         new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7));
     try (SandstoreClient client =
@@ -80,5 +67,25 @@ final class S3Command implements Callable<Integer> {
       gateway.awaitEnd();
     }
     return 0;
+  }
+
+  /** The keys that gateways are started with. */
+  static final class OwnKeys {
+    @Option(
+        names = "--keys",
+        paramLabel = "FILE",
+        description =
+            "lines of an access key and its secret, in a file that only its owner can read (default:"
+                + " the lines in $"
+                + VARIABLE
+                + ")")
+    String keys = "";
+
+    AccessKeys read() throws IOException {
+      return keys.isEmpty()
+          ? AccessKeys.parse(
+              List.of(Seeds.environment(VARIABLE).split("\n", -1)), "without --keys, $" + VARIABLE)
+          : AccessKeys.read(Path.of(keys));
+    }
   }
 }

@@ -23,7 +23,7 @@ final class Target {
       names = "--as",
       paramLabel = "UID[:GID[,GROUP...]]",
       description =
-          "on whose behalf: what that one may not do is refused, what it makes is its own "
+          "of an admin, on whose behalf: what that one may not do is refused, what it makes is its own "
               + "(default: $SANDSTORE_AS, else nobody's: all is allowed)")
   String as = "";
 

@@ -288,10 +288,22 @@ public final class TreeCopy {
       copy(in, out, item, bar);
     }
     if (old != null) {
-      client.setattr(beside, AttributeChange.NONE.withOwner(old.uid(), old.gid()));
+      keepOwner(client, beside, old);
     }
     client.setattr(beside, attributes(item));
     client.rename(beside, target);
+  }
+
+  /** Who may replace a file and not give one away has it as its own, as with rsync. */
+  private static void keepOwner(SandstoreClient client, String path, FileStat old)
+      throws IOException {
+    try {
+      client.setattr(path, AttributeChange.NONE.withOwner(old.uid(), old.gid()));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EPERM) {
+        throw e;
+      }
+    }
   }
 
   private @Nullable FileStat statOrNull(String path) throws IOException {
@@ -409,7 +421,7 @@ public final class TreeCopy {
         content.writeTo(file);
       }
       if (old != null) {
-        client.setattr(beside, AttributeChange.NONE.withOwner(old.uid(), old.gid()));
+        keepOwner(client, beside, old);
       }
       client.setattr(beside, attributes);
       client.rename(beside, target);

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.sandstore.client.AccountBook;
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.config.NodeConfig;
@@ -20,6 +22,7 @@ import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.node.Node;
 import io.sandstore.rpc.UntrustedException;
+import io.sandstore.wire.Account;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -78,6 +81,13 @@ class RolesTest {
     Host host = host(Optional.of("n-0"));
     node = new Node(host, new FileDisk(data), config, services.discovery(), services.views());
     node.start();
+    try (SandstoreClient admin = client("n-0")) {
+      admin.setattr("/", AttributeChange.NONE.withMode(0777));
+      for (String name : List.of("uma", "eve", "rob")) {
+        String role = name.equals("rob") ? "reader" : "user";
+        new AccountBook(admin).addUser(name, Account.User.newBuilder().setRole(role));
+      }
+    }
   }
 
   @AfterEach
@@ -100,6 +110,7 @@ class RolesTest {
     for (String line : Files.readAllLines(directory.resolve("data/audit.log"))) {
       lines.add(new ObjectMapper().readTree(line));
     }
+    lines.removeIf(line -> line.path("role").asText().equals("admin"));
     return lines;
   }
 

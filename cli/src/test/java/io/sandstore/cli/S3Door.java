@@ -37,15 +37,18 @@ final class S3Door implements AutoCloseable {
             client,
             keys(),
             new Gateway.Options("127.0.0.1:0", "/", DOMAIN, 512, Duration.ofDays(7)));
-    s3 =
-        S3Client.builder()
-            .endpointOverride(URI.create(address()))
-            .region(Region.US_EAST_1)
-            .forcePathStyle(true)
-            .credentialsProvider(
-                StaticCredentialsProvider.create(AwsBasicCredentials.create(KEY, SECRET)))
-            .httpClientBuilder(UrlConnectionHttpClient.builder())
-            .build();
+    s3 = sdk(gateway, KEY, SECRET);
+  }
+
+  static S3Client sdk(Gateway gateway, String key, String secret) {
+    return S3Client.builder()
+        .endpointOverride(URI.create("http://127.0.0.1:" + gateway.port()))
+        .region(Region.US_EAST_1)
+        .forcePathStyle(true)
+        .credentialsProvider(
+            StaticCredentialsProvider.create(AwsBasicCredentials.create(key, secret)))
+        .httpClientBuilder(UrlConnectionHttpClient.builder())
+        .build();
   }
 
   static AccessKeys keys() throws IOException {

@@ -75,7 +75,7 @@ final class ClusterClient implements Closeable {
   }
 
   private Hello hello() {
-    return Hello.newBuilder().setClusterId(clusterId).build();
+    return Hello.newBuilder().setClusterId(clusterId).setToken(host.network().token()).build();
   }
 
   /**

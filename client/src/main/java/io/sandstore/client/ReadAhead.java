@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -31,11 +32,12 @@ final class ReadAhead {
   private static final int CHUNK_BYTES = 512 << 10;
 
   /** A part of a block that is fetched as one. */
-  private record Chunk(long block, int from, int to) {
+  private record Chunk(long block, ByteString capability, int from, int to) {
 
     ReadBlock request() {
       return ReadBlock.newBuilder()
           .setBlock(block)
+          .setCapability(capability)
           .setOffset(from)
           .setLength(to - from)
           .setUnchecked(true)
@@ -113,6 +115,7 @@ final class ReadAhead {
     int end = extent.getBlockOffset() + extent.getLength();
     return new Chunk(
         extent.getBlock(),
+        extent.getCapability(),
         Math.max(start, extent.getBlockOffset()),
         Math.min(start + CHUNK_BYTES, end));
   }

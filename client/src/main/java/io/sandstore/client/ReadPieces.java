@@ -88,6 +88,7 @@ final class ReadPieces {
     ReadBlock part =
         ReadBlock.newBuilder()
             .setBlock(extent.getBlock())
+            .setCapability(extent.getCapability())
             .setOffset(offset)
             .setLength(length)
             .setUnchecked(length == PIECE_BYTES)

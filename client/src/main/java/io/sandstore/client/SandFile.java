@@ -540,6 +540,7 @@ public final class SandFile implements Closeable {
               .setOffset(append ? bytes : flight.offset)
               .setLength(flight.length)
               .setBlock(stored.getBlock())
+              .setCapability(stored.getCapability())
               .setWhere(stored.getWhere()));
       bytes += flight.length;
       if (flight.endsRecord && write.getExtentsCount() >= EXTENTS_PER_COMMAND) {
@@ -902,6 +903,7 @@ public final class SandFile implements Closeable {
     ReadBlock part =
         ReadBlock.newBuilder()
             .setBlock(extent.getBlock())
+            .setCapability(extent.getCapability())
             .setOffset(offset)
             .setLength(length)
             .setUnchecked(length >= UNCHECKED_BYTES)

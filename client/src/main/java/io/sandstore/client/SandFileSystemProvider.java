@@ -496,7 +496,7 @@ public final class SandFileSystemProvider extends FileSystemProvider {
   @Override
   public void checkAccess(Path path, AccessMode... modes) throws IOException {
     SandPath sand = cast(path);
-    if (client(sand).isSomebodys()) {
+    if (modes.length > 0) {
       int mask = mask(modes);
       translated(
           sand,
@@ -504,7 +504,6 @@ public final class SandFileSystemProvider extends FileSystemProvider {
             client(sand).access(sand.inCluster(), mask);
             return true;
           });
-      return;
     }
     SandAttributes attributes = attributes(sand, true);
     boolean executable = attributes.isDirectory() || (attributes.stat().mode() & 0111) != 0;

@@ -186,7 +186,7 @@ public final class SandstoreClient implements Closeable {
     this.tickets = new AtomicLong(handover == null ? 0 : handover.sequence());
   }
 
-  private SandstoreClient(SandstoreClient of, Identity identity) {
+  SandstoreClient(SandstoreClient of, Identity identity, Credentials credentials) {
     this.host = of.host;
     this.handover = of.handover;
     this.config = of.config;
@@ -196,7 +196,7 @@ public final class SandstoreClient implements Closeable {
     this.buffers = of.buffers;
     this.aheads = of.aheads;
     this.identity = Optional.of(identity);
-    this.credentials = Optional.of(identity.credentials());
+    this.credentials = Optional.of(credentials);
     this.opened = of.opened;
     this.open = of.open;
     this.frozen = of.frozen;
@@ -211,18 +211,14 @@ public final class SandstoreClient implements Closeable {
 
   /**
    * This client on somebody's behalf: the cluster allows what that one may do, and what it makes is
-   * its own. Nothing proves an identity. A cluster below feature level 3 takes no notice of it.
+   * its own. Only an admin is believed: users and readers are themselves. A cluster below feature
+   * level 3 takes no notice of it.
    *
    * <p>A file is checked when it is opened, and not again. Connections, buffers and limits are
    * shared; to close one of the two closes both.
    */
   public SandstoreClient as(Identity who) {
-    return new SandstoreClient(this, who);
-  }
-
-  /** Whether this client acts for somebody, whose permissions count. */
-  boolean isSomebodys() {
-    return identity.isPresent();
+    return new SandstoreClient(this, who, who.credentials());
   }
 
   // --- Files ---

@@ -25,11 +25,13 @@ final class Dashboard {
 
   private final Node node;
   private final NodeConfig config;
+  private final HttpLogin login;
   private final Semaphore watchers = new Semaphore(WATCHERS_MAX);
   private final byte[] page;
   private final String policy;
 
-  Dashboard(Node node, NodeConfig config) throws IOException {
+  Dashboard(Node node, NodeConfig config, HttpLogin login) throws IOException {
+    this.login = login;
     this.node = node;
     this.config = config;
     try (InputStream in = Dashboard.class.getResourceAsStream("ui.html")) {
@@ -37,7 +39,8 @@ final class Dashboard {
     }
     policy =
         "default-src 'none'; style-src %s; script-src %s; ".formatted(own("style"), own("script"))
-            + "connect-src 'self'; img-src data:; base-uri 'none'; frame-ancestors 'none'";
+            + "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
+            + "frame-ancestors 'none'";
   }
 
   /** Names the page's one element of a kind by its digest: a browser heeds no other. */
@@ -60,6 +63,7 @@ final class Dashboard {
 
   /** The status of all nodes, again and again until the reader goes. */
   void events(HttpExchange exchange) throws IOException {
+    login.requireMayWatch(exchange);
     if (!watchers.tryAcquire()) {
       HttpEndpoint.text(exchange, 503, WATCHERS_MAX + " readers already\n");
       return;
@@ -73,6 +77,7 @@ final class Dashboard {
         out.write(message.getBytes(StandardCharsets.UTF_8));
         out.flush();
         Thread.sleep(EVERY);
+        login.requireMayWatch(exchange); // it may have been revoked
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

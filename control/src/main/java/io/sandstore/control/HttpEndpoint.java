@@ -6,7 +6,11 @@ import com.sun.net.httpserver.HttpServer;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.sandstore.config.NodeConfig;
+import io.sandstore.node.Audit;
 import io.sandstore.node.Node;
+import io.sandstore.rpc.Caller;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
@@ -21,16 +25,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Probes and metrics over HTTP. Who may ask for a page is said where it is served, and looked at
- * before anything else: an identity is asked of nobody yet.
+ * Probes and metrics over HTTP. These tell numbers only, and are for everybody who gets to the
+ * port; the rest is not ({@link HttpLogin}).
  *
  * <ul>
  *   <li>{@code /livez}: 200 while this process works. Nothing that a restart would not mend counts.
  *   <li>{@code /readyz}: 200 while this node is in the quorum, caught up and has its blocks; else
  *       503 and the reasons, a line each
  *   <li>{@code /metrics}: for Prometheus
- *   <li>{@code /ui}: the dashboard, fed by {@code /ui/events}
- *   <li>{@code /log-level}: PUT {@code LEVEL} or {@code LOGGER LEVEL}; only from this machine
+ *   <li>{@code /ui}: the dashboard, fed by {@code /ui/events}: for this machine and for tokens
+ *   <li>{@code /log-level}: PUT {@code LEVEL} or {@code LOGGER LEVEL}; for operators, from this
+ *       machine
  * </ul>
  */
 final class HttpEndpoint implements Closeable {
@@ -74,37 +79,31 @@ final class HttpEndpoint implements Closeable {
     }
     PrometheusRegistry registry = metrics.registry();
     NodeMetrics.register(node, registry);
-    Dashboard dashboard = new Dashboard(node, config);
+    HttpLogin login = new HttpLogin(node, config.operations().certificates().isEmpty(), metrics);
+    Dashboard dashboard = new Dashboard(node, config, login);
     PrometheusTextFormatWriter writer = PrometheusTextFormatWriter.create();
-    serve("/livez", From.ANYWHERE, exchange -> text(exchange, 200, "ok\n"));
-    serve("/readyz", From.ANYWHERE, exchange -> ready(exchange, node));
+    serve("/livez", exchange -> text(exchange, 200, "ok\n"));
+    serve("/readyz", exchange -> ready(exchange, node));
     serve(
         "/metrics",
-        From.ANYWHERE,
         exchange -> {
           ByteArrayOutputStream out = new ByteArrayOutputStream();
           writer.write(out, registry.scrape());
           answer(exchange, 200, writer.getContentType(), out.toByteArray());
         });
-    serve("/ui", From.ANYWHERE, dashboard::page);
-    serve("/ui/events", From.ANYWHERE, dashboard::events);
-    serve("/log-level", From.THIS_MACHINE, HttpEndpoint::logLevel);
-    serve("/", From.ANYWHERE, HttpEndpoint::home);
+    serve("/ui", dashboard::page);
+    serve("/ui/events", dashboard::events);
+    serve("/log-level", exchange -> logLevel(exchange, login.caller(exchange)));
+    serve("/", HttpEndpoint::home);
     server.setExecutor(threads);
     server.start();
-  }
-
-  private enum From {
-    ANYWHERE,
-    /** Whoever may run programs beside the node; a port-forward comes from there, too. */
-    THIS_MACHINE
   }
 
   private interface Page {
     void answer(HttpExchange exchange) throws IOException;
   }
 
-  private void serve(String path, From from, Page page) {
+  private void serve(String path, Page page) {
     server.createContext(
         path,
         exchange -> {
@@ -112,14 +111,22 @@ final class HttpEndpoint implements Closeable {
             HEADERS.forEach(exchange.getResponseHeaders()::set);
             if (!exchange.getRequestURI().getPath().equals(path)) {
               text(exchange, 404, "no such page\n");
-            } else if (from == From.THIS_MACHINE
-                && !exchange.getRemoteAddress().getAddress().isLoopbackAddress()) {
-              text(exchange, 403, "only from this machine: use kubectl port-forward\n");
             } else {
-              page.answer(exchange);
+              answerOrRefuse(page, exchange);
             }
           }
         });
+  }
+
+  private static void answerOrRefuse(Page page, HttpExchange exchange) throws IOException {
+    try {
+      page.answer(exchange);
+    } catch (PosixException e) {
+      if (exchange.getResponseCode() < 0) { // else it has begun, and ends here
+        exchange.getResponseHeaders().set("WWW-Authenticate", "Bearer");
+        text(exchange, e.errno() == Errno.EACCES ? 401 : 503, e.getMessage() + "\n");
+      }
+    }
   }
 
   private static void ready(HttpExchange exchange, Node node) throws IOException {
@@ -133,7 +140,13 @@ final class HttpEndpoint implements Closeable {
     text(exchange, 302, "/ui\n");
   }
 
-  private static void logLevel(HttpExchange exchange) throws IOException {
+  private static void logLevel(HttpExchange exchange, Caller caller) throws IOException {
+    String from = exchange.getRemoteAddress().toString();
+    if (!(caller instanceof Caller.Operator) || !HttpLogin.isLocal(exchange)) {
+      Audit.changed(caller, from, "log_level", Errno.EACCES.name());
+      text(exchange, 403, "for operators, only from this machine: use kubectl port-forward\n");
+      return;
+    }
     String body =
         new String(exchange.getRequestBody().readNBytes(LEVEL_BYTES_MAX), StandardCharsets.UTF_8);
     String[] words = body.strip().split("\\s+");
@@ -146,6 +159,12 @@ final class HttpEndpoint implements Closeable {
           "PUT a level (TRACE, DEBUG, INFO, WARN, ERROR), or a logger and a level\n");
       return;
     }
+    if (logger.equals(Audit.LOGGER)) {
+      Audit.changed(caller, from, "log_level", Errno.EPERM.name());
+      text(exchange, 403, "nobody turns the audit off\n");
+      return;
+    }
+    Audit.changed(caller, from, "log_level", "ok");
     ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(logger)).setLevel(level);
     log.info("{} logs at {}", logger, level);
     text(exchange, 200, logger + " " + level + "\n");

@@ -87,6 +87,9 @@ public final class NodeServices implements Closeable {
   /** Begins to tell others about a node that is about to start. */
   public void attach(Node started) throws IOException {
     node = Optional.of(started);
+    if (ApiServer.isThere()) {
+      started.believe(new ServiceAccounts());
+    }
     if (!config.operations().http().isEmpty()) {
       open.add(new HttpEndpoint(config, started, metrics));
     }

@@ -4,21 +4,8 @@ import io.sandstore.node.Node;
 import io.sandstore.wire.NodeStatus;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.InputStream;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.Optional;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManagerFactory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,10 +18,8 @@ import org.slf4j.LoggerFactory;
 final class PodLabel implements Closeable {
 
   private static final Logger log = LoggerFactory.getLogger(PodLabel.class);
-  private static final Path ACCOUNT = Path.of("/var/run/secrets/kubernetes.io/serviceaccount");
   private static final Duration LOOK_EVERY = Duration.ofMillis(100);
   private static final Duration RETRY = Duration.ofSeconds(5);
-  private static final Duration LIMIT = Duration.ofSeconds(3);
 
   private final String pod;
   private final String label;
@@ -52,7 +37,7 @@ final class PodLabel implements Closeable {
 
   private void run() {
     try {
-      if (System.getenv("KUBERNETES_SERVICE_HOST") == null) {
+      if (!ApiServer.isThere()) {
         log.warn("SANDSTORE_POD_LABEL is set, but this is not a pod of Kubernetes");
         return;
       }
@@ -77,7 +62,7 @@ final class PodLabel implements Closeable {
         log.info("this pod is {} entry for clients", entry ? "an" : "no");
       }
       return true;
-    } catch (IOException | GeneralSecurityException | RuntimeException | Error e) {
+    } catch (IOException | RuntimeException | Error e) {
       if (!complained) {
         log.warn("the pod's label stays as it is, clients may take a hop more: {}", e.toString());
         complained = true;
@@ -86,51 +71,13 @@ final class PodLabel implements Closeable {
     }
   }
 
-  private void patch(boolean entry)
-      throws IOException, GeneralSecurityException, InterruptedException {
-    String host = System.getenv("KUBERNETES_SERVICE_HOST");
-    String port = System.getenv().getOrDefault("KUBERNETES_SERVICE_PORT", "443");
-    String space = Files.readString(ACCOUNT.resolve("namespace")).strip();
-    URI uri =
-        URI.create(
-            "https://%s:%s/api/v1/namespaces/%s/pods/%s"
-                .formatted(host.indexOf(':') < 0 ? host : "[" + host + "]", port, space, pod));
-    HttpRequest request =
-        HttpRequest.newBuilder(uri)
-            .timeout(LIMIT)
-            // Read each time: the kubelet replaces it before it expires.
-            .header("Authorization", "Bearer " + Files.readString(ACCOUNT.resolve("token")).strip())
-            .header("Content-Type", "application/merge-patch+json")
-            .method(
-                "PATCH",
-                HttpRequest.BodyPublishers.ofString(
-                    "{\"metadata\":{\"labels\":{\"%s\":\"%s\"}}}".formatted(label, entry)))
-            .build();
-    try (HttpClient client =
-        HttpClient.newBuilder().sslContext(trusted()).connectTimeout(LIMIT).build()) {
-      HttpResponse<Void> answer = client.send(request, HttpResponse.BodyHandlers.discarding());
-      if (answer.statusCode() != 200) {
-        throw new IOException("the API server answered " + answer.statusCode());
-      }
+  private void patch(boolean entry) throws IOException, InterruptedException {
+    String path = "/api/v1/namespaces/%s/pods/%s".formatted(ApiServer.namespace(), pod);
+    String change = "{\"metadata\":{\"labels\":{\"%s\":\"%s\"}}}".formatted(label, entry);
+    int code = ApiServer.send("PATCH", path, "application/merge-patch+json", change).statusCode();
+    if (code != 200) {
+      throw new IOException("the API server answered " + code);
     }
-  }
-
-  /** Trusts the cluster's own authority and nobody else. */
-  private static SSLContext trusted() throws IOException, GeneralSecurityException {
-    KeyStore authorities = KeyStore.getInstance(KeyStore.getDefaultType());
-    authorities.load(null, null);
-    try (InputStream in = Files.newInputStream(ACCOUNT.resolve("ca.crt"))) {
-      int i = 0;
-      for (Certificate ca : CertificateFactory.getInstance("X.509").generateCertificates(in)) {
-        authorities.setCertificateEntry("ca" + i++, ca);
-      }
-    }
-    TrustManagerFactory trust =
-        TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-    trust.init(authorities);
-    SSLContext context = SSLContext.getInstance("TLS");
-    context.init(null, trust.getTrustManagers(), null);
-    return context;
   }
 
   @Override

@@ -133,7 +133,8 @@ public record NodeConfig(
   private static final String PREFIX = "SANDSTORE_";
 
   /** What clients take from the same environment. */
-  private static final Set<String> OF_CLIENTS = Set.of("SANDSTORE_SEEDS", "SANDSTORE_AS");
+  private static final Set<String> OF_CLIENTS =
+      Set.of("SANDSTORE_SEEDS", "SANDSTORE_AS", "SANDSTORE_TOKEN");
 
   private static final String STANDARD_PROFILE = "raft";
 

@@ -17,7 +17,7 @@ public enum Squash {
   /** User and group of nobody, as Linux has them. */
   public static final int NOBODY = 65534;
 
-  private static final Credentials NOBODYS =
+  public static final Credentials NOBODYS =
       Credentials.newBuilder().setUid(NOBODY).setGid(NOBODY).build();
 
   /** As whom a client's request counts; empty: as one to whom everything is allowed. */

@@ -12,9 +12,9 @@ import java.util.List;
  * <p>Three kinds of callers. One whose identity is not known ({@link #unchecked}: tools, nodes, and
  * all below the feature level) may do everything. Root may do everything but execute what nobody
  * may execute. For anybody else the bits of a file count: those of the owner, else of its group,
- * else of the others.
+ * else of the others. The cluster's own users are {@link Confined} besides.
  */
-sealed interface Access {
+sealed interface Access permits Access.Unchecked, Access.Checked, Confined {
 
   int EXECUTE = 1;
   int WRITE = 2;
@@ -56,6 +56,13 @@ sealed interface Access {
   boolean isRoot();
 
   boolean isIn(int group);
+
+  /**
+   * Refuses what is named by its number, unless this caller is believed to have opened it.
+   *
+   * @throws Refused EACCES
+   */
+  default void requireWayTo(Inode inode) {}
 
   /**
    * Refuses what the bits do not allow.

@@ -14,6 +14,13 @@ import java.util.TreeSet;
 final class Blocks {
 
   final FrozenMap<Long, Keys.Block> blocks = new FrozenMap<>(Weights::block);
+
+  /**
+   * Those that users put into files, until the floor has passed them. One could else be named again
+   * when it has been collected: a block that nobody has, for which repair would wait for ever.
+   */
+  final FrozenMap<Long, Boolean> spent = new FrozenMap<>(Weights::spent);
+
   private final TreeSet<Long> underReplicated = new TreeSet<>();
   private List<Long> released = new ArrayList<>();
   private Configuration configuration = Configuration.getDefaultInstance();
@@ -61,6 +68,7 @@ final class Blocks {
 
   void raiseFloor(long to) {
     floor = Math.max(floor, Math.min(to, next));
+    List.copyOf(spent.live.headMap(floor).keySet()).forEach(spent::remove);
   }
 
   /** Refuses a block that may have been collected, that is somebody else's, or that is lost. */
@@ -71,7 +79,7 @@ final class Blocks {
     if (id < floor) {
       throw new Refused(Errno.ESTALE, "block " + id + " waited too long; write it again");
     }
-    if (blocks.get(id) != null) {
+    if (blocks.get(id) != null || spent.get(id) != null) {
       throw new Refused(Errno.EINVAL, "block " + id + " is in use");
     }
     if (whereabouts.among(where, configuration) == 0) {
@@ -147,6 +155,7 @@ final class Blocks {
 
   void clear() {
     blocks.clear();
+    spent.clear();
     underReplicated.clear();
     released = new ArrayList<>();
   }

@@ -138,6 +138,7 @@ public final class CommandCheck {
           ALLOCATE,
           COPY_RANGE,
           COPY_TREE,
+          SET_ACCOUNT,
           CREATE_UNNAMED,
           PUBLISH,
           LOCK_FILE,
@@ -197,6 +198,7 @@ public final class CommandCheck {
       case ALLOCATE -> check(command.getAllocate());
       case COPY_RANGE -> check(command.getCopyRange());
       case COPY_TREE -> check(command.getCopyTree());
+      case SET_ACCOUNT -> Accounts.check(command.getSetAccount());
       case CREATE_UNNAMED -> check(command.getCreateUnnamed().getDirectory());
       case LOCK_FILE -> {
         checkSession(command);

@@ -189,6 +189,9 @@ final class Contents {
       namespace.extents.insert(
           inode.id(), offset, new Keys.Run(extent.getLength(), extent.getBlock(), 0));
       size = Math.max(size, offset + extent.getLength());
+      if (namespace.caller instanceof Confined) {
+        namespace.blocks.spent.put(extent.getBlock(), true);
+      }
     }
     if (inline > 0) {
       long offset = base + op.getInlineOffset();

@@ -50,7 +50,10 @@ public enum FeatureLevel {
   DEADLOCKS("0.3"),
 
   /** A tree is copied as it is at one moment. */
-  TREE_COPIES("0.3");
+  TREE_COPIES("0.3"),
+
+  /** Users, groups, tokens and keys. */
+  ACCOUNTS("0.3");
 
   private final String since;
 
@@ -103,6 +106,7 @@ public enum FeatureLevel {
   /** With which level a command came. One that is new and not judged here does not compile. */
   static FeatureLevel of(Command command) {
     return switch (command.getOpCase()) {
+      case SET_ACCOUNT -> ACCOUNTS;
       case COPY_TREE -> TREE_COPIES;
       case PUBLISH -> OBJECTS;
       case UNLINK -> command.getUnlink().hasExpected() ? OBJECTS : BEFORE_LEVELS;

@@ -7,7 +7,7 @@ import io.sandstore.wire.FileType;
  * A file, directory, symbolic link or special file.
  *
  * @param parent of a directory: the directory it is in, itself for the root; of anything else:
- *     where it was made or last moved to, which nothing may rely on, since it may have other names
+ *     where it was made or last moved to, and is unless {@link LinkedFiles} knows better
  * @param target of a symbolic link
  * @param atimeNs what the time has beyond its millisecond; as with all times that commands set, and
  *     0 of those that come from a batch

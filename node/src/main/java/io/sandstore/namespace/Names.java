@@ -46,11 +46,13 @@ final class Names {
 
   private void link(Tree.Place place, Inode inode) {
     tree.link(place.key(), inode.id());
+    namespace.linked.count(inode.id(), place.directory().id(), 1);
     added(place, inode);
   }
 
   private void unlink(Tree.Place place, Inode inode) {
     tree.dentries.remove(place.key());
+    namespace.linked.count(inode.id(), place.directory().id(), -1);
     namespace.changes.removed(place.key(), inode);
   }
 
@@ -176,7 +178,7 @@ final class Names {
     if (inode.links() >= LINKS_MAX) {
       throw new Refused(Errno.EMLINK, "a file has at most " + LINKS_MAX + " names");
     }
-    Inode linked = inode.withLinks(inode.links() + 1, nowMs());
+    Inode linked = withAnotherName(inode, place);
     tree.inodes.put(inode.id(), linked);
     namespace.orphans.remove(inode.id());
     link(place, linked);
@@ -211,13 +213,21 @@ final class Names {
               unlink(place, replaced);
               drop(replaced);
             });
-    Inode named =
-        file.withLinks(file.links() + 1, nowMs()).movedTo(place.directory().id(), nowMs());
+    Inode named = withAnotherName(file, place).movedTo(place.directory().id(), nowMs());
     tree.inodes.put(id, named);
     namespace.orphans.remove(id);
     link(place, named);
     tree.touch(place.directory().id(), 0, nowMs());
     return Namespace.attributes(named);
+  }
+
+  private Inode withAnotherName(Inode file, Tree.Place place) {
+    Inode named = file.withLinks(file.links() + 1, nowMs());
+    if (!namespace.level.includes(FeatureLevel.ACCOUNTS)) {
+      return named;
+    }
+    namespace.linked.follow(file);
+    return file.links() == 0 ? named.movedTo(place.directory().id(), nowMs()) : named;
   }
 
   private Inode publishedNew(Publish op, Tree.Place place) {

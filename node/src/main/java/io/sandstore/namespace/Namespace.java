@@ -64,6 +64,8 @@ public final class Namespace implements StateMachine, Catalog {
   final Locks locks = new Locks();
   final Sessions sessions = new Sessions(locks::endSession);
   final FrozenMap<Long, Long> orphans = new FrozenMap<>(Weights::orphan);
+  final Accounts accounts = new Accounts();
+  final LinkedFiles linked = new LinkedFiles();
   final Xattrs xattrs = new Xattrs(tree);
   private final Contents contents;
   private final Names names;
@@ -137,6 +139,7 @@ public final class Namespace implements StateMachine, Catalog {
   void remove(long inode) {
     tree.inodes.remove(inode);
     xattrs.removeAll(inode);
+    linked.forget(inode);
     locks.removeFile(inode);
   }
 
@@ -250,6 +253,9 @@ public final class Namespace implements StateMachine, Catalog {
             + sessions.outcomes.bytes()
             + locks.files.bytes()
             + orphans.bytes()
+            + accounts.all.bytes()
+            + linked.names.bytes()
+            + blocks.spent.bytes()
             + xattrs.values.bytes();
   }
 
@@ -280,10 +286,17 @@ public final class Namespace implements StateMachine, Catalog {
       if (command.getSession() == 0) {
         return execute(command);
       }
+      sessions.requireOwn(command.getSession(), sessionOwner(command));
       return sessions.admit(command, time.ageMs()).orElseGet(() -> executeOnce(command));
     } catch (Refused refused) {
       return fault(refused);
     }
+  }
+
+  /** The uid of a user or reader that asks for itself; else 0. */
+  private int sessionOwner(Command command) {
+    Credentials who = command.getCredentials();
+    return who.getItself() && caller(true, who) instanceof Confined user ? user.uid() : 0;
   }
 
   private Outcome executeOnce(Command command) {
@@ -308,6 +321,9 @@ public final class Namespace implements StateMachine, Catalog {
       throw above(level, needed);
     }
     caller = caller(command.hasCredentials(), command.getCredentials());
+    if (caller instanceof Confined user) {
+      user.check(command);
+    }
     return switch (command.getOpCase()) {
       case CREATE -> names.create(command.getCreate());
       case CREATE_UNNAMED -> names.createUnnamed(command.getCreateUnnamed());
@@ -336,6 +352,7 @@ public final class Namespace implements StateMachine, Catalog {
       case WRITE -> contents.write(command.getWrite());
       case COPY_RANGE -> contents.copyRange(command.getCopyRange());
       case COPY_TREE -> treeCopies.copy(command.getCopyTree());
+      case SET_ACCOUNT -> accounts.set(command.getSetAccount());
       case RETAIN_ORPHANS -> {
         for (long inode : command.getRetainOrphans().getInodesList()) {
           if (isKeptOrphan(inode)) {
@@ -344,7 +361,10 @@ public final class Namespace implements StateMachine, Catalog {
         }
         yield Outcome.getDefaultInstance();
       }
-      case OPEN_SESSION -> value(sessions.open(command.getOpenSession().getNonce(), time.ageMs()));
+      case OPEN_SESSION ->
+          value(
+              sessions.open(
+                  command.getOpenSession().getNonce(), sessionOwner(command), time.ageMs()));
       case CLOSE_SESSION -> {
         var op = command.getCloseSession();
         sessions.close(op.getSession(), op.getNonce());
@@ -374,6 +394,9 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Below the feature level it does not matter who asks. */
   Access caller(boolean named, Credentials credentials) {
+    if (!credentials.getUser().isEmpty() && level.includes(FeatureLevel.ACCOUNTS)) {
+      return Confined.of(this, credentials);
+    }
     return named && isPosix() ? Access.of(credentials) : Access.unchecked();
   }
 

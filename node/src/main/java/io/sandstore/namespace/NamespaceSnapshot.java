@@ -3,6 +3,7 @@ package io.sandstore.namespace;
 import com.google.protobuf.ByteString;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.StateMachine;
+import io.sandstore.wire.LinkedRecord;
 import io.sandstore.wire.NamespaceHeader;
 import io.sandstore.wire.OrphanRecord;
 import io.sandstore.wire.OutcomeRecord;
@@ -70,6 +71,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
             .setDentries(namespace.tree.dentries.live.size())
             .setExtents(namespace.extents.runs.live.size())
             .setBlocks(namespace.blocks.blocks.live.size())
+            .setChosenIds(namespace.accounts.chosen)
             .setLevel(namespace.level.number());
     namespace.time.writeTo(header);
     return header.build();
@@ -95,7 +97,14 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
         records(namespace.sessions.outcomes, NamespaceSnapshot::record),
         records(namespace.orphans, NamespaceSnapshot::orphan),
         records(namespace.xattrs.values, NamespaceSnapshot::record),
-        records(namespace.locks.files, NamespaceSnapshot::locks));
+        records(namespace.locks.files, NamespaceSnapshot::locks),
+        records(namespace.linked.names, NamespaceSnapshot::linked),
+        records(
+            namespace.blocks.spent,
+            (block, spent) -> SnapshotRecord.newBuilder().setSpentBlock(block).build()),
+        records(
+            namespace.accounts.all,
+            (key, account) -> SnapshotRecord.newBuilder().setAccount(account).build()));
   }
 
   /** A map, and how its entries are packed. */
@@ -234,6 +243,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
             SessionRecord.newBuilder()
                 .setId(id)
                 .setNonce(session.nonce())
+                .setOwner(session.owner())
                 .setUsedMs(session.usedMs())
                 .setAcknowledgedBelow(session.acknowledgedBelow())
                 .setOutcomes(session.outcomes()))
@@ -264,6 +274,16 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   private static SnapshotRecord orphan(Long inode, Long usedMs) {
     return SnapshotRecord.newBuilder()
         .setOrphan(OrphanRecord.newBuilder().setInode(inode).setUsedMs(usedMs))
+        .build();
+  }
+
+  private static SnapshotRecord linked(LinkedFiles.In in, Integer names) {
+    return SnapshotRecord.newBuilder()
+        .setLinked(
+            LinkedRecord.newBuilder()
+                .setFile(in.file())
+                .setDirectory(in.directory())
+                .setNames(names))
         .build();
   }
 }

@@ -43,6 +43,9 @@ final class Queries {
     Query query = ask.getQuery();
     try {
       Access caller = namespace.caller(ask.hasCredentials(), ask.getCredentials());
+      if (caller instanceof Confined user) {
+        user.check(query);
+      }
       return switch (query.getOpCase()) {
         case LOOKUP -> lookup(ask, caller);
         case READ_DIRECTORY -> readDirectory(query.getReadDirectory(), caller);
@@ -55,6 +58,7 @@ final class Queries {
         case LIST_XATTRS -> listXattrs(query.getListXattrs(), caller);
         case ACCESS -> access(query.getAccess(), caller);
         case GET_LOCK -> namespace.lockCommands.answer(query.getGetLock());
+        case GET_ACCOUNTS -> namespace.accounts.answer(query.getGetAccounts());
         case OP_NOT_SET -> throw new Refused(Errno.EPROTO, "a query of another release");
       };
     } catch (Refused refused) {

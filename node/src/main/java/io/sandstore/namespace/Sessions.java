@@ -28,6 +28,9 @@ final class Sessions {
   static final int SESSIONS_MAX = 100_000;
   static final int OUTCOMES_MAX = 1024;
 
+  /** Of one user or reader: it keeps nobody else out, least of all who comes to revoke it. */
+  static final int OF_ONE_MAX = 256;
+
   /** Of the cluster's age. Clients repeat a request for less, see client.Session. */
   static final long IDLE_MS = 60_000;
 
@@ -46,12 +49,28 @@ final class Sessions {
     this.ended = ended;
   }
 
-  long open(long nonce, long nowMs) {
+  /**
+   * Numbers of sessions can be guessed: under another one's, a user would get its answers, and have
+   * its next commands taken for done.
+   *
+   * @param owner 0: an admin, who is believed
+   */
+  void requireOwn(long id, int owner) {
+    Keys.Session session = owner == 0 ? null : sessions.get(id);
+    if (session != null && session.owner() != owner) {
+      throw new Refused(Errno.EACCES, "session " + id + " is another user's");
+    }
+  }
+
+  long open(long nonce, int owner, long nowMs) {
     for (Map.Entry<Long, Keys.Session> entry :
         sessions.live.tailMap(Math.max(0, next - OUTCOMES_MAX), true).entrySet()) {
-      if (entry.getValue().nonce() == nonce) {
+      if (entry.getValue().nonce() == nonce && entry.getValue().owner() == owner) {
         return entry.getKey(); // the same client, whose first attempt's answer got lost
       }
+    }
+    if (owner != 0) {
+      makeRoomFor(owner, nowMs);
     }
     if (sessions.live.size() >= SESSIONS_MAX) {
       makeRoom(nowMs);
@@ -60,8 +79,22 @@ final class Sessions {
       throw new Refused(Errno.EAGAIN, "too many clients");
     }
     long id = next++;
-    sessions.put(id, new Keys.Session(nonce, nowMs, 0, 0));
+    sessions.put(id, new Keys.Session(nonce, owner, nowMs, 0, 0));
     return id;
+  }
+
+  private void makeRoomFor(int owner, long nowMs) {
+    List<Map.Entry<Long, Keys.Session>> its =
+        sessions.live.entrySet().stream().filter(e -> e.getValue().owner() == owner).toList();
+    if (its.size() >= OF_ONE_MAX) {
+      end(
+          its.stream()
+              .filter(e -> e.getValue().usedMs() + IDLE_MS <= nowMs)
+              .findFirst()
+              .orElseThrow(
+                  () -> new Refused(Errno.EAGAIN, "a user has " + OF_ONE_MAX + " clients at most"))
+              .getKey());
+    }
   }
 
   private void makeRoom(long nowMs) {
@@ -116,7 +149,7 @@ final class Sessions {
     }
     long below = Math.max(session.acknowledgedBelow(), command.getAcknowledgedBelow());
     int count = session.outcomes() - forget(id, session.acknowledgedBelow(), below);
-    sessions.put(id, new Keys.Session(session.nonce(), nowMs, below, count));
+    sessions.put(id, new Keys.Session(session.nonce(), session.owner(), nowMs, below, count));
     if (count >= OUTCOMES_MAX) {
       throw new Refused(Errno.EAGAIN, "too many requests without acknowledgement");
     }
@@ -143,7 +176,9 @@ final class Sessions {
     if (s != null) {
       outcomes.put(new Keys.Request(id, command.getSequence()), outcome.toByteString());
       sessions.put(
-          id, new Keys.Session(s.nonce(), s.usedMs(), s.acknowledgedBelow(), s.outcomes() + 1));
+          id,
+          new Keys.Session(
+              s.nonce(), s.owner(), s.usedMs(), s.acknowledgedBelow(), s.outcomes() + 1));
     }
   }
 

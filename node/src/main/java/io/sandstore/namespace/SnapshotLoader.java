@@ -4,6 +4,7 @@ import io.sandstore.wire.BlockRecord;
 import io.sandstore.wire.DentryRecord;
 import io.sandstore.wire.ExtentRecord;
 import io.sandstore.wire.InodeRecord;
+import io.sandstore.wire.LinkedRecord;
 import io.sandstore.wire.NamespaceHeader;
 import io.sandstore.wire.OutcomeRecord;
 import io.sandstore.wire.SessionRecord;
@@ -89,6 +90,8 @@ final class SnapshotLoader {
     namespace.orphans.clear();
     namespace.xattrs.clear();
     namespace.locks.clear();
+    namespace.accounts.all.clear();
+    namespace.linked.names.clear();
     PushbackInputStream stream = new PushbackInputStream(new BufferedInputStream(in, 64 << 10));
     int first = stream.read();
     if (first > 0) {
@@ -298,6 +301,7 @@ final class SnapshotLoader {
         namespace.blocks.next = h.getNextBlock();
         namespace.blocks.floor = h.getBlockFloor();
         namespace.sessions.next = h.getNextSession();
+        namespace.accounts.chosen = h.getChosenIds();
         namespace.time = ClusterTime.of(h);
         namespace.restoreLevel(h.getLevel());
       }
@@ -327,7 +331,11 @@ final class SnapshotLoader {
         namespace.sessions.sessions.put(
             r.getId(),
             new Keys.Session(
-                r.getNonce(), r.getUsedMs(), r.getAcknowledgedBelow(), r.getOutcomes()));
+                r.getNonce(),
+                r.getOwner(),
+                r.getUsedMs(),
+                r.getAcknowledgedBelow(),
+                r.getOutcomes()));
       }
       case OUTCOME -> {
         OutcomeRecord r = record.getOutcome();
@@ -342,6 +350,12 @@ final class SnapshotLoader {
       }
       case LOCKS ->
           namespace.locks.load(record.getLocks().getInode(), LockCommands.of(record.getLocks()));
+      case ACCOUNT -> namespace.accounts.keep(record.getAccount());
+      case LINKED -> {
+        LinkedRecord r = record.getLinked();
+        namespace.linked.names.put(new LinkedFiles.In(r.getFile(), r.getDirectory()), r.getNames());
+      }
+      case SPENT_BLOCK -> namespace.blocks.spent.put(record.getSpentBlock(), true);
       case RECORD_NOT_SET -> throw new IOException("a snapshot record of another release");
     }
   }

@@ -133,6 +133,7 @@ final class Tree {
     String path = location.getPath();
     checkPath(path);
     Inode at = directory(location.getBase() == 0 ? Inode.ROOT : location.getBase());
+    caller.requireWayTo(at);
     ArrayDeque<String> rest = new ArrayDeque<>();
     for (String component : path.split("/", -1)) {
       if (!component.isEmpty()) {

@@ -27,6 +27,8 @@ final class WatchQuery {
   /** Names that were found; of what has moved since the event, those of now. */
   private final Map<Long, Optional<String>> names = new HashMap<>();
 
+  private final Map<Long, Optional<String>> paths = new HashMap<>();
+
   private int scanned;
 
   WatchQuery(Tree tree, Changes changes, Inode root, boolean recursive, Access caller) {
@@ -121,6 +123,10 @@ final class WatchQuery {
 
   /** The path of a directory below the one that is watched; empty if it is not, or is gone. */
   private Optional<String> below(long directory) {
+    return paths.computeIfAbsent(directory, this::path);
+  }
+
+  private Optional<String> path(long directory) {
     StringBuilder path = new StringBuilder();
     for (long at = directory; at != root.id(); ) {
       Inode inode = tree.inodes.get(at);
@@ -129,6 +135,9 @@ final class WatchQuery {
       }
       if (!caller.may(inode, Access.READ | Access.EXECUTE)) {
         return Optional.empty(); // what it could not list it is not told of
+      }
+      if (caller instanceof Confined && path.length() > Tree.PATH_BYTES_MAX) {
+        return Optional.empty(); // it could have a node build paths of any length
       }
       Optional<String> name = name(inode.parent(), at);
       path.insert(0, name.orElse("?")).insert(0, '/');

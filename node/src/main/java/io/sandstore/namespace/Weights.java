@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.wire.Account;
 import io.sandstore.wire.Command;
 
 /**
@@ -34,7 +35,8 @@ final class Weights {
     long words = 4L * (command.getSerializedSize() - bytes);
     long extents = (long) WRITTEN * command.getWrite().getExtentsCount();
     long copied = command.hasCopyRange() ? (long) WRITTEN * Extents.COPIED_MAX : 0;
-    return REQUEST + words + extents + copied + command.getCopyTree().getBytesMax();
+    long account = command.hasSetAccount() ? account("", command.getSetAccount().getAccount()) : 0;
+    return REQUEST + words + extents + copied + account + command.getCopyTree().getBytesMax();
   }
 
   private static int inlineBytes(Command command) {
@@ -75,6 +77,19 @@ final class Weights {
 
   static long outcome(Keys.Request request, ByteString outcome) {
     return ENTRY + 24 + 16 + array(outcome.size());
+  }
+
+  static long account(String key, Account account) {
+    int parts = account.getUser().getGroupsCount() + account.getUser().getTreesCount();
+    return ENTRY + string(key) + 384 + 96L * parts + 2L * account.getSerializedSize();
+  }
+
+  static long linked(LinkedFiles.In in, Integer names) {
+    return ENTRY + 24;
+  }
+
+  static long spent(Long block, Boolean spent) {
+    return ENTRY + LONG;
   }
 
   static long orphan(Long inode, Long usedMs) {

@@ -2,7 +2,9 @@ package io.sandstore.node;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
+import io.sandstore.host.Subject.Role;
 import io.sandstore.rpc.Caller;
+import io.sandstore.wire.Account;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
@@ -10,8 +12,10 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Mutate;
+import io.sandstore.wire.SetAccount;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +36,7 @@ public final class Audit {
   private Audit() {}
 
   /** Somebody was not let in. */
-  static void stranger(String from, String why) {
+  public static void stranger(String from, String why) {
     log.atInfo()
         .addKeyValue("from", address(from))
         .addKeyValue("what", "connect")
@@ -60,21 +64,44 @@ public final class Audit {
     }
     Mutate mutate = request.getMutate();
     Ask ask = request.getAsk();
-    LoggingEventBuilder event =
-        log.atInfo()
-            .addKeyValue("who", caller.name())
-            .addKeyValue("role", caller.role().word())
-            .addKeyValue("from", address(from))
-            .addKeyValue("what", RequestHandler.operation(request));
-    if (mutate.hasCredentials() || ask.hasCredentials()) {
+    LoggingEventBuilder event = event(caller, from, RequestHandler.operation(request));
+    if (caller.role() == Role.ADMIN && (mutate.hasCredentials() || ask.hasCredentials())) {
       Credentials said = mutate.hasCredentials() ? mutate.getCredentials() : ask.getCredentials();
-      event = event.addKeyValue("uid", Integer.toUnsignedLong(said.getUid()));
+      event =
+          said.getUser().isEmpty()
+              ? event.addKeyValue("uid", Integer.toUnsignedLong(said.getUid()))
+              : event.addKeyValue("for", said.getUser());
+    }
+    if (outcome.equals("ok") && mutate.getCommand().hasSetAccount()) {
+      event = event.addKeyValue("account", change(mutate.getCommand().getSetAccount()));
     }
     event
         .addKeyValue("files", files(request))
         .addKeyValue("outcome", outcome)
         .addKeyValue("request", number(request))
         .log();
+  }
+
+  /** Somebody asked for a change by another way than the protocol. */
+  public static void changed(Caller caller, String from, String what, String outcome) {
+    event(caller, from, what).addKeyValue("outcome", outcome).log();
+  }
+
+  private static LoggingEventBuilder event(Caller caller, String from, String what) {
+    return log.atInfo()
+        .addKeyValue("who", caller.name())
+        .addKeyValue("role", caller.role().word())
+        .addKeyValue("from", address(from))
+        .addKeyValue("what", what);
+  }
+
+  /** As a person would ask for it, with the role of a user or the owner of a token or key. */
+  private static String change(SetAccount op) {
+    Account account = op.getAccount();
+    String kind = account.getKindCase().name().toLowerCase(Locale.ROOT);
+    String more = account.getUser().getRole() + account.getOwner();
+    return String.join(" ", kind, op.getRevoke() ? "revoke" : "add", account.getName(), more)
+        .strip();
   }
 
   /** Of a change the same wherever a client sends it again; else it is the link's. */

@@ -15,7 +15,7 @@ final class Doors {
   static final Duration KEPT = Duration.ofSeconds(30);
 
   private static final int DOORS_MAX = 1000;
-  private static final int TEXT_MAX = 300;
+  private static final int BYTES_MAX = 1000;
 
   private record Heard(Door door, long nanos) {}
 
@@ -30,7 +30,7 @@ final class Doors {
    * @throws PosixException if it says too much
    */
   synchronized void heard(Door door) throws PosixException {
-    if (door.getKind().length() + door.getName().length() > TEXT_MAX) {
+    if (door.getSerializedSize() > BYTES_MAX) { // fields of other releases are kept with it
       throw new PosixException(Errno.EINVAL, "a door has a short name");
     }
     forget();

@@ -12,7 +12,11 @@ import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Site;
 import io.sandstore.replication.Views;
+import io.sandstore.rpc.Caller;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcServer;
+import io.sandstore.rpc.Token;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.Identity;
 import java.io.Closeable;
@@ -57,6 +61,7 @@ public final class Node implements Closeable {
   private volatile Optional<Parts> parts = Optional.empty();
   private final StatusReport status;
   private final Doors doors;
+  private volatile TokenIssuer issuer = TokenIssuer.NOBODY;
   private volatile boolean draining;
   private volatile boolean closed;
 
@@ -257,6 +262,30 @@ public final class Node implements Closeable {
 
   Optional<Parts> parts() {
     return parts;
+  }
+
+  /** Takes its tokens, too; before {@link #start}. */
+  public void believe(TokenIssuer other) {
+    issuer = other;
+  }
+
+  TokenIssuer issuer() {
+    return issuer;
+  }
+
+  Parts serving() throws PosixException {
+    return parts.orElseThrow(
+        () -> new PosixException(Errno.EAGAIN, "this node is not in a cluster yet"));
+  }
+
+  /**
+   * Whose a token is, by what this node has applied: it answers without a quorum, too, which is
+   * when people look at it.
+   *
+   * @throws PosixException EACCES if it is nobody's; EAGAIN while this node is in no cluster
+   */
+  public Caller userOf(Token token) throws PosixException {
+    return new Login(this, new Caller.Guest(token.text(), true)).asKnownHere(token).caller();
   }
 
   /** A look inside for tests and tools; empty while the node is in no cluster. */

@@ -8,6 +8,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.LockFile;
+import io.sandstore.wire.Query;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -15,10 +16,11 @@ import java.util.stream.Collectors;
 /** Who may ask what: the one place that says so. A request that is new here does not compile. */
 final class Permissions {
 
-  private static final Set<Role> EVERYBODY = EnumSet.allOf(Role.class);
+  private static final Set<Role> EVERYBODY = EnumSet.complementOf(EnumSet.of(Role.GUEST));
   private static final Set<Role> WHO_READS =
       EnumSet.of(Role.NODE, Role.ADMIN, Role.USER, Role.READER);
   private static final Set<Role> WHO_WRITES = EnumSet.of(Role.NODE, Role.ADMIN, Role.USER);
+  private static final Set<Role> WHO_GOVERNS = EnumSet.of(Role.NODE, Role.ADMIN);
   private static final Set<Role> WHO_OPERATES = EnumSet.of(Role.ADMIN, Role.OPERATOR);
   private static final Set<Role> ADMINS = EnumSet.of(Role.ADMIN);
   private static final Set<Role> NODES = EnumSet.of(Role.NODE);
@@ -59,7 +61,7 @@ final class Permissions {
   private static Set<Role> may(Header request) {
     return switch (request.getBodyCase()) {
       case PING, STATUS_REQUEST -> EVERYBODY;
-      case ASK -> request.getAsk().getForwarded() ? NODES : WHO_READS;
+      case ASK -> request.getAsk().getForwarded() ? NODES : may(request.getAsk().getQuery());
       case READ_BLOCK -> request.getReadBlock().getLocal() ? NODES : WHO_READS;
       case KEEP_LEASES, DOOR -> WHO_READS;
       case MUTATE ->
@@ -86,9 +88,19 @@ final class Permissions {
     };
   }
 
+  private static Set<Role> may(Query query) {
+    if (query.hasGetAccounts()) {
+      return query.getGetAccounts().getSecrets() ? NODES : WHO_GOVERNS;
+    }
+    return WHO_READS;
+  }
+
   private static Set<Role> may(Command command) {
     if (CommandCheck.isOfNodes(command)) {
       return NODES;
+    }
+    if (command.hasSetAccount() || command.hasCopyTree()) {
+      return WHO_GOVERNS;
     }
     boolean ofReaders =
         switch (command.getOpCase()) {

@@ -1,11 +1,13 @@
 package io.sandstore.node;
 
+import io.sandstore.config.Squash;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;
 import io.sandstore.namespace.CommandCheck;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.Login.Principal;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Configurations;
@@ -30,6 +32,8 @@ import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.Identity;
 import io.sandstore.wire.Join;
 import io.sandstore.wire.Mutate;
+import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -56,6 +60,7 @@ final class RequestHandler implements RpcServer.Handler {
   /** So long the answer to one that waits for a lock is held back; less than clients wait. */
   private static final int LOCK_WAIT_MS_MAX = 1500;
 
+  private static final Duration LOGIN_LIMIT = Duration.ofSeconds(1);
   private static final Duration SAY_EVERY = Duration.ofSeconds(10);
 
   /** Names of operations in metrics, made once. */
@@ -81,6 +86,7 @@ final class RequestHandler implements RpcServer.Handler {
     if (caller instanceof Caller.Node(String name)) {
       checkNode(name);
     }
+    checkLogin(caller);
     Identity identity = node.founding().identity();
     HelloReply.Builder reply =
         HelloReply.newBuilder()
@@ -90,6 +96,17 @@ final class RequestHandler implements RpcServer.Handler {
             .setReadsEverywhere(node.profile().readsEverywhere())
             .setGivesLeases(node.profile().givesLeases());
     return caller instanceof Caller.Node ? reply.build() : withNodes(reply).build();
+  }
+
+  /** Who is not known takes no place of a client. */
+  private void checkLogin(Caller caller) throws PosixException {
+    try {
+      new Login(node, caller).now(host.clock().deadline(LOGIN_LIMIT));
+    } catch (PosixException e) {
+      throw e;
+    } catch (IOException | InterruptedException e) {
+      throw new PosixException(Errno.EAGAIN, "accounts cannot be looked at: " + e.getMessage());
+    }
   }
 
   private void checkNode(String name) throws PosixException {
@@ -161,21 +178,26 @@ final class RequestHandler implements RpcServer.Handler {
 
     private final Caller caller;
     private final String from;
+    private final Login login;
     private final SessionRate sessions;
+    private volatile boolean revoked;
 
     OfLink(Caller caller, String from) {
       this.caller = caller;
       this.from = from;
+      this.login = new Login(node, caller);
       this.sessions = new SessionRate(host.clock());
     }
 
     @Override
     public boolean mayAsk(Header request) {
       try {
-        Permissions.check(caller, request);
+        Permissions.check(login.now(host.clock().deadline(LOGIN_LIMIT)).caller(), request);
         return true;
       } catch (PosixException e) {
-        return false;
+        return e.errno() != Errno.EACCES && e.errno() != Errno.EPROTO;
+      } catch (IOException | InterruptedException e) {
+        return true; // it is not known yet
       }
     }
 
@@ -184,15 +206,18 @@ final class RequestHandler implements RpcServer.Handler {
         throws IOException, InterruptedException {
       long begin = host.clock().nanos();
       String outcome = "error";
+      Caller as = caller;
       try {
-        checkPermitted(request);
+        Principal who = principal(request, deadline);
+        as = who.caller();
+        checkPermitted(as, request);
         if (awaitLock(request, deadline)) {
           begin = host.clock().nanos(); // what was slow is whoever had the lock
         }
         if (!(caller instanceof Caller.Node) && request.getMutate().getCommand().hasOpenSession()) {
           sessions.take();
         }
-        Reply answer = carryOut(caller, request, payload, deadline);
+        Reply answer = carryOut(who, request, payload, deadline);
         outcome = outcome(answer.header());
         return answer;
       } catch (PosixException e) {
@@ -206,14 +231,34 @@ final class RequestHandler implements RpcServer.Handler {
                 outcome,
                 host.clock().nanos() - begin);
         if (!(caller instanceof Caller.Node)) { // which passes on what was told where it came
-          Audit.answered(caller, from, request, outcome);
+          Audit.answered(as, from, request, outcome);
         }
       }
     }
 
-    private void checkPermitted(Header request) throws PosixException {
+    /** Who is known no more loses its link. It may have a new token for the next one. */
+    private Principal principal(Header request, Deadline deadline)
+        throws IOException, InterruptedException {
       try {
-        Permissions.check(caller, request);
+        return login.now(deadline);
+      } catch (PosixException e) {
+        if (e.errno() != Errno.EACCES) {
+          throw e;
+        }
+        revoked = true;
+        Audit.answered(caller, from, request, e.errno().name());
+        throw new PosixException(Errno.EAGAIN, String.valueOf(e.getMessage()));
+      }
+    }
+
+    @Override
+    public boolean areOver() {
+      return revoked;
+    }
+
+    private void checkPermitted(Caller as, Header request) throws PosixException {
+      try {
+        Permissions.check(as, request);
       } catch (PosixException e) {
         refusals.say(more -> log.info("refused: {}{}", e.getMessage(), more));
         throw e;
@@ -301,24 +346,13 @@ final class RequestHandler implements RpcServer.Handler {
     return fault.getErrno() == Errno.OK ? "ok" : fault.getErrno().name();
   }
 
-  private Reply carryOut(Caller caller, Header request, ByteBuffer payload, Deadline deadline)
+  private Reply carryOut(Principal who, Header request, ByteBuffer payload, Deadline deadline)
       throws IOException, InterruptedException {
     return switch (request.getBodyCase()) {
-      case MUTATE -> routed(mutate(caller, request.getMutate(), deadline));
-      case ASK -> asked(caller, request.getAsk(), deadline);
-      case WRITE_BLOCK ->
-          Reply.of(
-              Header.newBuilder()
-                  .setWriteBlockReply(
-                      serving()
-                          .evictor()
-                          .whereRoomIsMade(
-                              deadline,
-                              () ->
-                                  serving()
-                                      .blocks()
-                                      .write(checked(payload), Payloads.sums(request), deadline))));
-      case READ_BLOCK -> serving().blocks().read(request.getReadBlock(), deadline);
+      case MUTATE -> routed(mutate(who, request.getMutate(), deadline));
+      case ASK -> asked(who, request.getAsk(), deadline);
+      case WRITE_BLOCK -> writeBlock(who, request, payload, deadline);
+      case READ_BLOCK -> readBlock(who, request.getReadBlock(), deadline);
       case STATUS_REQUEST ->
           Reply.of(
               request.getStatusRequest().getAll()
@@ -386,9 +420,9 @@ final class RequestHandler implements RpcServer.Handler {
     return Reply.of(answer.setRoute(serving().router().elsewhere()));
   }
 
-  private Reply asked(Caller caller, Ask ask, Deadline deadline)
+  private Reply asked(Principal who, Ask ask, Deadline deadline)
       throws IOException, InterruptedException {
-    Reply answer = routed(ask(caller, ask, deadline));
+    Reply answer = routed(ask(who, ask, deadline));
     if (ask.getFirstBytes() == 0 || ask.getForwarded()) {
       return answer;
     }
@@ -401,8 +435,32 @@ final class RequestHandler implements RpcServer.Handler {
   }
 
   private Node.Parts serving() throws PosixException {
-    return node.parts()
-        .orElseThrow(() -> new PosixException(Errno.EAGAIN, "this node is not in a cluster yet"));
+    return node.serving();
+  }
+
+  /** Empty for those who need none. */
+  private Optional<Capabilities> capabilities(Principal who) {
+    return who.capabilityKey().map(key -> new Capabilities(key, host.clock().millis()));
+  }
+
+  private Reply readBlock(Principal who, ReadBlock read, Deadline deadline)
+      throws IOException, InterruptedException {
+    Optional<Capabilities> needed = capabilities(who);
+    return serving().blocks().read(needed.isPresent() ? needed.get().check(read) : read, deadline);
+  }
+
+  private Reply writeBlock(Principal who, Header request, ByteBuffer payload, Deadline deadline)
+      throws IOException, InterruptedException {
+    int length = payload.remaining();
+    BlockPlane blocks = serving().blocks();
+    WriteBlockReply stored =
+        serving()
+            .evictor()
+            .whereRoomIsMade(
+                deadline, () -> blocks.write(checked(payload), Payloads.sums(request), deadline));
+    Header.Builder answer = Header.newBuilder().setWriteBlockReply(stored);
+    capabilities(who).ifPresent(its -> its.issue(answer.getWriteBlockReplyBuilder(), length));
+    return Reply.of(answer);
   }
 
   private static ByteBuffer checked(ByteBuffer payload) throws PosixException {
@@ -412,7 +470,7 @@ final class RequestHandler implements RpcServer.Handler {
     return payload;
   }
 
-  private Header.Builder mutate(Caller caller, Mutate mutate, Deadline deadline)
+  private Header.Builder mutate(Principal who, Mutate mutate, Deadline deadline)
       throws IOException, InterruptedException {
     Command command = mutate.getCommand();
     if (command.getSerializedSize() > COMMAND_BYTES_MAX) {
@@ -424,8 +482,14 @@ final class RequestHandler implements RpcServer.Handler {
       throw PosixException.of(fault.get());
     }
     Mutate.Builder counted = mutate.toBuilder();
-    counts(caller, mutate.hasCredentials(), mutate.getCredentials())
+    counts(who.caller(), mutate.hasCredentials(), mutate.getCredentials())
         .ifPresent(counted::setCredentials);
+    if (command.getWrite().getExtentsCount() > 0 && who.capabilityKey().isPresent()) {
+      Capabilities its = capabilities(who).orElseThrow();
+      for (var extent : counted.getCommandBuilder().getWriteBuilder().getExtentsBuilderList()) {
+        its.check(extent);
+      }
+    }
     Router router = serving().router();
     return serving()
         .evictor()
@@ -437,27 +501,36 @@ final class RequestHandler implements RpcServer.Handler {
                     : router.mutateRouted(counted.build(), deadline));
   }
 
-  private Header.Builder ask(Caller caller, Ask ask, Deadline deadline)
+  private Header.Builder ask(Principal who, Ask ask, Deadline deadline)
       throws IOException, InterruptedException {
     Ask.Builder counted = ask.toBuilder();
-    counts(caller, ask.hasCredentials(), ask.getCredentials()).ifPresent(counted::setCredentials);
+    counts(who.caller(), ask.hasCredentials(), ask.getCredentials())
+        .ifPresent(counted::setCredentials);
     Router router = serving().router();
     Header.Builder answer =
         ask.getForwarded()
             ? router.askHere(counted.build(), deadline)
             : router.askRouted(counted.build(), deadline);
+    if (answer.getAnswer().getExtentsCount() > 0) {
+      capabilities(who)
+          .ifPresent(its -> answer.getAnswerBuilder().getExtentsBuilderList().forEach(its::issue));
+    }
     return answer.getAnswer().hasStats() ? withDisk(answer) : answer;
   }
 
   /** As whom a request counts. A node has squashed already whom it passes on. */
   private Optional<Credentials> counts(Caller caller, boolean named, Credentials credentials)
       throws PosixException {
+    if (caller.role().isConfined()) { // whatever it says
+      return Optional.of(Squash.NOBODYS.toBuilder().setUser(caller.name()).setItself(true).build());
+    }
     Optional<Fault> fault = CommandCheck.fault(credentials);
     if (fault.isPresent()) {
       throw PosixException.of(fault.get());
     }
     Optional<Credentials> said = named ? Optional.of(credentials) : Optional.empty();
-    return caller instanceof Caller.Node ? said : node.config().squash().applyTo(said);
+    boolean settled = caller instanceof Caller.Node || !credentials.getUser().isEmpty();
+    return settled ? said : node.config().squash().applyTo(said);
   }
 
   /** Every node holds about the same, so that this one's disk stands for all. */

@@ -221,6 +221,7 @@ class CommandCheckTest {
             .setExpireSessions(ExpireSessions.newBuilder().setUnusedSinceMs(-5))
             .build(),
         Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(1)).build(),
+        AccountsTest.add(AccountsTest.user("ann", "user")).build(),
         Command.newBuilder()
             .setRaiseLevel(RaiseLevel.newBuilder().setLevel(1).addMembers(7))
             .build(),

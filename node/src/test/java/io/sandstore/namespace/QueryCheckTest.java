@@ -8,6 +8,7 @@ import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.GetAccounts;
 import io.sandstore.wire.GetLock;
 import io.sandstore.wire.GetXattr;
 import io.sandstore.wire.Layout;
@@ -74,6 +75,9 @@ class QueryCheckTest {
             .setLayout(Layout.newBuilder().setInode(FILE).setOffset(2).setLength(5))
             .build(),
         Query.newBuilder().setReadLink(ReadLink.newBuilder().setLocation(at("/link"))).build(),
+        Query.newBuilder()
+            .setGetAccounts(GetAccounts.newBuilder().setLike(AccountsTest.user("ann", "user")))
+            .build(),
         Query.newBuilder().setStatFs(StatFs.getDefaultInstance()).build(),
         Query.newBuilder()
             .setGetXattr(GetXattr.newBuilder().setLocation(at("/f")).setName("user.a"))

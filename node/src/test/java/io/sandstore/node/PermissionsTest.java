@@ -39,88 +39,93 @@ class PermissionsTest {
   private static final Caller USER = new Caller.Client(Role.USER, "uma");
   private static final Caller READER = new Caller.Client(Role.READER, "rob");
 
+  /** Before it is known whose its token is; then it is one of the others. */
+  private static final Caller GUEST = new Caller.Guest("token", true);
+
   /** In the order of the table's columns. */
   private static final List<Caller> CALLERS =
-      List.of(NODE, ADMIN, ADMINS_TOOL, OPERATOR, OPERATORS_TOOL, USER, READER);
+      List.of(NODE, ADMIN, ADMINS_TOOL, OPERATOR, OPERATORS_TOOL, USER, READER, GUEST);
 
   /** What the header has that is no request stands in the last rows. */
   private static final String TABLE =
       """
-                                 node  admin  +tool  operator  +tool  user  reader
-      ping                        x      x      x       x        x     x      x
-      status_request              x      x      x       x        x     x      x
-      step_aside                  -      -      x       -        x     -      -
-      begin_anew                  -      -      x       -        -     -      -
-      read_block                  x      x      x       -        -     x      x
-      write_block                 x      x      x       -        -     x      -
-      keep_leases                 x      x      x       -        -     x      x
-      door                        x      x      x       -        -     x      x
+                                 node  admin  +tool  operator  +tool  user  reader  guest
+      ping                        x      x      x       x        x     x      x      -
+      status_request              x      x      x       x        x     x      x      -
+      step_aside                  -      -      x       -        x     -      -      -
+      begin_anew                  -      -      x       -        -     -      -      -
+      read_block                  x      x      x       -        -     x      x      -
+      write_block                 x      x      x       -        -     x      -      -
+      keep_leases                 x      x      x       -        -     x      x      -
+      door                        x      x      x       -        -     x      x      -
 
-      ask.lookup                  x      x      x       -        -     x      x
-      ask.read_directory          x      x      x       -        -     x      x
-      ask.layout                  x      x      x       -        -     x      x
-      ask.read_link               x      x      x       -        -     x      x
-      ask.stat_fs                 x      x      x       -        -     x      x
-      ask.get_xattr               x      x      x       -        -     x      x
-      ask.list_xattrs             x      x      x       -        -     x      x
-      ask.access                  x      x      x       -        -     x      x
-      ask.get_lock                x      x      x       -        -     x      x
-      ask.watch                   x      x      x       -        -     x      x
+      ask.lookup                  x      x      x       -        -     x      x      -
+      ask.read_directory          x      x      x       -        -     x      x      -
+      ask.layout                  x      x      x       -        -     x      x      -
+      ask.read_link               x      x      x       -        -     x      x      -
+      ask.stat_fs                 x      x      x       -        -     x      x      -
+      ask.get_xattr               x      x      x       -        -     x      x      -
+      ask.list_xattrs             x      x      x       -        -     x      x      -
+      ask.access                  x      x      x       -        -     x      x      -
+      ask.get_lock                x      x      x       -        -     x      x      -
+      ask.watch                   x      x      x       -        -     x      x      -
 
-      mutate.open_session         x      x      x       -        -     x      x
-      mutate.keep_session         x      x      x       -        -     x      x
-      mutate.close_session        x      x      x       -        -     x      x
-      mutate.retain_orphans       x      x      x       -        -     x      x
-      mutate.cancel_lock          x      x      x       -        -     x      x
-      mutate.lock_file            x      x      x       -        -     x      -
-      mutate.create               x      x      x       -        -     x      -
-      mutate.mkdir                x      x      x       -        -     x      -
-      mutate.symlink              x      x      x       -        -     x      -
-      mutate.unlink               x      x      x       -        -     x      -
-      mutate.rmdir                x      x      x       -        -     x      -
-      mutate.rename               x      x      x       -        -     x      -
-      mutate.link                 x      x      x       -        -     x      -
-      mutate.make_node            x      x      x       -        -     x      -
-      mutate.set_attributes       x      x      x       -        -     x      -
-      mutate.set_xattr            x      x      x       -        -     x      -
-      mutate.write                x      x      x       -        -     x      -
-      mutate.allocate             x      x      x       -        -     x      -
-      mutate.exchange             x      x      x       -        -     x      -
-      mutate.create_unnamed       x      x      x       -        -     x      -
-      mutate.publish              x      x      x       -        -     x      -
-      mutate.copy_range           x      x      x       -        -     x      -
-      mutate.copy_tree            x      x      x       -        -     x      -
+      mutate.open_session         x      x      x       -        -     x      x      -
+      mutate.keep_session         x      x      x       -        -     x      x      -
+      mutate.close_session        x      x      x       -        -     x      x      -
+      mutate.retain_orphans       x      x      x       -        -     x      x      -
+      mutate.cancel_lock          x      x      x       -        -     x      x      -
+      mutate.lock_file            x      x      x       -        -     x      -      -
+      mutate.create               x      x      x       -        -     x      -      -
+      mutate.mkdir                x      x      x       -        -     x      -      -
+      mutate.symlink              x      x      x       -        -     x      -      -
+      mutate.unlink               x      x      x       -        -     x      -      -
+      mutate.rmdir                x      x      x       -        -     x      -      -
+      mutate.rename               x      x      x       -        -     x      -      -
+      mutate.link                 x      x      x       -        -     x      -      -
+      mutate.make_node            x      x      x       -        -     x      -      -
+      mutate.set_attributes       x      x      x       -        -     x      -      -
+      mutate.set_xattr            x      x      x       -        -     x      -      -
+      mutate.write                x      x      x       -        -     x      -      -
+      mutate.allocate             x      x      x       -        -     x      -      -
+      mutate.exchange             x      x      x       -        -     x      -      -
+      mutate.create_unnamed       x      x      x       -        -     x      -      -
+      mutate.publish              x      x      x       -        -     x      -      -
+      mutate.copy_range           x      x      x       -        -     x      -      -
+      mutate.copy_tree            x      x      x       -        -     -      -      -
+      mutate.set_account          x      x      x       -        -     -      -      -
+      ask.get_accounts            x      x      x       -        -     -      -      -
 
-      mutate.allocate_blocks      x      -      -       -        -     -      -
-      mutate.raise_block_floor    x      -      -       -        -     -      -
-      mutate.add_holder           x      -      -       -        -     -      -
-      mutate.expire_sessions      x      -      -       -        -     -      -
-      mutate.expire_locks         x      -      -       -        -     -      -
-      mutate.reap_orphans         x      -      -       -        -     -      -
-      mutate.evict                x      -      -       -        -     -      -
-      mutate.merge                x      -      -       -        -     -      -
-      mutate.raise_level          x      -      -       -        -     -      -
-      block_call                  x      -      -       -        -     -      -
-      log_call                    x      -      -       -        -     -      -
-      probe                       x      -      -       -        -     -      -
-      adopt                       x      -      -       -        -     -      -
-      join                        x      -      -       -        -     -      -
-      cache_use                   x      -      -       -        -     -      -
-      make_room                   x      -      -       -        -     -      -
+      mutate.allocate_blocks      x      -      -       -        -     -      -      -
+      mutate.raise_block_floor    x      -      -       -        -     -      -      -
+      mutate.add_holder           x      -      -       -        -     -      -      -
+      mutate.expire_sessions      x      -      -       -        -     -      -      -
+      mutate.expire_locks         x      -      -       -        -     -      -      -
+      mutate.reap_orphans         x      -      -       -        -     -      -      -
+      mutate.evict                x      -      -       -        -     -      -      -
+      mutate.merge                x      -      -       -        -     -      -      -
+      mutate.raise_level          x      -      -       -        -     -      -      -
+      block_call                  x      -      -       -        -     -      -      -
+      log_call                    x      -      -       -        -     -      -      -
+      probe                       x      -      -       -        -     -      -      -
+      adopt                       x      -      -       -        -     -      -      -
+      join                        x      -      -       -        -     -      -      -
+      cache_use                   x      -      -       -        -     -      -      -
+      make_room                   x      -      -       -        -     -      -      -
 
-      log_cast                    -      -      -       -        -     -      -
-      hello                       -      -      -       -        -     -      -
-      hello_reply                 -      -      -       -        -     -      -
-      fault                       -      -      -       -        -     -      -
-      outcome                     -      -      -       -        -     -      -
-      answer                      -      -      -       -        -     -      -
-      write_block_reply           -      -      -       -        -     -      -
-      read_block_reply            -      -      -       -        -     -      -
-      node_status                 -      -      -       -        -     -      -
-      cluster_status              -      -      -       -        -     -      -
-      done                        -      -      -       -        -     -      -
-      probe_reply                 -      -      -       -        -     -      -
-      keep_leases_reply           -      -      -       -        -     -      -
+      log_cast                    -      -      -       -        -     -      -      -
+      hello                       -      -      -       -        -     -      -      -
+      hello_reply                 -      -      -       -        -     -      -      -
+      fault                       -      -      -       -        -     -      -      -
+      outcome                     -      -      -       -        -     -      -      -
+      answer                      -      -      -       -        -     -      -      -
+      write_block_reply           -      -      -       -        -     -      -      -
+      read_block_reply            -      -      -       -        -     -      -      -
+      node_status                 -      -      -       -        -     -      -      -
+      cluster_status              -      -      -       -        -     -      -      -
+      done                        -      -      -       -        -     -      -      -
+      probe_reply                 -      -      -       -        -     -      -      -
+      keep_leases_reply           -      -      -       -        -     -      -      -
       """;
 
   /** By name, who may ask it. */
@@ -255,5 +260,12 @@ class PermissionsTest {
             .isInstanceOf(PosixException.class);
       }
     }
+  }
+
+  @Test
+  void secretsOfAccountsAreToldToNodesOnly() {
+    Header.Builder request = Header.newBuilder();
+    request.getAskBuilder().getQueryBuilder().getGetAccountsBuilder().setSecrets(true);
+    assertPermitted(request.build(), List.of(NODE));
   }
 }

@@ -1,16 +1,24 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.AccountBook;
+import io.sandstore.wire.Account;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
+import java.security.SecureRandom;
 import java.util.Collection;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 
-/** Who may use a gateway: the secrets of access keys. They are in no log and in no message. */
+/**
+ * Who may use a gateway. Its own keys may do what it may. Keys of users are accounts of the
+ * cluster, and their secrets are computed from one of its own: they are on no disk, in no log and
+ * in no message.
+ */
 public final class AccessKeys {
 
   private static final Set<PosixFilePermission> OF_OTHERS =
@@ -20,10 +28,28 @@ public final class AccessKeys {
           PosixFilePermission.OTHERS_READ,
           PosixFilePermission.OTHERS_WRITE);
 
-  private final Map<String, String> secrets;
+  /** Of users' keys, before 16 hexadecimal digits. */
+  private static final String PREFIX = "SAND";
 
-  private AccessKeys(Map<String, String> secrets) {
-    this.secrets = Map.copyOf(secrets);
+  /** Who has a key could try out shorter secrets for that which it is computed from. */
+  private static final int UNDER_LENGTH_MIN = 20;
+
+  /**
+   * @param user whose it is; empty: the gateway's
+   */
+  public record Key(String name, String secret, String user) {
+    @Override
+    public String toString() {
+      return "key " + name;
+    }
+  }
+
+  private final SequencedMap<String, String> secrets;
+  private final Optional<AccountBook> accounts;
+
+  private AccessKeys(SequencedMap<String, String> secrets, Optional<AccountBook> accounts) {
+    this.secrets = secrets;
+    this.accounts = accounts;
   }
 
   /**
@@ -47,7 +73,7 @@ public final class AccessKeys {
    * @param source where the lines are from, for messages
    */
   public static AccessKeys parse(Collection<String> lines, String source) throws IOException {
-    Map<String, String> secrets = new HashMap<>();
+    SequencedMap<String, String> secrets = new LinkedHashMap<>();
     int number = 0;
     for (String line : lines) {
       number++;
@@ -66,11 +92,52 @@ public final class AccessKeys {
     if (secrets.isEmpty()) {
       throw new IOException(source + " has no access key: a line is KEY SECRET");
     }
-    return new AccessKeys(secrets);
+    return new AccessKeys(secrets, Optional.empty());
   }
 
-  Optional<String> secret(String key) {
-    return Optional.ofNullable(secrets.get(key));
+  /** With those of a cluster's users. */
+  AccessKeys with(AccountBook book) {
+    return new AccessKeys(secrets, Optional.of(book));
+  }
+
+  /**
+   * Gives a user a new key, which counts as long as the first of these does.
+   *
+   * @throws IllegalArgumentException if that one's secret has fewer than 20 characters
+   */
+  public Key issue(AccountBook book, String user) throws IOException {
+    Map.Entry<String, String> under = secrets.firstEntry();
+    if (under.getValue().length() < UNDER_LENGTH_MIN) {
+      throw new IllegalArgumentException(
+          "the secret of %s must have %d characters by chance"
+              .formatted(under.getKey(), UNDER_LENGTH_MIN));
+    }
+    String name = PREFIX + "%016X".formatted(new SecureRandom().nextLong());
+    book.addKey(name, user, under.getKey());
+    return derived(under.getValue(), name, user);
+  }
+
+  /** By a key that signs no request, whose scopes have four parts. */
+  private static Key derived(String under, String name, String user) {
+    byte[] secret = Seal.hmac(Seal.keyOf(under, "keys of users"), name + " " + user);
+    return new Key(name, Seal.hex(secret).substring(0, 40), user);
+  }
+
+  /** The cluster is asked each time for that of a user: revoked is refused at once. */
+  Optional<Key> find(String name) throws S3Exception {
+    String own = secrets.get(name);
+    if (own != null || accounts.isEmpty() || !name.matches(PREFIX + "[0-9A-F]{16}")) {
+      return Optional.ofNullable(own).map(secret -> new Key(name, secret, ""));
+    }
+    try {
+      Optional<Account> found = accounts.get().find(Account.KindCase.KEY, name);
+      return found
+          .map(account -> secrets.get(account.getKey().getUnder()))
+          .map(under -> derived(under, name, found.get().getOwner()));
+    } catch (IOException e) {
+      throw S3Error.SLOW_DOWN.with(
+          "the cluster does not answer, or this gateway is no admin of it");
+    }
   }
 
   @Override

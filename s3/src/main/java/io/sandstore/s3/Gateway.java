@@ -1,5 +1,6 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import java.io.Closeable;
 import java.io.IOException;
@@ -73,7 +74,7 @@ public final class Gateway implements Closeable {
     }
     client.mkdirs(options.root());
     ObjectStore store = new ObjectStore(client, options.root());
-    Uploads uploads = new Uploads(store, new SecureRandom());
+    Signatures signatures = new Signatures(keys.with(new AccountBook(client)), Instant::now);
 
     QueuedThreadPool threads = new QueuedThreadPool(THREADS);
     threads.setVirtualThreadsExecutor(Executors.newVirtualThreadPerTaskExecutor());
@@ -87,7 +88,7 @@ public final class Gateway implements Closeable {
     connector.setAcceptQueueSize(CONNECTIONS_MAX);
     server.addConnector(connector);
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
-    server.setHandler(new S3Handler(store, uploads, new Signatures(keys, Instant::now), options));
+    server.setHandler(new S3Handler(store, signatures, options));
     ScheduledExecutorService sweeper =
         Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("s3 uploads").factory());
@@ -99,7 +100,7 @@ public final class Gateway implements Closeable {
       throw new IOException("cannot serve at " + options.listen() + ": " + e.getMessage(), e);
     }
     sweeper.scheduleWithFixedDelay(
-        () -> sweep(uploads, options.uploadsKept()),
+        () -> sweep(store, options.uploadsKept()),
         SWEEP_EVERY.toSeconds(),
         SWEEP_EVERY.toSeconds(),
         TimeUnit.SECONDS);
@@ -115,16 +116,29 @@ public final class Gateway implements Closeable {
     return http;
   }
 
-  private static void sweep(Uploads uploads, Duration kept) {
+  private static void sweep(ObjectStore store, Duration kept) {
     try {
-      for (String bucket : uploads.buckets()) {
-        int removed = uploads.removeForgotten(bucket, Instant.now(), kept);
-        if (removed > 0) {
-          log.info("removed {} forgotten uploads of bucket {}", removed, bucket);
+      removeForgotten(store, kept);
+      UserStores users = new UserStores(store);
+      for (String user : users.uploaders()) {
+        try {
+          removeForgotten(users.forUploads(user), kept); // as that one, who may have laid links
+        } catch (IOException e) {
+          log.debug("forgotten uploads of {} stay for now: {}", user, e.getMessage());
         }
       }
     } catch (IOException | RuntimeException | Error e) { // else there is no next time
       log.warn("forgotten uploads stay for now: {}", e.getMessage());
+    }
+  }
+
+  private static void removeForgotten(ObjectStore store, Duration kept) throws IOException {
+    Uploads uploads = new Uploads(store, new SecureRandom());
+    for (String bucket : uploads.buckets()) {
+      int removed = uploads.removeForgotten(bucket, Instant.now(), kept);
+      if (removed > 0) {
+        log.info("removed {} forgotten uploads of bucket {}", removed, bucket);
+      }
     }
   }
 

@@ -24,17 +24,29 @@ final class ObjectStore {
   /** Others may be in the way again and again, but not for ever. */
   private static final int ATTEMPTS_MAX = 200;
 
+  /** Beside the buckets, none of which can have this name. */
+  private static final String SCRATCH = ".s3-uploads";
+
   private static final int FILE_MODE = 0644;
   private static final int DIRECTORY_MODE = 0755;
 
   private final SandstoreClient client;
   private final WholeFiles files;
   private final String root;
+  private final String scratch;
 
   /**
    * @param root directory of the buckets
    */
   ObjectStore(SandstoreClient client, String root) {
+    this(client, root, (root.equals("/") ? "/" : root + "/") + SCRATCH);
+  }
+
+  /**
+   * @param scratch directory for what is no object yet
+   */
+  ObjectStore(SandstoreClient client, String root, String scratch) {
+    this.scratch = scratch;
     this.client = client;
     this.files = new WholeFiles(client);
     this.root = root.equals("/") ? "" : root;
@@ -50,6 +62,25 @@ final class ObjectStore {
 
   String root() {
     return root.isEmpty() ? "/" : root;
+  }
+
+  String scratch() {
+    return scratch;
+  }
+
+  /** What is in it is not for those whom its bucket would keep out, also by its number. */
+  void makeScratch() throws IOException {
+    mkdirIfMissing(scratch, 0700);
+  }
+
+  void mkdirIfMissing(String path, int mode) throws IOException {
+    try {
+      client.mkdir(path, mode);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EEXIST) {
+        throw e;
+      }
+    }
   }
 
   String path(String bucket) {
@@ -129,7 +160,15 @@ final class ObjectStore {
 
   /** A file without a name, whose bytes become an object. */
   SandFile unnamed() throws IOException {
-    return client.createUnnamed(root(), FILE_MODE);
+    try {
+      return client.createUnnamed(scratch, FILE_MODE);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      makeScratch();
+      return client.createUnnamed(scratch, FILE_MODE);
+    }
   }
 
   /** Something that can be given a name, in one command. */

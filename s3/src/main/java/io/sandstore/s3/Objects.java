@@ -35,10 +35,20 @@ final class Objects {
   private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{0,18})-([0-9]{0,18})");
 
   private final ObjectStore store;
-  private final Semaphore fast = new Semaphore(FAST_MAX);
+  private final Semaphore fast;
 
   Objects(ObjectStore store) {
+    this(store, new Semaphore(FAST_MAX));
+  }
+
+  private Objects(ObjectStore store, Semaphore fast) {
     this.store = store;
+    this.fast = fast;
+  }
+
+  /** Those of another view of the store, within the same bound of memory. */
+  Objects of(ObjectStore view) {
+    return new Objects(view, fast);
   }
 
   // --- Headers ---

@@ -4,6 +4,7 @@ import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.random.RandomGenerator;
 import org.eclipse.jetty.http.HttpField;
 import org.eclipse.jetty.http.HttpFields;
 import org.eclipse.jetty.io.Content;
@@ -51,20 +53,19 @@ final class S3Handler extends Handler.Abstract {
 
   private final Signatures signatures;
   private final Gateway.Options options;
-  private final Buckets buckets;
-  private final Objects objects;
-  private final Parts parts;
   private final ObjectStore store;
+  private final Objects own;
+  private final UserStores users;
+  private final RandomGenerator random = new SecureRandom();
+  private final Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
   private final Figures figures = new Figures();
 
-  S3Handler(ObjectStore store, Uploads uploads, Signatures signatures, Gateway.Options options) {
+  S3Handler(ObjectStore store, Signatures signatures, Gateway.Options options) {
     this.store = store;
+    this.own = new Objects(store);
+    this.users = new UserStores(store);
     this.signatures = signatures;
     this.options = options;
-    Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
-    this.buckets = new Buckets(store, documents);
-    this.objects = new Objects(store);
-    this.parts = new Parts(store, objects, uploads, documents);
   }
 
   @Override
@@ -162,7 +163,7 @@ final class S3Handler extends Handler.Abstract {
               !exchange.header("x-amz-copy-source").isEmpty());
       title = operation.title();
       requireSupported(exchange);
-      answer(operation, exchange);
+      answer(operation, exchange, view(seal.user(), operation));
     }
 
     private Exchange exchange(Signatures.Message message, Seal seal) throws S3Exception {
@@ -296,7 +297,28 @@ final class S3Handler extends Handler.Abstract {
     }
   }
 
-  private void answer(Operation operation, Exchange exchange) throws IOException {
+  private ObjectStore view(String user, Operation operation) throws IOException {
+    if (user.isEmpty()) {
+      return store;
+    }
+    return switch (operation) {
+      case PUT_OBJECT,
+          COPY_OBJECT,
+          CREATE_MULTIPART_UPLOAD,
+          UPLOAD_PART,
+          COMPLETE_MULTIPART_UPLOAD,
+          ABORT_MULTIPART_UPLOAD,
+          LIST_PARTS,
+          LIST_MULTIPART_UPLOADS ->
+          users.forUploads(user);
+      default -> users.of(user);
+    };
+  }
+
+  private void answer(Operation operation, Exchange exchange, ObjectStore view) throws IOException {
+    Buckets buckets = new Buckets(view, documents);
+    Objects objects = own.of(view);
+    Parts parts = new Parts(view, objects, new Uploads(view, random), documents);
     switch (operation) {
       case LIST_BUCKETS -> buckets.list(exchange);
       case CREATE_BUCKET -> buckets.create(exchange);

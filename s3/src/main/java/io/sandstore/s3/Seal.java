@@ -14,8 +14,9 @@ import javax.crypto.spec.SecretKeySpec;
  * @param time as in the request: 20130524T000000Z
  * @param scope date, region, service and end
  * @param signature of the headers
+ * @param user whose key it is; empty: the gateway's own
  */
-record Seal(SecretKeySpec key, String time, String scope, String signature) {
+record Seal(SecretKeySpec key, String time, String scope, String signature, String user) {
 
   /** Of nothing. */
   static final String EMPTY_HASH =

@@ -76,18 +76,18 @@ final class Signatures {
       throw S3Error.AUTHORIZATION_MALFORMED.with(
           "the credential must be KEY/DATE/REGION/s3/aws4_request");
     }
-    String secret =
-        keys.secret(claim.key)
+    AccessKeys.Key known =
+        keys.find(claim.key)
             .orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("no such access key"));
     requireSigned(message, claim.signed);
-    SecretKeySpec key = Seal.keyOf(secret, claim.scope);
+    SecretKeySpec key = Seal.keyOf(known.secret(), claim.scope);
     String signature =
         signature(key, message, claim.signed, claim.time, claim.scope, claim.bodyHash);
     if (!Seal.same(signature, claim.signature)) {
       throw S3Error.SIGNATURE_DOES_NOT_MATCH.with(
           "the signature is not that of this request with the secret of this key");
     }
-    return new Seal(key, claim.time, claim.scope, claim.signature);
+    return new Seal(key, claim.time, claim.scope, claim.signature, known.user());
   }
 
   /**

@@ -31,9 +31,6 @@ import java.util.random.RandomGenerator;
  */
 final class Uploads {
 
-  /** Beside the buckets, none of which can have this name. */
-  private static final String DIRECTORY = ".s3-uploads";
-
   private static final String META = "upload";
   static final int PARTS_MAX = 10_000;
   private static final long PART_BYTES_MIN = 5 << 20;
@@ -68,7 +65,7 @@ final class Uploads {
   }
 
   private String directory(String bucket) {
-    return store.path(DIRECTORY) + "/" + bucket;
+    return store.scratch() + "/" + bucket;
   }
 
   /** That of an upload, if its id can be one. */
@@ -93,6 +90,7 @@ final class Uploads {
     random.nextBytes(name);
     String id = HexFormat.of().formatHex(name);
     String directory = directory(bucket, id);
+    store.makeScratch();
     store.client().mkdirs(directory);
     Attributes kept =
         new Attributes(
@@ -386,10 +384,13 @@ final class Uploads {
 
   /** Names below the directory of all uploads: those of buckets, gone ones too. */
   List<String> buckets() throws IOException {
-    if (store.files().find(store.path(DIRECTORY)).isEmpty()) {
+    // A link would have whatever it leads to removed.
+    if (store.files().find(store.scratch()).isEmpty()
+        || store.client().lstat(store.scratch()).isSymlink()) {
       return List.of();
     }
-    return store.client().readdir(store.path(DIRECTORY)).stream()
+    return store.client().readdir(store.scratch()).stream()
+        .filter(entry -> entry.stat().isDirectory())
         .map(entry -> entry.name())
         .toList();
   }

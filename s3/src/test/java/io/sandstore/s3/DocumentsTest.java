@@ -24,7 +24,7 @@ class DocumentsTest {
     Map<String, String> headers = Map.of("content-length", Integer.toString(bytes.length));
     Signatures.Message message =
         new Signatures.Message("POST", "/", "", SignaturesTest.headers(headers));
-    Seal unused = new Seal(Seal.keyOf("secret", "scope"), "", "", "");
+    Seal unused = new Seal(Seal.keyOf("secret", "scope"), "", "", "", "");
     Body body = Body.of(message, unused, new ByteArrayInputStream(bytes));
     return documents.read(body, "Delete", child -> kept.add(child.name()));
   }

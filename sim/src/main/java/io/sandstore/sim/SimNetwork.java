@@ -5,6 +5,7 @@ import io.sandstore.host.FileRegion;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Link;
 import io.sandstore.host.Network;
+import io.sandstore.host.Proof;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.RaftMessage;
@@ -229,6 +230,11 @@ final class SimNetwork {
       this.process = process;
       this.peer = peer;
       this.connection = connection;
+    }
+
+    @Override
+    public Proof proof() {
+      return peer.proof;
     }
 
     private void checkOpen() throws IOException {

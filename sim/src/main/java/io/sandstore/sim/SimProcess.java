@@ -4,6 +4,7 @@ import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.host.Proof;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.Threads;
 import java.time.Duration;
@@ -46,6 +47,9 @@ final class SimProcess {
    * How long a step of this process may have to wait for its turn: a machine that is overloaded.
    */
   long slownessNanos;
+
+  /** Who it is to those at the other end of its links. */
+  Proof proof = new Proof.None();
 
   /** Below this its state has room. */
   long stateBytesMax = Long.MAX_VALUE;

@@ -228,6 +228,24 @@ public final class Certificates {
     return current().subject;
   }
 
+  /**
+   * What a guest shows: {@code SANDSTORE_TOKEN}, or else the file {@code token} beside the others.
+   * Empty if there is none, which a node will say.
+   */
+  String token() {
+    if (subject().role() != Subject.Role.GUEST) {
+      return "";
+    }
+    String named = System.getenv().getOrDefault("SANDSTORE_TOKEN", "");
+    try {
+      return named.isBlank()
+          ? new String(bytes(directory.resolve("token")), StandardCharsets.UTF_8).strip()
+          : named.strip();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
   /** When it ends. */
   public Instant until() {
     return current().own.getNotAfter().toInstant();

@@ -156,6 +156,11 @@ public final class TcpNetwork implements Network {
     return certificates.map(own -> own.warning().orElse("")).orElse(Certificates.NONE);
   }
 
+  @Override
+  public String token() {
+    return certificates.map(Certificates::token).orElse("");
+  }
+
   private TcpLink tracked(TcpLink link) {
     if (certificates.isPresent()) {
       secured.add(link);

@@ -1,0 +1,189 @@
+package io.sandstore.namespace;
+
+import io.sandstore.host.Subject;
+import io.sandstore.host.Subject.Role;
+import io.sandstore.wire.Account;
+import io.sandstore.wire.Account.KindCase;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.GetAccounts;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.SetAccount;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
+/** Users, groups, tokens and keys (decision 50). */
+final class Accounts {
+
+  /** Of all kinds together. */
+  static final int ACCOUNTS_MAX = 10_000;
+
+  private static final int BYTES_MAX = 8 << 10;
+  private static final int TREES_MAX = 32;
+  private static final int GROUPS_MAX = 64;
+  private static final int SECRET_BYTES = 32;
+  private static final int PAGE = 100;
+
+  /** Numbers that the cluster chooses lie above it, and above those that machines give. */
+  private static final int CHOSEN_ABOVE = 1_000_000;
+
+  /** By kind and name. */
+  final FrozenMap<String, Account> all = new FrozenMap<>(Weights::account);
+
+  /** How many numbers were chosen. None is twice: files of one who went are not the next one's. */
+  int chosen;
+
+  /** Refuses what no state can take. */
+  static void check(SetAccount op) {
+    Account account = op.getAccount();
+    require(account.getKindCase() != KindCase.KIND_NOT_SET, "an account of no kind");
+    require(account.getSerializedSize() <= BYTES_MAX, "an account of over " + BYTES_MAX + " bytes");
+    require(Subject.isName(account.getName()), "names have up to 63 letters, digits, dots, dashes");
+    if (op.getRevoke()) {
+      return;
+    }
+    boolean owned = account.hasToken() || account.hasKey();
+    require(owned != account.getOwner().isEmpty(), "tokens and keys have owners, others none");
+    require(account.getGroup().getGid() != -1, "no group has that number");
+    require(!account.hasToken() || account.getToken().getHash().size() == SECRET_BYTES, "no hash");
+    if (account.hasUser()) {
+      check(account.getUser());
+    }
+  }
+
+  private static void check(Account.User user) {
+    Role role = Role.of(user.getRole()).orElse(Role.NODE);
+    require(role != Role.NODE && role != Role.GUEST, "a role is admin, operator, user or reader");
+    require(user.getUid() != -1 && user.getGid() != -1, "no user or group has that number");
+    require(user.getCapabilityKey().size() == SECRET_BYTES, "no key for capabilities");
+    require(user.getGroupsCount() <= GROUPS_MAX, "more than " + GROUPS_MAX + " groups");
+    require(user.getTreesCount() <= TREES_MAX, "more than " + TREES_MAX + " trees");
+    require(role.isConfined() || user.getTreesCount() == 0, "trees are for users and readers");
+    boolean writes = user.getTreesList().stream().anyMatch(Account.Grant::getWrites);
+    require(role == Role.USER || !writes, "a reader changes no tree");
+  }
+
+  private static void require(boolean holds, String otherwise) {
+    if (!holds) {
+      throw new Refused(Errno.EINVAL, otherwise);
+    }
+  }
+
+  private static String key(KindCase kind, String name) {
+    return kind.name().toLowerCase(Locale.ROOT) + " " + name;
+  }
+
+  private static String key(Account account) {
+    return key(account.getKindCase(), account.getName());
+  }
+
+  Optional<Account> find(KindCase kind, String name) {
+    return Optional.ofNullable(all.get(key(kind, name)));
+  }
+
+  private Account known(KindCase kind, String name) {
+    return find(kind, name)
+        .orElseThrow(() -> new Refused(Errno.ENOENT, "there is no " + key(kind, name)));
+  }
+
+  private Collection<Account> following(KindCase kind, String name) {
+    return all.live.tailMap(key(kind, name), false).values();
+  }
+
+  /** The numbers of a user's groups. */
+  List<Integer> groups(Account.User user) {
+    return user.getGroupsList().stream()
+        .map(name -> known(KindCase.GROUP, name).getGroup().getGid())
+        .toList();
+  }
+
+  void keep(Account account) {
+    all.put(key(account), account);
+  }
+
+  Outcome set(SetAccount op) {
+    if (op.getRevoke()) {
+      revoke(known(op.getAccount().getKindCase(), op.getAccount().getName()));
+    } else {
+      add(op.getAccount());
+    }
+    return Outcome.getDefaultInstance();
+  }
+
+  private void add(Account account) {
+    Optional<Account> former = find(account.getKindCase(), account.getName());
+    if (former.isEmpty() && all.live.size() >= ACCOUNTS_MAX) {
+      throw new Refused(Errno.ENOSPC, "there are " + ACCOUNTS_MAX + " accounts: revoke some");
+    }
+    account.getUser().getGroupsList().forEach(name -> known(KindCase.GROUP, name));
+    if (!account.getOwner().isEmpty()) {
+      known(KindCase.USER, account.getOwner());
+    }
+    Account.Builder whole = account.toBuilder();
+    Account before = former.orElse(account);
+    if (account.hasGroup()) {
+      whole
+          .getGroupBuilder()
+          .setGid(number(account.getGroup().getGid(), before.getGroup().getGid()));
+    } else if (account.hasUser()) {
+      Account.User was = before.getUser();
+      Account.User.Builder user = whole.getUserBuilder();
+      user.setUid(number(user.getUid(), was.getUid()));
+      user.setGid(number(user.getGid(), was.getGid() == 0 ? user.getUid() : was.getGid()));
+      user.setCapabilityKey(was.getCapabilityKey()); // what it is writing now goes on
+    }
+    keep(whole.build());
+  }
+
+  private int number(int given, int otherwise) {
+    if (given != 0) {
+      return given;
+    }
+    return otherwise != 0 ? otherwise : CHOSEN_ABOVE + ++chosen;
+  }
+
+  private void revoke(Account gone) {
+    all.remove(key(gone));
+    for (Account other : List.copyOf(all.live.values())) {
+      List<String> groups = other.getUser().getGroupsList();
+      if (gone.hasUser() && other.getOwner().equals(gone.getName())) {
+        all.remove(key(other));
+      } else if (gone.hasGroup() && groups.contains(gone.getName())) {
+        List<String> left = groups.stream().filter(name -> !name.equals(gone.getName())).toList();
+        Account.Builder member = other.toBuilder();
+        member.getUserBuilder().clearGroups().addAllGroups(left);
+        keep(member.build());
+      }
+    }
+  }
+
+  Answer answer(GetAccounts op) {
+    KindCase kind = op.getLike().getKindCase();
+    Answer.Builder answer = Answer.newBuilder();
+    if (op.getFollowing()) {
+      following(kind, op.getLike().getName()).stream()
+          .takeWhile(account -> account.getKindCase() == kind)
+          .limit(PAGE)
+          .forEach(answer::addAccounts);
+      answer.setMore(answer.getAccountsCount() == PAGE);
+    } else {
+      Optional<Account> found = find(kind, op.getLike().getName());
+      found.ifPresent(answer::addAccounts);
+      found.flatMap(one -> find(KindCase.USER, one.getOwner())).ifPresent(answer::addAccounts);
+    }
+    if (!op.getSecrets()) {
+      answer.getAccountsBuilderList().forEach(Accounts::clearSecrets);
+    }
+    return answer.build();
+  }
+
+  private static void clearSecrets(Account.Builder account) {
+    if (account.hasUser()) {
+      account.getUserBuilder().clearCapabilityKey();
+    } else if (account.hasToken()) {
+      account.getTokenBuilder().clearHash();
+    }
+  }
+}

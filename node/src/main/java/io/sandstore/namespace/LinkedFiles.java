@@ -1,0 +1,66 @@
+package io.sandstore.namespace;
+
+import java.util.List;
+import java.util.SortedMap;
+
+/**
+ * The directories that files are in which were given another name: an inode's parent does not tell
+ * that, and what a {@link Confined} user may do with a file depends on it.
+ */
+final class LinkedFiles {
+
+  /** Directories of one file that are told, the oldest ones. */
+  private static final int TOLD_MAX = 16;
+
+  record In(long file, long directory) implements Comparable<In> {
+    @Override
+    public int compareTo(In other) {
+      return file != other.file
+          ? Long.compare(file, other.file)
+          : Long.compare(directory, other.directory);
+    }
+  }
+
+  /** How many names it has there. */
+  final FrozenMap<In, Integer> names = new FrozenMap<>(Weights::linked);
+
+  private SortedMap<In, Integer> of(long file) {
+    return names.live.subMap(new In(file, 0), new In(file, Long.MAX_VALUE));
+  }
+
+  private boolean has(long file) {
+    return !names.live.isEmpty() && !of(file).isEmpty();
+  }
+
+  List<Long> directories(Inode file) {
+    return has(file.id())
+        ? of(file.id()).keySet().stream().limit(TOLD_MAX).map(In::directory).toList()
+        : List.of(file.parent());
+  }
+
+  /** It is about to get another name. */
+  void follow(Inode file) {
+    if (file.links() > 0 && !has(file.id())) {
+      names.put(new In(file.id(), file.parent()), 1);
+    }
+  }
+
+  /** A name came (1) or went (-1). With the last a file is forgotten: it is moved, or gone. */
+  void count(long file, long directory, int change) {
+    if (has(file)) {
+      In in = new In(file, directory);
+      int count = names.live.getOrDefault(in, 0) + change;
+      if (count > 0) {
+        names.put(in, count);
+      } else {
+        names.remove(in);
+      }
+    }
+  }
+
+  void forget(long file) {
+    if (has(file)) {
+      List.copyOf(of(file).keySet()).forEach(names::remove);
+    }
+  }
+}
