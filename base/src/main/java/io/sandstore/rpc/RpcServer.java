@@ -107,6 +107,7 @@ public final class RpcServer implements Closeable {
       new ConcurrentSkipListSet<>(Comparator.comparingLong(guest -> guest.arrival));
 
   private final Admission<Guest> admission;
+  private final Shares shares;
   private final LogLimit refusals;
   private final LogLimit defects;
   private final AtomicInteger answering = new AtomicInteger();
@@ -117,6 +118,7 @@ public final class RpcServer implements Closeable {
   public RpcServer(Host host, String address, Handler handler) throws IOException {
     this.host = host;
     this.handler = handler;
+    this.shares = new Shares(host.buffers().size(), host.telemetry());
     this.admission = new Admission<>(Admission.Places.of(host.network().capacity()));
     this.refusals = new LogLimit(SAY_EVERY, host.clock()::nanos);
     this.defects = new LogLimit(SAY_EVERY, host.clock()::nanos);
@@ -231,14 +233,15 @@ public final class RpcServer implements Closeable {
       end(guest);
       return;
     }
-    Requests requests = handler.forLink(caller.get(), link.remote());
-    link.takePayloads(requests::mayAsk);
+    Caller known = caller.get();
+    Requests requests = handler.forLink(known, link.remote());
+    Runnable serving = () -> serveRequests(guest, known, requests);
     if (guest.kind == Kind.NODE) {
-      serveOnOwnThread(guest, requests, () -> {});
+      serveOnOwnThread(guest, serving, () -> {});
     } else if (ownThreads.tryAcquire()) {
-      serveOnOwnThread(guest, requests, ownThreads::release);
+      serveOnOwnThread(guest, serving, ownThreads::release);
     } else {
-      serveRequests(guest, requests);
+      serving.run();
     }
   }
 
@@ -248,14 +251,14 @@ public final class RpcServer implements Closeable {
     return colon < 0 ? link.remote() : link.remote().substring(0, colon);
   }
 
-  private void serveOnOwnThread(Guest guest, Requests requests, Runnable onEnd) {
+  private void serveOnOwnThread(Guest guest, Runnable serving, Runnable onEnd) {
     try {
       host.threads()
           .startDedicated(
               "link " + guest.link.remote(),
               () -> {
                 try {
-                  serveRequests(guest, requests);
+                  serving.run();
                 } finally {
                   onEnd.run();
                 }
@@ -356,9 +359,17 @@ public final class RpcServer implements Closeable {
     }
   }
 
-  private void serveRequests(Guest guest, Requests requests) {
-    try {
-      takeRequests(guest, requests);
+  private void serveRequests(Guest guest, Caller caller, Requests requests) {
+    try (Shares.Use share = shares.of(caller)) {
+      guest.link.takePayloads(
+          header -> {
+            boolean wanted = header.getId() != 0 && requests.mayAsk(header);
+            if (wanted) {
+              share.awaitPayload();
+            }
+            return wanted;
+          });
+      takeRequests(guest, share, requests);
     } catch (IOException e) {
       log.debug("link {} ended: {}", guest.link.remote(), e.toString());
     } finally {
@@ -366,7 +377,7 @@ public final class RpcServer implements Closeable {
     }
   }
 
-  private void takeRequests(Guest guest, Requests requests) throws IOException {
+  private void takeRequests(Guest guest, Shares.Use share, Requests requests) throws IOException {
     Link link = guest.link;
     Semaphore inFlight = new Semaphore(IN_FLIGHT_PER_LINK);
     Frame frame;
@@ -377,10 +388,12 @@ public final class RpcServer implements Closeable {
         frame.close();
         continue;
       }
+      Runnable done = share.awaitRequest();
       answering.incrementAndGet();
       if (draining) {
         // Not answered: the caller asks another node once this link closes.
         answering.decrementAndGet();
+        done.run();
         frame.close();
         continue;
       }
@@ -397,6 +410,7 @@ public final class RpcServer implements Closeable {
                   guest.answering.decrementAndGet();
                   answering.decrementAndGet();
                   inFlight.release();
+                  done.run();
                 }
               });
     }
