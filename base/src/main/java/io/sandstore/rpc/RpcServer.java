@@ -382,7 +382,9 @@ public final class RpcServer implements Closeable {
     Semaphore inFlight = new Semaphore(IN_FLIGHT_PER_LINK);
     Frame frame;
     while ((frame = link.receive()) != null) {
+      if (frame.header().getId() != 0 || guest.kind == Kind.NODE) { // nobody judges the others
       guest.heardAt = host.clock().nanos();
+      }
       if (frame.header().getId() == 0) {
         requests.receive(frame.header());
         frame.close();

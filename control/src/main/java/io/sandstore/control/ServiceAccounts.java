@@ -1,5 +1,6 @@
 package io.sandstore.control;
 
+import java.util.concurrent.TimeUnit;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.node.TokenIssuer;
@@ -21,7 +22,7 @@ final class ServiceAccounts implements TokenIssuer {
   private static final String REVIEWS = "/apis/authentication.k8s.io/v1/tokenreviews";
 
   /** A flood of logins is not passed on to the API server. */
-  private final Semaphore asking = new Semaphore(4);
+  private final Semaphore asking = new Semaphore(4, true);
 
   @Override
   public String userOf(String token) throws IOException, InterruptedException {
@@ -40,8 +41,8 @@ final class ServiceAccounts implements TokenIssuer {
     String question =
         json.writeValueAsString(
             Map.of("spec", Map.of("token", token, "audiences", List.of(AUDIENCE))));
-    if (!asking.tryAcquire()) {
-      throw new IOException("too many tokens are being reviewed");
+    if (!asking.tryAcquire(1, TimeUnit.SECONDS)) {
+      throw new PosixException(Errno.EAGAIN, "too many tokens are being reviewed");
     }
     try {
       HttpResponse<String> answer = ApiServer.send("POST", REVIEWS, "application/json", question);

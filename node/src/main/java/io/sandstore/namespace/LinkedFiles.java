@@ -45,7 +45,7 @@ final class LinkedFiles {
     }
   }
 
-  /** A name came (1) or went (-1). With the last a file is forgotten: it is moved, or gone. */
+  /** A name came (1) or went (-1). */
   void count(long file, long directory, int change) {
     if (has(file)) {
       In in = new In(file, directory);

@@ -44,7 +44,7 @@ final class Login {
   private final Caller caller;
   private volatile @Nullable Known known;
 
-  private volatile @Nullable Vouched vouched;
+  private @Nullable Vouched vouched; // guarded by this
 
   Login(Node node, Caller caller) {
     this.node = node;
@@ -86,7 +86,7 @@ final class Login {
     return ofUser(name, first(router.ask(question(user), deadline)).getUser());
   }
 
-  private String reviewed(String token) throws IOException, InterruptedException {
+  private synchronized String reviewed(String token) throws IOException, InterruptedException {
     Vouched last = vouched;
     if (last != null && !last.until.passed()) {
       return last.user;

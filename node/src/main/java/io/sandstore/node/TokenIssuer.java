@@ -16,7 +16,8 @@ public interface TokenIssuer {
   /**
    * The name of the user that it stands for, whom the cluster may know or not.
    *
-   * @throws PosixException EACCES if it is not believed; any other failure is of the moment
+   * @throws PosixException EACCES if it is not believed, EAGAIN if the issuer was not asked
+   * @throws IOException if it is away
    */
   String userOf(String token) throws IOException, InterruptedException;
 }

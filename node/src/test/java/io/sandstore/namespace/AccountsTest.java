@@ -244,6 +244,8 @@ class AccountsTest {
     admin("unlink { location { path: '/still' } }");
     assertUse(file, Errno.EACCES, Errno.EACCES);
     admin("unlink { location { path: '/private/second' } }");
+    assertUse(file, Errno.EACCES, Errno.EACCES); // nor when it has none
+    admin("reap_orphans { unused_since_ms: %d }", Long.MAX_VALUE - 1);
     assertThat(store.namespace.linked.names.live).isEmpty();
   }
 
