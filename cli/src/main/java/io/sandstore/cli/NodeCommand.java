@@ -45,6 +45,7 @@ import picocli.CommandLine.Command;
       "  SANDSTORE_NAME            this node's name",
       "  SANDSTORE_MEMBERS         all nodes: name=host:port, separated by commas",
       "  SANDSTORE_DATA_DIR        directory of this node's files",
+      "  SANDSTORE_CERTS           directory of its certificate: 'sandstore certs'",
       "  and, with defaults, those that 'sandstore node --variables' prints"
     })
 final class NodeCommand implements Callable<Integer> {
@@ -61,6 +62,11 @@ final class NodeCommand implements Callable<Integer> {
           "wire a node of this profile, have it lead itself in a directory of its own, exit")
   String checked = "";
 
+  @picocli.CommandLine.Option(
+      names = "--insecure",
+      description = "start without certificates, too: whoever reaches the port may do everything")
+  boolean insecure;
+
   @Override
   public Integer call() throws Exception {
     if (!checked.isEmpty()) {
@@ -75,6 +81,11 @@ final class NodeCommand implements Callable<Integer> {
       return 0;
     }
     NodeConfig config = NodeConfig.of(System.getenv());
+    if (config.operations().certificates().isBlank() && !insecure) {
+      throw new IllegalArgumentException(
+          "no certificates: set SANDSTORE_CERTS to this node's directory of 'sandstore certs"
+              + " create', or say --insecure, and whoever reaches the port may do everything");
+    }
     Path data = Path.of(config.dataDir());
     createPrivately(data);
     try (RandomAccessFile file = new RandomAccessFile(data.resolve("lock").toFile(), "rw")) {

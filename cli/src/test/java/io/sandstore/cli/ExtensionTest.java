@@ -81,13 +81,19 @@ class ExtensionTest {
         .start();
   }
 
+  private static List<String> insecure() {
+    List<String> command = new ArrayList<>(LocalCluster.command());
+    command.add("--insecure");
+    return command;
+  }
+
   @Test
   void aNodeOfItServesTheCommandLine() throws Exception {
     int port;
     try (ServerSocket free = new ServerSocket(0)) {
       port = free.getLocalPort();
     }
-    List<String> command = new ArrayList<>(LocalCluster.command());
+    List<String> command = insecure();
     int classPath = command.indexOf("-cp") + 1;
     String extended = CLASS_PATH + File.pathSeparator + jar().resolveSibling("*");
     command.set(classPath, extended);
@@ -111,7 +117,7 @@ class ExtensionTest {
   /** Without the jar, the name says nothing to a node, which says so at once. */
   @Test
   void withoutItsJarTheNameIsRefused() throws Exception {
-    Process node = node(LocalCluster.command(), 1, TOY);
+    Process node = node(insecure(), 1, TOY);
     assertThat(node.waitFor()).isEqualTo(ExitCode.USAGE.number());
     assertThat(Files.readString(directory.resolve("log")))
         .contains("no profile 'toy'; there are [")
@@ -128,7 +134,7 @@ class ExtensionTest {
     try (ServerSocket free = new ServerSocket(0)) {
       port = free.getLocalPort();
     }
-    Process node = node(LocalCluster.command(), port, mine);
+    Process node = node(insecure(), port, mine);
     try (SandstoreClient client =
         new SandstoreClient(
             JvmHost.create(4),
@@ -140,7 +146,7 @@ class ExtensionTest {
     } finally {
       node.destroyForcibly().waitFor();
     }
-    Process other = node(LocalCluster.command(), port, Map.of());
+    Process other = node(insecure(), port, Map.of());
     assertThat(other.waitFor()).isNotZero();
     assertThat(Files.readString(directory.resolve("log")))
         .contains("the data directory is of profile mine@", "this node would run profile raft@");

@@ -29,7 +29,7 @@ import java.util.stream.Stream;
 
 /**
  * Three nodes on this machine, a JVM each, as a person or a test starts them: the very program that
- * runs anywhere else, on loopback.
+ * runs anywhere else, on loopback. They are open unless they were made {@link #secure}.
  */
 public final class LocalCluster {
 
@@ -192,6 +192,8 @@ public final class LocalCluster {
     env.put("SANDSTORE_DATA_DIR", data(name).toString());
     if (Authority.isIn(certificates())) {
       env.put(Certificates.VARIABLE, certificates().resolve(name).toString());
+    } else {
+      builder.command().add("--insecure");
     }
     env.put(
         "SANDSTORE_MEMBERS",
@@ -245,6 +247,9 @@ public final class LocalCluster {
           "-XX:Tier4InvocationThreshold=50000",
           "-XX:Tier4CompileThreshold=150000",
           "-XX:Tier4BackEdgeThreshold=400000",
+          // But for the ciphers: only that compiler has the processor's instructions for them.
+          "-XX:CompileCommand=quiet",
+          "-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.01",
           memory(""),
           "-XX:+UseSerialGC",
           "-XX:+UseCompactObjectHeaders",
@@ -395,7 +400,7 @@ public final class LocalCluster {
               "no primary within %s; the nodes' logs are %s/*/log".formatted(limit, directory));
         }
         failIfNoneRuns();
-        Thread.sleep(50);
+        Thread.sleep(Authority.isIn(certificates()) ? 200 : 50); // each look is a handshake
       }
     }
   }
