@@ -27,6 +27,12 @@ final class Seeds {
               + "'make up')")
   String seeds = "";
 
+  @Option(
+      names = "--certs",
+      paramLabel = "DIR",
+      description = "directory of this client's certificate (default: $SANDSTORE_CERTS)")
+  String certs = "";
+
   String text() {
     if (!seeds.isEmpty()) {
       return seeds;
@@ -41,11 +47,11 @@ final class Seeds {
   }
 
   /**
-   * Those that the environment names, or else, for the local cluster, those that it made: here, or
-   * in the checkout that this program is of.
+   * Those that are named, or else, for the local cluster, those that it made: here, or in the
+   * checkout that this program is of.
    */
   Optional<Path> certificates() {
-    String named = environment(Certificates.VARIABLE);
+    String named = certs.isEmpty() ? environment(Certificates.VARIABLE) : certs;
     if (!named.isEmpty()) {
       return Optional.of(Path.of(named));
     }

@@ -295,7 +295,9 @@ class MountKeeperTest {
     }
     String log = at.resolveSibling("log").toString();
     String seeds = mounted.nodes.nodes.seeds();
-    String[] mount = program("mount", at.toString(), "--target", seeds, "--log", log);
+    String certs = mounted.nodes.certificates;
+    String[] mount =
+        program("mount", at.toString(), "--target", seeds, "--certs", certs, "--log", log);
     assertThat(asUser(few, 69, mount)).contains("Debian's package fuse3");
     String said = asUser(programs, 0, mount);
     try {

@@ -550,7 +550,7 @@ class MountTest {
 
   @Test
   void aDeadClusterIsAnErrorAfterTheTimeoutAndTheMountIsTakenAway() throws Exception {
-    Path third = mounted.mount("dead", "--timeout", "3");
+    Path third = mounted.mount("dead", "--timeout", "6");
     Files.writeString(third.resolve("alive"), "content");
     for (String node : cluster.nodes.names()) {
       cluster.nodes.kill(node);

@@ -51,7 +51,7 @@ final class MountedCluster implements AutoCloseable {
 
   MountedCluster(Path directory) throws Exception {
     this.directory = directory;
-    this.nodes = new TestCluster(directory.resolve("cluster"), Map.of());
+    this.nodes = TestCluster.locked(directory.resolve("cluster"));
   }
 
   /** Mounts it with processes of its own, which log to NAME.log. */

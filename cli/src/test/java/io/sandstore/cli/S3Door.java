@@ -8,7 +8,6 @@ import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
@@ -30,7 +29,7 @@ final class S3Door implements AutoCloseable {
   final S3Client s3;
 
   S3Door(Path directory) throws Exception {
-    nodes = new TestCluster(directory, Map.of());
+    nodes = TestCluster.locked(directory);
     client = nodes.client();
     gateway =
         Gateway.start(

@@ -4,7 +4,6 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
 import java.io.ByteArrayOutputStream;
@@ -41,7 +40,35 @@ final class TestCluster implements AutoCloseable {
   private static final AtomicInteger PORTS = new AtomicInteger(0);
   static final Duration LIMIT = Duration.ofSeconds(240);
 
+  /** The files of the first locked cluster, for all others: to make them takes seconds. */
+  private static final Map<Path, byte[]> CERTIFICATES = new TreeMap<>();
+
   final LocalCluster nodes;
+
+  /** Those of an admin; empty: the cluster is open. */
+  final String certificates;
+
+  /** One that speaks TLS alone; its clients are an admin. */
+  static TestCluster locked(Path directory) throws Exception {
+    certify(directory);
+    return new TestCluster(directory, Map.of());
+  }
+
+  /** As {@link LocalCluster#secure} does. */
+  static synchronized void certify(Path directory) throws IOException {
+    if (CERTIFICATES.isEmpty()) {
+      new LocalCluster(directory, 0, Map.of()).secure();
+      for (Path file : files(LocalCluster.certificates(directory))) {
+        CERTIFICATES.put(directory.relativize(file), Files.readAllBytes(file));
+      }
+      return;
+    }
+    for (Map.Entry<Path, byte[]> file : CERTIFICATES.entrySet()) {
+      Path copy = directory.resolve(file.getKey());
+      Files.createDirectories(copy.getParent());
+      Files.write(copy, file.getValue());
+    }
+  }
 
   TestCluster(Path directory, Map<String, String> more) throws Exception {
     this(directory, more, false);
@@ -70,6 +97,7 @@ final class TestCluster implements AutoCloseable {
     environment.putIfAbsent("SANDSTORE_SCRUB_MS", "10");
     LocalCluster plain = new LocalCluster(directory, base, environment);
     nodes = pages ? plain.withPages() : plain;
+    certificates = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
     try {
       nodes.startAll();
       awaitAll();
@@ -85,7 +113,7 @@ final class TestCluster implements AutoCloseable {
 
   SandstoreClient client() {
     return new SandstoreClient(
-        JvmHost.create(16), ClientConfig.of(nodes.seeds()).withTimeout(Duration.ofSeconds(60)));
+        nodes.host(16), ClientConfig.of(nodes.seeds()).withTimeout(Duration.ofSeconds(60)));
   }
 
   /** What a command said and how it ended. */
@@ -104,7 +132,7 @@ final class TestCluster implements AutoCloseable {
     try {
       CommandLine line = Main.commandLine().setErr(new PrintWriter(err, true));
       List<String> all = new ArrayList<>(List.of(args));
-      all.addAll(List.of("--target", nodes.seeds()));
+      all.addAll(List.of("--target", nodes.seeds(), "--certs", certificates));
       int code = line.execute(all.toArray(String[]::new));
       return new Run(code, out.toString(StandardCharsets.UTF_8), err.toString());
     } finally {

@@ -26,7 +26,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -47,7 +46,7 @@ class ToolCommandsTest {
 
   @BeforeAll
   static void start() throws Exception {
-    cluster = new TestCluster(directory.resolve("cluster"), Map.of());
+    cluster = TestCluster.locked(directory.resolve("cluster"));
     client = cluster.client();
   }
 
@@ -352,6 +351,7 @@ class ToolCommandsTest {
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
     command.addAll(List.of("tail", "-f", "--interval", "5", "/log", "-t", cluster.nodes.seeds()));
+    command.addAll(List.of("--certs", cluster.certificates));
     Process tail = new ProcessBuilder(command).start();
     try (BufferedReader out =
         new BufferedReader(new InputStreamReader(tail.getInputStream(), StandardCharsets.UTF_8))) {
