@@ -1,5 +1,6 @@
 package io.sandstore.rpc;
 
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -39,6 +40,11 @@ final class Admission<L> {
       return new Places(strangers, clients, Math.max(1, clients / 2), operators, nodes);
     }
 
+    /** Most links of clients of one name, from wherever they come. */
+    int ofOneName() {
+      return Math.max(1, clients / 4);
+    }
+
     int of(Kind kind) {
       return switch (kind) {
         case STRANGER -> strangers;
@@ -54,6 +60,7 @@ final class Admission<L> {
   private final Places places;
   private final Map<L, Entry> links = new LinkedHashMap<>(); // in the order of arrival
   private final Map<Entry, Integer> alike = new HashMap<>(); // of one kind, at one address
+  private final Map<L, String> names = new HashMap<>(); // of clients that have a share
   private final int[] count = new int[Kind.values().length];
 
   Admission(Places places) {
@@ -116,6 +123,19 @@ final class Admission<L> {
     return Optional.empty();
   }
 
+  /** Likewise a client whose name may have only a share of the places. */
+  Optional<String> admitClient(L link, String name) {
+    if (Collections.frequency(names.values(), name) >= places.ofOneName()) {
+      return Optional.of(
+          "'%s' has all the %d connections that one may have".formatted(name, places.ofOneName()));
+    }
+    Optional<String> refusal = admit(link, Kind.CLIENT);
+    if (refusal.isEmpty()) {
+      names.put(link, name);
+    }
+    return refusal;
+  }
+
   private void add(L link, Entry entry) {
     links.put(link, entry);
     count[entry.kind.ordinal()]++;
@@ -124,6 +144,7 @@ final class Admission<L> {
 
   /** A link ended. */
   void leave(L link) {
+    names.remove(link);
     Entry entry = links.remove(link);
     if (entry != null) {
       count[entry.kind.ordinal()]--;

@@ -6,6 +6,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Link;
 import io.sandstore.host.LogLimit;
 import io.sandstore.host.Network;
+import io.sandstore.host.Subject;
 import io.sandstore.rpc.Admission.Kind;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
@@ -117,6 +118,14 @@ public final class RpcServer implements Closeable {
     this.defects = new LogLimit(SAY_EVERY, host.clock()::nanos);
     this.listener = host.network().listen(address, this::serve);
     host.threads().start("links", this::look);
+    host.telemetry().queue("links of strangers", () -> count(Kind.STRANGER));
+    host.telemetry().queue("links of clients", () -> count(Kind.CLIENT));
+  }
+
+  private int count(Kind kind) {
+    synchronized (admission) {
+      return admission.count(kind);
+    }
   }
 
   /** Why no client would be let in at the moment; empty if one would. */
@@ -166,6 +175,7 @@ public final class RpcServer implements Closeable {
       Duration patience = guest.kind == Kind.STRANGER ? GREETING_LIMIT : IDLE_LIMIT;
       if (guest.isSilentFor(patience) || guest.link.isStuck(FRAME_LIMIT)) {
         log.debug("link {} is silent and closed", guest.link.remote());
+        host.telemetry().rejected("silent links");
         guest.link.close();
       }
     } catch (RuntimeException | Error e) { // the others are to be looked at all the same
@@ -210,7 +220,11 @@ public final class RpcServer implements Closeable {
     synchronized (admission) {
       goes = admission.enter(guest, address(link));
     }
-    goes.ifPresent(stranger -> stranger.link.close());
+    goes.ifPresent(
+        stranger -> {
+          host.telemetry().rejected("connections");
+          stranger.link.close();
+        });
     Optional<Caller> caller = Optional.empty();
     try {
       if (!closed) {
@@ -297,7 +311,7 @@ public final class RpcServer implements Closeable {
       Caller caller = Caller.of(hello, link.proof());
       HelloReply reply = handler.hello(caller, hello);
       Kind kind = kind(caller);
-      admit(guest, kind);
+      admit(guest, caller);
       if (kind == Kind.NODE) {
         link.markNode();
       }
@@ -333,15 +347,22 @@ public final class RpcServer implements Closeable {
     };
   }
 
-  private void admit(Guest guest, Kind kind) throws PosixException {
+  private Optional<String> place(Guest guest, Caller caller) {
+    return kind(caller) == Kind.CLIENT && caller.role() != Subject.Role.ADMIN
+        ? admission.admitClient(guest, caller.name())
+        : admission.admit(guest, kind(caller));
+  }
+
+  private void admit(Guest guest, Caller caller) throws PosixException {
+    Kind kind = kind(caller);
     synchronized (admission) {
-      Optional<String> refusal = admission.admit(guest, kind);
+      Optional<String> refusal = place(guest, caller);
       Optional<Guest> silent =
           refusal.isPresent() && kind == Kind.CLIENT ? longestSilentClient() : Optional.empty();
       if (silent.isPresent()) {
         admission.leave(silent.get());
         silent.get().link.close();
-        refusal = admission.admit(guest, kind);
+        refusal = place(guest, caller);
       }
       if (refusal.isPresent()) {
         host.telemetry().rejected("connections");

@@ -56,6 +56,18 @@ class AdmissionTest {
   }
 
   @Test
+  void oneNameHasItsShareFromWhereverItComes() {
+    admission.enter("a", "x");
+    assertThat(admission.admitClient("a", "ann")).isEmpty();
+    admission.enter("b", "y");
+    assertThat(admission.admitClient("b", "ann")).get().asString().startsWith("'ann' has all");
+    admission.enter("c", "y");
+    assertThat(admission.admitClient("c", "bob")).isEmpty();
+    admission.leave("a");
+    assertThat(admission.admitClient("b", "ann")).isEmpty();
+  }
+
+  @Test
   void whoLeavesGivesThePlaceBack() {
     for (int round = 0; round < 10; round++) {
       for (int i = 0; i < 3; i++) {

@@ -82,7 +82,7 @@ public final class Metrics implements Telemetry {
   public Metrics(Duration slow) {
     this.slowNanos = slow.isZero() ? Long.MAX_VALUE : slow.toNanos();
     // So that a rate exists before the first of its kind.
-    List.of("connections", "strangers", "log requests", "log messages")
+    List.of("connections", "strangers", "silent links", "log requests", "log messages")
         .forEach(rejections::initLabelValues);
     List.of("memory", "disk", "node").forEach(blockReads::initLabelValues);
     List.of("id", "copies").forEach(blockWrites::initLabelValues);

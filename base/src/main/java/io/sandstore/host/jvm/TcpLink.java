@@ -40,6 +40,15 @@ final class TcpLink implements Link {
   private static final int PREFACE_BYTES = 8;
   private static final int BUFFER_BYTES = 32 << 10;
 
+  /**
+   * The buffers of the first frame each way, on the heap. Memory outside it is given back late, and
+   * a crowd of strangers would leave hundreds of megabytes there.
+   */
+  private static final int GREETING_BYTES = 512;
+
+  /** Fewer bytes than these are no sign that a frame goes on: it holds a buffer meanwhile. */
+  private static final int PROGRESS_BYTES = 4 << 10;
+
   /** Payloads up to this size share the output buffer with their header. */
   private static final int INLINE_BYTES = 16 << 10;
 
@@ -59,7 +68,8 @@ final class TcpLink implements Link {
   private final BufferPool peerPool;
   private BufferPool pool;
 
-  private final ByteBuffer in = ByteBuffer.allocateDirect(BUFFER_BYTES).limit(0);
+  private ByteBuffer in = ByteBuffer.allocate(GREETING_BYTES).limit(0);
+  private int sinceProgress;
   private boolean prefaceRead;
   private int nextMax = Integer.MAX_VALUE;
   private Predicate<Header> wanted = header -> true;
@@ -72,23 +82,24 @@ final class TcpLink implements Link {
 
   private final ReentrantLock writing = new ReentrantLock();
   private final AtomicInteger senders = new AtomicInteger();
-  private final ByteBuffer out = ByteBuffer.allocateDirect(BUFFER_BYTES);
+  private ByteBuffer out = ByteBuffer.allocate(GREETING_BYTES);
+  private boolean sentBefore;
 
   /**
    * @param secured what speaks TLS over the socket, if anything does
    */
   TcpLink(
-      SocketChannel socket,
+      ByteChannel socket,
+      String remote,
       Optional<TlsChannel> secured,
       BufferPool pool,
       BufferPool peerPool,
       Telemetry telemetry,
-      Consumer<TcpLink> onClose)
-      throws IOException {
+      Consumer<TcpLink> onClose) {
     this.secured = secured;
     this.channel = secured.isPresent() ? secured.get() : socket;
-    this.direct = secured.isPresent() ? Optional.empty() : Optional.of(socket);
-    this.remote = String.valueOf(socket.getRemoteAddress());
+    this.direct = channel instanceof SocketChannel plain ? Optional.of(plain) : Optional.empty();
+    this.remote = remote;
     this.pool = pool;
     this.peerPool = peerPool;
     this.telemetry = telemetry;
@@ -141,6 +152,10 @@ final class TcpLink implements Link {
     senders.incrementAndGet();
     writing.lock();
     try {
+      if (sentBefore && !out.isDirect()) {
+        out = ByteBuffer.allocateDirect(BUFFER_BYTES).put(out.flip());
+      }
+      sentBefore = true;
       boolean inline = payloadBytes <= INLINE_BYTES && region == null;
       int copied = 8 + headerBytes + (inline ? payloadBytes : 0);
       if (out.remaining() < copied) {
@@ -237,6 +252,8 @@ final class TcpLink implements Link {
     try {
       if (!prefaceRead) {
         readPreface();
+      } else if (!in.isDirect()) {
+        in = ByteBuffer.allocateDirect(BUFFER_BYTES).put(in).flip();
       }
       if (!fill(8, true)) {
         return null;
@@ -340,6 +357,14 @@ final class TcpLink implements Link {
       int some = Math.min(left, in.remaining());
       in.position(in.position() + some);
       left -= some;
+      received(some);
+    }
+  }
+
+  private void received(int bytes) {
+    sinceProgress += bytes;
+    if (sinceProgress >= PROGRESS_BYTES) {
+      sinceProgress = 0;
       receivedAt = System.nanoTime();
     }
   }
@@ -351,10 +376,11 @@ final class TcpLink implements Link {
     in.position(in.position() + buffered);
     telemetry.network(0, target.remaining());
     while (target.hasRemaining()) {
-      if (channel.read(target) < 0) {
+      int count = channel.read(target);
+      if (count < 0) {
         throw new EOFException(remote + " closed in the middle of a frame");
       }
-      receivedAt = System.nanoTime();
+      received(count);
     }
   }
 

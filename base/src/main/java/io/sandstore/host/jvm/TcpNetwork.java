@@ -172,7 +172,9 @@ public final class TcpNetwork implements Network {
       channel.socket().connect(target, (int) Math.max(1, limit.toMillis()));
       Optional<TlsChannel> tls =
           certificates.map(own -> new TlsChannel(channel, own, true, target, Runnable::run));
-      return tracked(new TcpLink(channel, tls, answers, answers, telemetry, secured::remove));
+      String remote = String.valueOf(channel.getRemoteAddress());
+      return tracked(
+          new TcpLink(channel, remote, tls, answers, answers, telemetry, secured::remove));
     } catch (IOException | OutOfMemoryError e) {
       channel.close();
       throw new IOException("cannot reach " + address + ": " + e.getMessage(), e);
@@ -219,7 +221,16 @@ public final class TcpNetwork implements Network {
         InetSocketAddress from = (InetSocketAddress) channel.getRemoteAddress();
         Optional<TlsChannel> tls =
             certificates.map(own -> new TlsChannel(channel, own, false, from, handshakes));
-        link = tracked(new TcpLink(channel, tls, fromClients, fromPeers, telemetry, this::ended));
+        link =
+            tracked(
+                new TcpLink(
+                    channel,
+                    String.valueOf(from),
+                    tls,
+                    fromClients,
+                    fromPeers,
+                    telemetry,
+                    this::ended));
       } catch (IOException | RuntimeException e) {
         connections.release();
         channel.close();

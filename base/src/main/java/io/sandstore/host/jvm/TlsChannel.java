@@ -8,7 +8,6 @@ import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ByteChannel;
 import java.nio.channels.ClosedChannelException;
-import java.nio.channels.SocketChannel;
 import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
 import java.util.Arrays;
@@ -51,7 +50,7 @@ final class TlsChannel implements ByteChannel {
   private static final byte HANDSHAKE = 22;
   private static final byte ALERT = 21;
 
-  private final SocketChannel channel;
+  private final ByteChannel channel;
   private final Certificates.Loaded own;
   private final boolean client;
   private final String remote;
@@ -76,7 +75,7 @@ final class TlsChannel implements ByteChannel {
    * @param computing has the processors that handshakes may take
    */
   TlsChannel(
-      SocketChannel channel,
+      ByteChannel channel,
       Certificates certificates,
       boolean client,
       InetSocketAddress address,

@@ -17,6 +17,7 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -93,6 +94,18 @@ class TcpLinkTest {
     for (int bytes : new int[] {0, 3}) {
       Optional<Frame> frame = Optional.ofNullable(link.receive());
       assertThat(frame.map(Frame::payloadBytes)).contains(bytes);
+    }
+  }
+
+  /** Such a frame would hold its buffer for weeks. */
+  @Test
+  void aByteNowAndThenIsNoProgress() throws Exception {
+    send(0, Frame.PAYLOAD_BYTES_MAX);
+    Thread.ofVirtual().start(new FutureTask<>(link::receive));
+    for (int sent = 0; !link.isStuck(Duration.ofMillis(500)); sent++) {
+      assertThat(sent).isLessThan(4000);
+      other.getOutputStream().write(0);
+      Thread.sleep(10);
     }
   }
 
