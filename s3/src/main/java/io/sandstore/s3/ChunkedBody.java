@@ -124,9 +124,10 @@ final class ChunkedBody extends InputStream {
     verifyChunk();
     StringBuilder signed = new StringBuilder();
     String signature = "";
+    int lines = 0;
     for (String line = line(); !line.isEmpty(); line = line()) {
       int colon = line.indexOf(':');
-      if (!hasTrailers || colon <= 0 || trailers.size() == TRAILERS_MAX) {
+      if (!hasTrailers || colon <= 0 || ++lines > TRAILERS_MAX) {
         throw S3Error.INVALID_REQUEST.with("not what follows the last chunk");
       }
       String name = line.substring(0, colon).strip().toLowerCase(Locale.ROOT);

@@ -220,6 +220,11 @@ final class Signatures {
   /** What is not signed could be anybody's. */
   private static void requireSigned(Message message, String signed) throws S3Exception {
     List<String> names = List.of(signed.split(";", -1));
+    // Each time its value would be copied: megabytes for a request of kilobytes.
+    if (names.stream().map(name -> name.toLowerCase(Locale.ROOT)).distinct().count()
+        < names.size()) {
+      throw S3Error.AUTHORIZATION_MALFORMED.with("a header is signed twice");
+    }
     Optional<String> missing =
         new TreeSet<>(message.headers().names())
             .stream()

@@ -1,9 +1,11 @@
 package io.sandstore.s3;
 
 import java.io.ByteArrayInputStream;
+import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import javax.xml.stream.XMLInputFactory;
@@ -15,6 +17,7 @@ import javax.xml.stream.XMLStreamReader;
 final class Xml {
 
   static final String NAMESPACE = "http://s3.amazonaws.com/doc/2006-03-01/";
+  private static final byte[] ORDER_MARK = {(byte) 0xEF, (byte) 0xBB, (byte) 0xBF};
   private static final int DEPTH_MAX = 8;
 
   /** Of one child of a document; it takes more memory than its text. */
@@ -103,6 +106,14 @@ final class Xml {
     return text.toString().getBytes(StandardCharsets.UTF_8);
   }
 
+  /** Of bytes that are no UTF-8 the parser would print a line each time, past the log. */
+  private static InputStreamReader characters(byte[] document) {
+    int mark = Arrays.mismatch(document, ORDER_MARK) == ORDER_MARK.length ? ORDER_MARK.length : 0;
+    return new InputStreamReader(
+        new ByteArrayInputStream(document, mark, document.length - mark),
+        StandardCharsets.UTF_8.newDecoder());
+  }
+
   /** Takes a child of a document, with what is in it. */
   interface Reader {
     void read(Element child) throws S3Exception;
@@ -121,7 +132,7 @@ final class Xml {
     factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
     factory.setProperty(XMLInputFactory.IS_REPLACING_ENTITY_REFERENCES, false);
     try {
-      XMLStreamReader xml = factory.createXMLStreamReader(new ByteArrayInputStream(document));
+      XMLStreamReader xml = factory.createXMLStreamReader(characters(document));
       boolean inRoot = false;
       int elements = 0;
       Deque<Element> path = new ArrayDeque<>(); // from a child of the root down

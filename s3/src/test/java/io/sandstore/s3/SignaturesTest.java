@@ -179,6 +179,17 @@ class SignaturesTest {
   }
 
   @Test
+  void nothingTakesMemoryByBeingSaidAgainAndAgain() throws Exception {
+    Map<String, String> twice = get();
+    twice.put("authorization", twice.get("authorization").replace("range;", "range;Range;"));
+    assertThat(refusal(new Signatures.Message("GET", "/test.txt", "", headers(twice)), THEN))
+        .isEqualTo(S3Error.AUTHORIZATION_MALFORMED);
+    ChunkedBody body =
+        new ChunkedBody(stream("0\r\n" + "a:b\r\n".repeat(17)), Optional.empty(), true);
+    assertThatThrownBy(body::readAllBytes).hasMessageContaining("follows the last chunk");
+  }
+
+  @Test
   void aBodyWithoutTheSumThatItAnnouncedIsRefused() throws Exception {
     Map<String, String> headers =
         Map.of(
