@@ -66,11 +66,15 @@ test: | jdk tools linted ## all tests, or some: MODULE=raft TEST=LogStoreTest, T
 sim: build ## replay simulations: SEED=42 STEPS=2000, SEEDS=50 of them, PROFILE=raft
 	@$(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED -XX:+UseSerialGC -cp 'sim/target/classes:cli/target/lib/*:extensions/*' io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
 
+.PHONY: fuzz
+fuzz: | jdk tools ## damaged inputs for all that is read before its sender is known: INPUTS=1000000 each
+	$(MVN) verify -pl sim -am -Dspotless.check.skip -Dtest='*MutantsTest' -Dsurefire.failIfNoSpecifiedTests=false -Dfuzz.inputs=$(or $(INPUTS),1000000)
+
 models: ## search the models of docs/models and their planted faults; needs spin and gcc, two minutes
 	@bin/check-models
 
-chaos: build ## hurt three real nodes under load, judge the histories: MINUTES=3, PROFILE=raft; needs root
-	@bin/chaos --profile '$(PROFILE)' --minutes $(or $(MINUTES),3) $(if $(FAULTS),--faults $(FAULTS)) $(if $(SEED),--seed $(SEED))
+chaos: build ## hurt three real nodes under load, judge the histories: MINUTES=3, PROFILE=raft, INSECURE=1; needs root
+	@bin/chaos --profile '$(PROFILE)' --minutes $(or $(MINUTES),3) $(if $(FAULTS),--faults $(FAULTS)) $(if $(filter 1,$(INSECURE)),--insecure) $(if $(SEED),--seed $(SEED))
 
 soak: build ## a steady load on three nodes of 512 MiB: what they hold must stay flat: MINUTES=100, PROFILE=raft
 	@bin/soak --profile '$(PROFILE)' --minutes $(or $(MINUTES),100) $(if $(SEED),--seed $(SEED))
