@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "failover",
     description = {
-      "Starts three nodes of its own, kills one after the other (kill -9), starts it again, and says",
+      "Starts three nodes of its own, without TLS, kills each (kill -9), starts it again, and says",
       "how long the next write took, and how long the node took to be ready with all it is to hold."
     },
     mixinStandardHelpOptions = true)

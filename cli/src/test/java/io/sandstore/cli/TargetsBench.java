@@ -37,6 +37,7 @@ final class TargetsBench {
   private static final int SMALL_BYTES = 100 << 10;
   private static final int SMALL_FILES = 100;
   private static final int MIB = 1 << 20;
+  private static final int STREAM_MIB = 256;
   private static final int TURNS = 3;
 
   /** Each prefers one node, by chance: it takes many to load all alike. */
@@ -48,6 +49,11 @@ final class TargetsBench {
   private final AtomicLong count = new AtomicLong();
 
   private TargetsBench(String profile, int port, Map<String, String> more) throws Exception {
+    this(profile, port, more, false);
+  }
+
+  private TargetsBench(String profile, int port, Map<String, String> more, boolean locked)
+      throws Exception {
     this.profile = profile;
     Path directory = Files.createTempDirectory("sandstore-targets");
     Map<String, String> environment = new TreeMap<>(Profile.environment(profile, Map.of()));
@@ -56,6 +62,10 @@ final class TargetsBench {
         new LocalCluster(directory, port, environment)
             .withEtcd(Profile.named(profile).needsViews());
     Runtime.getRuntime().addShutdownHook(new Thread(this::clean));
+    if (locked) {
+      nodes.secure();
+    }
+    System.out.printf("three nodes of %s, %s TLS%n", profile, locked ? "with" : "without");
     nodes.startAll();
     nodes.awaitPrimary(3, LIMIT);
     client = nodes.client();
@@ -70,6 +80,7 @@ final class TargetsBench {
         bench.restart();
       }
       case "silent" -> new TargetsBench("raft", 9370, Map.of()).silent();
+      case "locks" -> locks();
       default -> profiles(List.of(words).subList(1, words.length));
     }
   }
@@ -196,6 +207,78 @@ final class TargetsBench {
     }
   }
 
+  // --- Locks ---
+
+  private interface Figure {
+    double of(TargetsBench bench) throws Exception;
+  }
+
+  private static void locks() throws Exception {
+    List<TargetsBench> both =
+        List.of(
+            new TargetsBench("raft", 9370, Map.of(), false),
+            new TargetsBench("raft", 9374, Map.of(), true));
+    inTurns(both, "creates by 64, a second", 60, TargetsBench::createsOfMany);
+    inTurns(both, "create p50, us", 20, bench -> 1e3 * run(List.of(bench::create)).p50());
+    inTurns(both, "sequential write, MB/s", 25, TargetsBench::writeRate);
+    inTurns(both, "sequential read, MB/s", 10, TargetsBench::readRate);
+    inTurns(both, "failover, ms", 25, TargetsBench::failoverMillis);
+  }
+
+  /** The first half of the turns warms up; of the others the median counts. */
+  private static void inTurns(List<TargetsBench> both, String what, int seconds, Figure figure)
+      throws Exception {
+    List<Long> open = new ArrayList<>();
+    List<Long> locked = new ArrayList<>();
+    for (long begin = System.nanoTime(); secondsSince(begin) < seconds; ) {
+      open.add(Math.round(figure.of(both.getFirst())));
+      locked.add(Math.round(figure.of(both.getLast())));
+    }
+    System.out.printf(
+        "%s: %,.0f without, %,.0f with TLS: %.2f times%n  without %s%n  with    %s%n",
+        what, warm(open), warm(locked), warm(locked) / warm(open), open, locked);
+  }
+
+  private static double warm(List<Long> turns) {
+    List<Long> late = turns.stream().skip(turns.size() / 2).sorted().toList();
+    return (late.get((late.size() - 1) / 2) + late.get(late.size() / 2)) / 2.0;
+  }
+
+  private double createsOfMany() throws Exception {
+    BenchResult many = run(Stream.<Bench.Operation>generate(() -> this::create).limit(64).toList());
+    return many.operations() / many.seconds();
+  }
+
+  private double writeRate() throws IOException {
+    long begin = System.nanoTime();
+    write("/large", MIB, STREAM_MIB);
+    return STREAM_MIB * (MIB / 1e6) / secondsSince(begin);
+  }
+
+  private double readRate() throws IOException {
+    ByteBuffer into = ByteBuffer.allocateDirect(MIB);
+    long begin = System.nanoTime();
+    try (SandFile file = client.open("/large", READ, 0)) {
+      while (file.read(into.clear()) > 0) {
+        // To its end.
+      }
+    }
+    return STREAM_MIB * (MIB / 1e6) / secondsSince(begin);
+  }
+
+  /** From the kill of the primary to the next write. */
+  private double failoverMillis() throws Exception {
+    String primary = nodes.awaitPrimary(3, LIMIT);
+    long begin = System.nanoTime();
+    nodes.process(primary).orElseThrow().destroyForcibly();
+    create();
+    double millis = 1e3 * secondsSince(begin);
+    nodes.kill(primary); // until it is gone
+    nodes.start(primary);
+    nodes.awaitPrimary(3, LIMIT);
+    return millis;
+  }
+
   // --- Profiles ---
 
   private static void profiles(List<String> names) throws Exception {
@@ -222,10 +305,9 @@ final class TargetsBench {
   }
 
   private void turn() throws Exception {
-    BenchResult many = run(Stream.<Bench.Operation>generate(() -> this::create).limit(64).toList());
     System.out.printf(
         "%-6s creates by 64: %,.0f/s; by one: p50 %.3f ms%n",
-        profile, many.operations() / many.seconds(), run(List.of(this::create)).p50());
+        profile, createsOfMany(), run(List.of(this::create)).p50());
     if (Profile.named(profile).readsEverywhere()) {
       shares();
       latencies();

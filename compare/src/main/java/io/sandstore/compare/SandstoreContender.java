@@ -36,9 +36,9 @@ final class SandstoreContender implements Contender {
   public String guarantees() {
     return Profile.named(profile).survivesRestart()
         ? "metadata and data forced on a majority of three (data: on all that answer in time) "
-            + "before the acknowledgement; reads linearizable"
+            + "before the acknowledgement; reads linearizable; no TLS"
         : "metadata and data in the memory of all members before the acknowledgement; reads "
-            + "linearizable; gone when all processes are";
+            + "linearizable; gone when all processes are; no TLS";
   }
 
   @Override
