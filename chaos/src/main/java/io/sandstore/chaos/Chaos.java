@@ -57,6 +57,9 @@ public final class Chaos implements Callable<Integer> {
   @Option(names = "--profile", description = "of the nodes, or its file (default: raft)")
   String profile = "raft";
 
+  @Option(names = "--insecure", description = "without TLS: more faults and changes a minute")
+  boolean insecure;
+
   @Option(names = "--seed", description = "of the choices; real time does not repeat")
   long seed = System.nanoTime();
 
@@ -104,7 +107,7 @@ public final class Chaos implements Callable<Integer> {
     }
     Files.createDirectories(out);
     Random random = new Random(seed);
-    try (Lab lab = new Lab(disks.toAbsolutePath(), profile);
+    try (Lab lab = new Lab(disks.toAbsolutePath(), profile, insecure);
         SandstoreClient operator = lab.client(Duration.ofSeconds(5))) {
       Runtime.getRuntime().addShutdownHook(new Thread(lab::close)); // Ctrl-C leaves nothing
       lab.awaitHealthy(operator, RECOVERY_LIMIT);
@@ -179,6 +182,7 @@ public final class Chaos implements Callable<Integer> {
     verdict.put("verdict", load.violations.isEmpty() ? "nothing wrong" : "VIOLATED");
     verdict.put("violations", load.violations);
     verdict.put("profile", profile);
+    verdict.put("tls", !insecure);
     verdict.put("seed", seed);
     verdict.put("seconds", Math.round(seconds()));
     verdict.put("acknowledged_operations", load.acknowledged.get());

@@ -100,17 +100,25 @@ final class ClientLoad implements AutoCloseable {
     for (Lab.LabNode machine : lab.machines) {
       pinned.add(
           new SandstoreClient(
-              io.sandstore.host.jvm.JvmHost.create(8),
+              lab.host(),
               io.sandstore.client.ClientConfig.of(machine.endpoint()).withTimeout(PINNED_TIMEOUT)));
     }
     measured = lab.client(TIMEOUT);
-    silent = new SilentHolder(lab.seeds(), measured, () -> running, violations::add);
+    silent = new SilentHolder(lab, measured, () -> running, violations::add);
     for (int i = 0; i < GROUPS * GROUP; i++) {
       stores.add(lab.client(TIMEOUT));
     }
   }
 
   void start() {
+    // One after the other: of sixty handshakes at once with new processes few end in time.
+    for (SandstoreClient store : stores) {
+      try {
+        store.stat("/");
+      } catch (IOException e) {
+        // It connects with its first operation.
+      }
+    }
     for (int group = 0; group < GROUPS; group++) {
       int number = group;
       threads.add(Thread.ofVirtual().start(() -> runGroup(number)));

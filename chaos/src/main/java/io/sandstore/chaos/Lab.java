@@ -2,6 +2,11 @@ package io.sandstore.chaos;
 
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
+import io.sandstore.host.Subject;
+import io.sandstore.host.Telemetry;
+import io.sandstore.host.jvm.Authority;
+import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
@@ -31,16 +36,12 @@ final class Lab implements AutoCloseable {
   private static final String BRIDGE = "sandchaos";
   private static final String ACROSS = "-i " + BRIDGE + " -o " + BRIDGE + " -j ACCEPT";
   private static final String NET = "10.83.0.";
+  private static final String CLIENT = "client";
   private static final int PORT = 9070;
   private static final long DISK_BYTES = 3L << 30;
 
   /** Few enough to use them up in a second. */
   static final int DISK_INODES = 64 << 10;
-
-  /**
-   * Most nodes live for some seconds here: the thorough compiler would take the cores from them.
-   */
-  private static final String SHORT_LIVED = "-XX:TieredStopAtLevel=1";
 
   /** Much happens in little time, and on little room, where the profile lets that be set. */
   private static final Map<String, String> SMALL =
@@ -104,7 +105,10 @@ final class Lab implements AutoCloseable {
       }
       Files.createDirectories(data());
       List<String> command = new ArrayList<>(inside());
-      command.addAll(LocalCluster.command(SHORT_LIVED, "-Dsandstore.test.halt=" + haltOrder()));
+      // Most nodes live for some seconds here: the thorough compiler would take the cores from
+      // them. But ciphers are forty times as slow without it.
+      String compilers = "-XX:TieredStopAtLevel=" + (client.isPresent() ? 4 : 1);
+      command.addAll(LocalCluster.command(compilers, "-Dsandstore.test.halt=" + haltOrder()));
       ProcessBuilder builder = new ProcessBuilder(command);
       var environment = builder.environment();
       environment.keySet().removeIf(key -> key.startsWith("SANDSTORE_"));
@@ -112,6 +116,11 @@ final class Lab implements AutoCloseable {
       environment.put("SANDSTORE_LISTEN", endpoint());
       environment.put("SANDSTORE_DATA_DIR", data().toString());
       environment.put("SANDSTORE_MEMBERS", members());
+      if (client.isPresent()) {
+        environment.put(Certificates.VARIABLE, certificates().resolve(name).toString());
+      } else {
+        builder.command().add("--insecure");
+      }
       environment.putAll(settings);
       environment.put("LD_PRELOAD", root.resolve("clock.so").toString());
       environment.put("CHAOS_CLOCK", clock().toString());
@@ -227,6 +236,9 @@ final class Lab implements AutoCloseable {
   /** Namespaces have fixed names: a second lab would kill this one's nodes. */
   private final FileChannel only;
 
+  /** Of all clients; empty: links are open. */
+  private final Optional<Certificates> client;
+
   final List<LabNode> machines;
 
   /**
@@ -235,7 +247,7 @@ final class Lab implements AutoCloseable {
    * @throws IllegalArgumentException if there is no such profile, or it is refused
    * @throws IOException if another lab runs on this machine
    */
-  Lab(Path root, String profile) throws IOException {
+  Lab(Path root, String profile, boolean insecure) throws IOException {
     this.root = root;
     this.settings = new TreeMap<>(Profile.environment(profile, SMALL));
     this.etcd = new LocalEtcd(root.resolve("etcd"), NET + "254");
@@ -247,6 +259,7 @@ final class Lab implements AutoCloseable {
     }
     clean();
     Files.createDirectories(root);
+    this.client = insecure ? Optional.empty() : Optional.of(certify());
     Path source = root.resolve("clock.c");
     try (var in = Lab.class.getResourceAsStream("/clock.c")) {
       Files.write(source, java.util.Objects.requireNonNull(in).readAllBytes());
@@ -266,6 +279,26 @@ final class Lab implements AutoCloseable {
     }
   }
 
+  private Path certificates() {
+    return LocalCluster.certificates(root);
+  }
+
+  /** Since yesterday: clocks are put back by hours here. */
+  private Certificates certify() throws IOException {
+    LocalCluster.wipe(certificates());
+    Authority authority = Authority.create(certificates(), "chaos");
+    for (LabNode machine : machines) {
+      authority.issue(Subject.Role.NODE, machine.name, "-1d", 365);
+    }
+    authority.issue(Subject.Role.ADMIN, CLIENT, "-1d", 365);
+    return new Certificates(certificates().resolve(CLIENT));
+  }
+
+  /** The machine of one more client, which is an admin. */
+  Host host() {
+    return JvmHost.create(8, Telemetry.NONE, client);
+  }
+
   String seeds() {
     return String.join(",", machines.stream().map(LabNode::endpoint).toList());
   }
@@ -275,7 +308,7 @@ final class Lab implements AutoCloseable {
   }
 
   SandstoreClient client(Duration timeout) {
-    return new SandstoreClient(JvmHost.create(8), ClientConfig.of(seeds()).withTimeout(timeout));
+    return new SandstoreClient(host(), ClientConfig.of(seeds()).withTimeout(timeout));
   }
 
   LabNode named(String name) {
@@ -320,7 +353,7 @@ final class Lab implements AutoCloseable {
       if (System.nanoTime() > end) {
         throw new IOException("not healthy within " + limit + ":\n" + status);
       }
-      Thread.sleep(50);
+      Thread.sleep(250); // each look is a handshake
     }
   }
 

@@ -114,7 +114,9 @@ final class NodeSample {
             @Override
             public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
               found[0]++;
-              found[1] += attributes.size();
+              // Who did what grows for hours, up to a bound of its own.
+              boolean audit = String.valueOf(file.getFileName()).startsWith("audit.log");
+              found[1] += audit ? 0 : attributes.size();
               return FileVisitResult.CONTINUE;
             }
 

@@ -5,7 +5,6 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Host;
-import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -33,7 +32,7 @@ final class SilentHolder {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Set<OpenFlag> FLAGS = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT);
 
-  private final String seeds;
+  private final Lab lab;
   private final SandstoreClient heir;
   private final BooleanSupplier running;
   private final Consumer<String> violation;
@@ -42,9 +41,8 @@ final class SilentHolder {
   /**
    * @param heir takes the locks over
    */
-  SilentHolder(
-      String seeds, SandstoreClient heir, BooleanSupplier running, Consumer<String> violation) {
-    this.seeds = seeds;
+  SilentHolder(Lab lab, SandstoreClient heir, BooleanSupplier running, Consumer<String> violation) {
+    this.lab = lab;
     this.heir = heir;
     this.running = running;
     this.violation = violation;
@@ -57,9 +55,9 @@ final class SilentHolder {
 
   void run() {
     for (int round = 0; running.getAsBoolean(); round++) {
-      Host machine = JvmHost.create(8);
+      Host machine = lab.host();
       Cable cable = Cable.of(machine);
-      ClientConfig config = ClientConfig.of(seeds).withTimeout(TIMEOUT);
+      ClientConfig config = ClientConfig.of(lab.seeds()).withTimeout(TIMEOUT);
       try (SandstoreClient silent = new SandstoreClient(cable.to(machine), config)) {
         loseOne(silent, cable, "/silent-%x-%d".formatted(System.nanoTime(), round));
       } catch (IOException e) {

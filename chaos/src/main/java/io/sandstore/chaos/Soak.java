@@ -126,6 +126,7 @@ public final class Soak implements Callable<Integer> {
     cluster.stopAll();
     cluster.wipe();
     Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(cluster))); // Ctrl-C too
+    cluster.secure();
     cluster.startAll();
     cluster.awaitPrimary(3, Duration.ofMinutes(1));
     for (int i = 0; i < WORKERS; i++) {

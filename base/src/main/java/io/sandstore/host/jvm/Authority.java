@@ -180,7 +180,7 @@ public final class Authority {
    *
    * @param begin as keytool understands it
    */
-  void issue(Subject.Role role, String name, String begin, int days) throws IOException {
+  public void issue(Subject.Role role, String name, String begin, int days) throws IOException {
     Subject subject = new Subject(cluster(), role, name);
     Path own = home.resolve(name);
     Path work = Files.createTempDirectory(home, ".making", OWNERS_DIRECTORY);
