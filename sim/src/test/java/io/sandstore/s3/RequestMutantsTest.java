@@ -108,7 +108,7 @@ class RequestMutantsTest {
 
   @Test
   void chunksGiveWhatWasSignedOrNothing() throws IOException {
-    Seal seal = new Seal(Seal.keyOf(SECRET, SCOPE), TIME, SCOPE, "0");
+    Seal seal = new Seal(Seal.keyOf(SECRET, SCOPE), TIME, SCOPE, "0", "");
     String chunk = "AWS4-HMAC-SHA256-PAYLOAD";
     String sum = "x-amz-checksum-crc32:NSRBwg==";
     String first = seal.next(chunk, "0", Seal.EMPTY_HASH, Seal.hash("abc"));
