@@ -52,6 +52,12 @@ final class CertsCommand {
       @Option(names = "--client", paramLabel = "NAME", split = ",", description = "a client")
           List<String> clients,
       @Option(
+              names = "--host",
+              paramLabel = "NAME",
+              split = ",",
+              description = "a host that they name too: etcd needs that, no node")
+          List<String> hosts,
+      @Option(
               names = "--role",
               paramLabel = "ROLE",
               description =
@@ -93,7 +99,7 @@ final class CertsCommand {
           "%s is of cluster '%s', not '%s'".formatted(home, authority.cluster(), cluster));
     }
     for (Map.Entry<String, Role> each : wanted.entrySet()) {
-      authority.issue(each.getValue(), each.getKey());
+      authority.naming(hosts == null ? List.of() : hosts).issue(each.getValue(), each.getKey());
       System.out.println(home.resolve(each.getKey()));
     }
     return ExitCode.DONE.number();

@@ -32,6 +32,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -65,9 +66,25 @@ public final class Authority {
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
   private final Path home;
+  private final List<String> hosts;
 
   private Authority(Path home) {
+    this(home, List.of());
+  }
+
+  private Authority(Path home, List<String> hosts) {
     this.home = home;
+    this.hosts = List.copyOf(hosts);
+  }
+
+  /** The same, whose certificates also name hosts: etcd and its clients ask for that. */
+  public Authority naming(List<String> names) {
+    for (String name : names) {
+      if (!name.matches("[A-Za-z0-9][A-Za-z0-9.-]*")) {
+        throw new IllegalArgumentException("'" + name + "' is no name of a host");
+      }
+    }
+    return new Authority(home, names);
   }
 
   /** True if there is one in a directory. */
@@ -188,12 +205,13 @@ public final class Authority {
     try {
       Files.copy(home.resolve(FILE), store);
       KeyStore before = open(store);
+      String also = hosts.stream().map(host -> ",dns:" + host).collect(Collectors.joining());
       String signer = aliases(before).getFirst();
       keytool(
           store,
           List.of("-genkeypair", "-alias", "0", "-signer", signer, "-dname", "CN=" + name),
           List.of("-startdate", begin, "-validity", "" + days),
-          List.of("-ext", "san=uri:" + subject.uri(), "-ext", "ku:c=digitalSignature"),
+          List.of("-ext", "san=uri:" + subject.uri() + also, "-ext", "ku:c=digitalSignature"),
           List.of("-ext", "eku=serverAuth,clientAuth"));
       KeyStore made = open(store);
       Key key = made.getKey("0", PASSWORD.toCharArray());
@@ -235,7 +253,7 @@ public final class Authority {
   public void renew() throws IOException {
     for (Path member : members()) {
       Subject subject = subject(member);
-      issue(subject.role(), subject.name());
+      naming(hostsOf(member)).issue(subject.role(), subject.name());
     }
   }
 
@@ -352,6 +370,20 @@ public final class Authority {
       if (Files.exists(revoked)) {
         write(member.resolve(Certificates.REVOKED), Files.readAllBytes(revoked));
       }
+    }
+  }
+
+  private static List<String> hostsOf(Path member) throws IOException {
+    final int dns = 2; // GeneralName of RFC 5280
+    X509Certificate certificate =
+        Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst();
+    try {
+      return certificate.getSubjectAlternativeNames().stream()
+          .filter(name -> name.getFirst().equals(dns))
+          .map(name -> String.valueOf(name.get(1)))
+          .toList();
+    } catch (GeneralSecurityException e) {
+      throw new IOException(member + ": " + e.getMessage(), e);
     }
   }
 

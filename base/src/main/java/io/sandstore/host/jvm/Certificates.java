@@ -304,7 +304,7 @@ public final class Certificates {
     for (String name : FILES) {
       try {
         BasicFileAttributes file =
-            Files.readAttributes(directory.resolve(name), BasicFileAttributes.class);
+            Files.readAttributes(file(directory, name), BasicFileAttributes.class);
         state.add(List.of(file.lastModifiedTime(), file.size(), String.valueOf(file.fileKey())));
       } catch (IOException e) {
         state.add(name + " is not there");
@@ -314,10 +314,10 @@ public final class Certificates {
   }
 
   private Loaded load(Path directory) throws IOException {
-    Path file = directory.resolve(CERTIFICATE);
+    Path file = file(directory, CERTIFICATE);
     List<X509Certificate> chain = read(file);
-    PrivateKey key = key(directory.resolve(KEY), chain.getFirst());
-    List<X509Certificate> authorities = read(directory.resolve(AUTHORITIES));
+    PrivateKey key = key(file(directory, KEY), chain.getFirst());
+    List<X509Certificate> authorities = read(file(directory, AUTHORITIES));
     Subject subject =
         named(chain.getFirst())
             .orElseThrow(
@@ -349,6 +349,20 @@ public final class Certificates {
     } catch (GeneralSecurityException e) {
       throw new IOException(directory + " cannot be used: " + e.getMessage(), e);
     }
+  }
+
+  /** One of the files, by our name or, in a directory of its making, by cert-manager's. */
+  public static Path file(Path directory, String name) {
+    Path theirs =
+        directory.resolve(
+            switch (name) {
+              case CERTIFICATE -> "tls.crt";
+              case KEY -> "tls.key";
+              case AUTHORITIES -> "ca.crt";
+              default -> name;
+            });
+    Path ours = directory.resolve(name);
+    return !Files.exists(ours) && Files.exists(theirs) ? theirs : ours;
   }
 
   private static byte[] bytes(Path file) throws IOException {
