@@ -260,6 +260,7 @@ final class Lab implements AutoCloseable {
     if (Profile.named(profile).needsViews()) {
       etcd.start();
       settings.put("SANDSTORE_ETCD", etcd.endpoint());
+      settings.put("SANDSTORE_ETCD_CERTS", "insecure"); // the bridge ends in this machine
     }
     for (LabNode machine : machines) {
       machine.create();

@@ -11,6 +11,7 @@ import io.sandstore.replication.Views;
 import io.sandstore.wire.NodeStatus;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -66,7 +67,11 @@ public final class ControlPlane implements Closeable {
   public ControlPlane(NodeConfig config, Supplier<Optional<NodeStatus>> status) {
     this.config = config;
     this.prefix = config.operations().etcdPrefix() + "/v1/";
-    this.etcd = new EtcdClient(config.operations().etcd(), CALL_LIMIT);
+    this.etcd =
+        new EtcdClient(
+            config.operations().etcd(),
+            Path.of(config.operations().etcdCertificates()),
+            CALL_LIMIT);
     this.views = new EtcdViews(etcd, prefix);
     this.status = status;
     this.addresses.put(config.name(), config.addressing().address());

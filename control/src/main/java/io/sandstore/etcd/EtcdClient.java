@@ -8,7 +8,6 @@ import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.protobuf.ProtoUtils;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
@@ -30,6 +29,7 @@ import io.sandstore.wire.etcd.TxnResponse;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -72,31 +72,29 @@ public final class EtcdClient implements Closeable {
           LeaseKeepAliveRequest.getDefaultInstance(),
           LeaseKeepAliveResponse.getDefaultInstance());
 
-  private final List<ManagedChannel> channels;
+  private final List<Endpoint> endpoints;
   private final Duration limit;
   private volatile int preferred;
+
+  /** For endpoints without TLS. */
+  public EtcdClient(List<String> endpoints, Duration limit) {
+    this(endpoints, Path.of(""), limit);
+  }
 
   /**
    * Dials when first used.
    *
-   * @param endpoints {@code http://host:port}, at least one
+   * @param endpoints {@code https://host:port} or {@code http://host:port}, at least one
+   * @param certificates directory of what is shown to and believed of those with TLS
    * @param limit how long a call may take at one endpoint
    */
-  public EtcdClient(List<String> endpoints, Duration limit) {
+  public EtcdClient(List<String> endpoints, Path certificates, Duration limit) {
     if (endpoints.isEmpty()) {
       throw new IllegalArgumentException("no endpoint of etcd");
     }
     this.limit = limit;
-    this.channels =
-        endpoints.stream()
-            .map(URI::create)
-            .<ManagedChannel>map(
-                uri ->
-                    NettyChannelBuilder.forAddress(uri.getHost(), uri.getPort())
-                        .usePlaintext()
-                        .maxInboundMessageSize(4 << 20)
-                        .build())
-            .toList();
+    this.endpoints =
+        endpoints.stream().map(each -> new Endpoint(URI.create(each), certificates)).toList();
   }
 
   private static <Q extends Message, A extends Message> MethodDescriptor<Q, A> unary(
@@ -213,7 +211,8 @@ public final class EtcdClient implements Closeable {
    */
   public void keepAlive(long lease) throws IOException {
     CompletableFuture<LeaseKeepAliveResponse> first = new CompletableFuture<>();
-    ManagedChannel channel = channels.get(preferred);
+    Endpoint endpoint = endpoints.get(preferred);
+    ManagedChannel channel = endpoint.channel();
     channel.resetConnectBackoff();
     CallOptions options =
         CallOptions.DEFAULT.withDeadlineAfter(limit.toMillis(), TimeUnit.MILLISECONDS);
@@ -226,8 +225,8 @@ public final class EtcdClient implements Closeable {
         throw new LeaseLostException();
       }
     } catch (ExecutionException | TimeoutException e) {
-      channel.enterIdle();
-      preferred = (preferred + 1) % channels.size();
+      endpoint.hangUp();
+      preferred = (preferred + 1) % endpoints.size();
       throw new IOException("etcd does not answer: " + reason(e), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -262,9 +261,9 @@ public final class EtcdClient implements Closeable {
 
   private <Q, A> A call(MethodDescriptor<Q, A> method, Q request) throws IOException {
     StatusRuntimeException last = null;
-    for (int i = 0; i < channels.size(); i++) {
-      int chosen = (preferred + i) % channels.size();
-      ManagedChannel channel = channels.get(chosen);
+    for (int i = 0; i < endpoints.size(); i++) {
+      int chosen = (preferred + i) % endpoints.size();
+      ManagedChannel channel = endpoints.get(chosen).channel();
       // After a long absence gRPC would wait up to two minutes before it dials again.
       channel.resetConnectBackoff();
       CallOptions options =
@@ -277,9 +276,13 @@ public final class EtcdClient implements Closeable {
         if (e.getStatus().getCode() == Status.Code.NOT_FOUND) {
           throw new LeaseLostException();
         }
+        if (e.getStatus().getCode() == Status.Code.PERMISSION_DENIED) {
+          throw new IOException(
+              "etcd refuses: the user that the certificate's CN names has no right to this key", e);
+        }
         // A server that vanished without a word leaves a connection that looks open for a quarter
         // of an hour: the next call looks the name up and dials anew.
-        channel.enterIdle();
+        endpoints.get(chosen).hangUp();
         last = e;
       }
     }
@@ -297,6 +300,6 @@ public final class EtcdClient implements Closeable {
 
   @Override
   public void close() {
-    channels.forEach(ManagedChannel::shutdownNow);
+    endpoints.forEach(Endpoint::close);
   }
 }

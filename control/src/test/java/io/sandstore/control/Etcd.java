@@ -9,6 +9,7 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -20,11 +21,18 @@ final class Etcd implements AutoCloseable {
   private final Path directory;
   private final String endpoint;
   private final String peer;
+  private final Optional<Path> certificates;
   private Optional<Process> process = Optional.empty();
 
   Etcd(Path directory) throws IOException {
+    this(directory, Optional.empty());
+  }
+
+  Etcd(Path directory, Optional<Path> certificates) throws IOException {
     this.directory = directory;
-    this.endpoint = "http://127.0.0.1:" + freePort();
+    this.certificates = certificates;
+    this.endpoint =
+        (certificates.isPresent() ? "https://localhost:" : "http://127.0.0.1:") + freePort();
     this.peer = "http://127.0.0.1:" + freePort();
   }
 
@@ -40,15 +48,24 @@ final class Etcd implements AutoCloseable {
 
   void start() throws Exception {
     List<String> command =
-        List.of(
-            "etcd",
-            "--name=one",
-            "--data-dir=" + directory,
-            "--listen-client-urls=" + endpoint,
-            "--advertise-client-urls=" + endpoint,
-            "--listen-peer-urls=" + peer,
-            "--initial-advertise-peer-urls=" + peer,
-            "--initial-cluster=one=" + peer);
+        new ArrayList<>(
+            List.of(
+                "etcd",
+                "--name=one",
+                "--data-dir=" + directory,
+                "--listen-client-urls=" + endpoint,
+                "--advertise-client-urls=" + endpoint,
+                "--listen-peer-urls=" + peer,
+                "--initial-advertise-peer-urls=" + peer,
+                "--initial-cluster=one=" + peer));
+    certificates.ifPresent(
+        own ->
+            command.addAll(
+                List.of(
+                    "--client-cert-auth",
+                    "--cert-file=" + own.resolve("cert.pem"),
+                    "--key-file=" + own.resolve("key.pem"),
+                    "--trusted-ca-file=" + own.resolve("ca.pem"))));
     Path log = directory.resolveSibling("etcd.log");
     try {
       process =
@@ -60,7 +77,8 @@ final class Etcd implements AutoCloseable {
     } catch (IOException e) {
       throw new AssertionError("install etcd: apt install etcd-server, or brew install etcd", e);
     }
-    try (EtcdClient client = new EtcdClient(List.of(endpoint), Duration.ofSeconds(2))) {
+    try (EtcdClient client =
+        new EtcdClient(List.of(endpoint), certificates.orElse(directory), Duration.ofSeconds(2))) {
       long end = System.nanoTime() + Duration.ofSeconds(60).toNanos();
       while (true) {
         try {

@@ -90,6 +90,7 @@ public record NodeConfig(
    *
    * @param etcd endpoints of the control plane; none: there is no control plane
    * @param etcdPrefix what its keys begin with
+   * @param etcdCertificates directory of the certificate for endpoints with TLS
    * @param certificates directory of this node's certificate and whom it believes; empty: none, and
    *     whoever reaches its port may do anything
    * @param http address for probes and metrics; empty: none
@@ -103,6 +104,7 @@ public record NodeConfig(
   public record Operations(
       List<String> etcd,
       String etcdPrefix,
+      String etcdCertificates,
       String certificates,
       String http,
       String podLabel,
@@ -116,6 +118,7 @@ public record NodeConfig(
       return new Operations(
           List.of(),
           "/sandstore",
+          "",
           "",
           "",
           "",
@@ -153,7 +156,8 @@ public record NodeConfig(
           new Key("SANDSTORE_SERVICE", "", "dns: the domain in which nodes have their names"),
           new Key("SANDSTORE_ADDRESS", "", "etcd: host:port of this node (default: as dns)"),
           new Key("SANDSTORE_CLIENT_ADDRESS", "", "host:port[,...] for clients elsewhere, if any"),
-          new Key("SANDSTORE_ETCD", "", "endpoints of etcd, by commas: http://host:port"),
+          new Key("SANDSTORE_ETCD", "", "endpoints of etcd, by commas: https://host:port"),
+          new Key("SANDSTORE_ETCD_CERTS", "", "as SANDSTORE_CERTS, for etcd; insecure: plain http"),
           new Key("SANDSTORE_ETCD_PREFIX", "/sandstore", "what our keys in etcd begin with"),
           new Key("SANDSTORE_HTTP", "", "address of probes, metrics and the dashboard at /ui"),
           new Key("SANDSTORE_POD_LABEL", "", "label by which this pod is an entry or is not"),
@@ -447,16 +451,38 @@ public record NodeConfig(
       return new Addressing(method, members, nodes, service, address, forClients);
     }
 
+    /** Who can write to etcd says who the members are: it must not be the one open door. */
+    private void requireProtected(String endpoint) {
+      boolean waived = optional("ETCD_CERTS").equals("insecure");
+      if (endpoint.startsWith("https:")) {
+        require(
+            !optional("ETCD_CERTS").isEmpty() && !waived,
+            endpoint + " needs SANDSTORE_ETCD_CERTS: a directory of ca.pem, cert.pem and key.pem");
+      } else {
+        require(
+            waived
+                || optional("CERTS").isEmpty()
+                || endpoint.matches("http://(localhost|127(\\.\\d+){3}):\\d+"),
+            "a node with certificates takes no etcd without TLS but on loopback, not "
+                + endpoint
+                + ": say https:// and SANDSTORE_ETCD_CERTS; or, if you mean it, SANDSTORE_ETCD_CERTS=insecure");
+      }
+    }
+
     Operations operations() {
       List<String> etcd = list("ETCD");
       for (String endpoint : etcd) {
         require(
-            endpoint.matches("http://[^/:]+:\\d+"),
-            "SANDSTORE_ETCD must be http://host:port[,...], not '" + endpoint + "'");
+            endpoint.matches("https?://[^/:]+:\\d+"),
+            "SANDSTORE_ETCD must be https://host:port[,...] or http://host:port, not '"
+                + endpoint
+                + "'");
+        requireProtected(endpoint);
       }
       return new Operations(
           etcd,
           text("ETCD_PREFIX"),
+          optional("ETCD_CERTS"),
           optional("CERTS"),
           optional("HTTP"),
           optional("POD_LABEL"),

@@ -44,6 +44,23 @@ class NodeConfigTest {
   }
 
   @Test
+  void aNodeWithCertificatesTakesAnOpenEtcdOnLoopbackOrWhenToldSo() {
+    Map<String, String> secure = new HashMap<>(BASE);
+    secure.put("SANDSTORE_CERTS", "/c");
+    secure.put("SANDSTORE_ETCD", "http://127.0.0.1:1,http://localhost:2");
+    assertThat(NodeConfig.of(secure).operations().etcd()).hasSize(2);
+    secure.put("SANDSTORE_ETCD", "https://e:1");
+    assertThatThrownBy(() -> NodeConfig.of(secure))
+        .hasMessageContaining("needs SANDSTORE_ETCD_CERTS");
+    secure.put("SANDSTORE_ETCD_CERTS", "/e");
+    secure.put("SANDSTORE_ETCD", "https://e:1,http://127.0.0.1.example:2");
+    assertThatThrownBy(() -> NodeConfig.of(secure)).hasMessageContaining("no etcd without TLS");
+    secure.put("SANDSTORE_ETCD_CERTS", "insecure");
+    secure.put("SANDSTORE_ETCD", "http://e:1");
+    assertThat(NodeConfig.of(secure).operations().etcd()).hasSize(1);
+  }
+
+  @Test
   void everyKeyIsRead() {
     Map<String, String> byDns = new HashMap<>(BASE);
     byDns.putAll(
@@ -51,7 +68,7 @@ class NodeConfigTest {
             "SANDSTORE_NAME", "n-0",
             "SANDSTORE_DISCOVERY", "dns",
             "SANDSTORE_SERVICE", "headless",
-            "SANDSTORE_ETCD", "http://e:1"));
+            "SANDSTORE_ETCD", "http://localhost:1"));
     Map<String, String> other =
         Map.of(
             "SANDSTORE_NAME", "n-1",
