@@ -51,7 +51,8 @@ COPY control control
 RUN --mount=type=cache,target=/root/.m2 $BUILD -am -pl control
 COPY cli cli
 COPY extensions extensions
-RUN --mount=type=cache,target=/root/.m2 $BUILD -am -pl cli
+COPY deploy/docker/sbom.sh /sbom/
+RUN --mount=type=cache,target=/root/.m2 $BUILD -am -pl cli && sh /sbom/sbom.sh jars cli/target/lib >/sbom/jars
 
 FROM --platform=$TARGETOS/$TARGETARCH eclipse-temurin:25-jdk AS runtime
 # The JDK's own archive is made with the native access that a node has: else each start logs errors about it.
@@ -77,11 +78,14 @@ RUN export SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS; \
 
 FROM --platform=$TARGETOS/$TARGETARCH debian:bookworm-slim AS node
 COPY --from=runtime /opt/jre /opt/jre
+RUN --mount=from=build,source=/sbom,target=/sbom sh /sbom/sbom.sh json /sbom/jars >/opt/sbom.cdx.json
 COPY --from=runtime /opt/sandstore /opt/sandstore
 ARG PROFILE
 ARG PROFILE_PARTS=
 ENV SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS
-LABEL io.sandstore.profile=$PROFILE
+# 'make k8s-build' adds the commit. No time: the same sources would be another image at each build.
+LABEL io.sandstore.profile=$PROFILE io.sandstore.sbom=/opt/sbom.cdx.json org.opencontainers.image.title=sandstore-node \
+  org.opencontainers.image.version=0.1.0 org.opencontainers.image.base.name=debian:bookworm-slim
 USER 10001:10001
 EXPOSE 9070 9080
 # 364 MiB of heap for a million files and 144 MiB of buffers; with what a JVM takes besides they fit

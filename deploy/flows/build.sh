@@ -30,11 +30,12 @@ case $PROFILE in */* | *.conf) read_profile && parts=$(setting SANDSTORE_PROFILE
 
 find_tag
 mkdir -p target/k8s
+revision=$(git describe --always --dirty --abbrev=40 --exclude='*' 2>/dev/null) || revision=unknown
 step "building $tag"
 # shellcheck disable=SC2086 # the flags are words
 DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \
   --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
-  ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
+  --label "org.opencontainers.image.revision=$revision" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
   die "the image was not built; the cluster was not touched (all of it: target/k8s/build.log)"
 
 step "pushing $tag"
