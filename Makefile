@@ -19,7 +19,7 @@ endif
 endif
 
 .PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim linted jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
-	k8s-rollback k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
+	k8s-rollback k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 
 help: ## this list
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
@@ -120,6 +120,9 @@ k8s-update: build ## build, push and roll out code and configuration under load,
 
 k8s-rollback: ## bring back the image and configuration from before the last update
 	@deploy/flows/rollback.sh
+
+k8s-certs: build ## fetch the clients' certificates; DO=rotate, DO='create --client ann --role user', DO='revoke ann'
+	@deploy/flows/certs.sh
 
 k8s-logs: ## all pods' logs in one stream
 	@deploy/flows/logs.sh

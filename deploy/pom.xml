@@ -38,6 +38,7 @@
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-common</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-core</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-apps</artifactId><version>5.3.2</version></artifactItem>
+                <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-networking</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-policy</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-rbac</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-storageclass</artifactId><version>5.3.2</version></artifactItem>
@@ -54,6 +55,7 @@
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-common</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-core</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-apps</artifactId><version>8.0.0</version></artifactItem>
+                <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-networking</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-policy</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-rbac</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-storageclass</artifactId><version>8.0.0</version></artifactItem>

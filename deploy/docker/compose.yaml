@@ -8,7 +8,7 @@ x-node: &node
   environment: &environment
     SANDSTORE_LISTEN: "${SANDSTORE_LISTEN:-0.0.0.0:9070}"
     SANDSTORE_DATA_DIR: "${SANDSTORE_DATA_DIR:-/data/sandstore}"
-    SANDSTORE_CERTS: "${SANDSTORE_CERTS:-}"
+    SANDSTORE_CERTS: "${SANDSTORE_CERTS:-/certs}"
     SANDSTORE_PROFILE: "${SANDSTORE_PROFILE:-raft}"
     SANDSTORE_PROFILE_PARTS: "${SANDSTORE_PROFILE_PARTS:-}"
     SANDSTORE_DISCOVERY: "${SANDSTORE_DISCOVERY:-dns}"
@@ -17,7 +17,8 @@ x-node: &node
     SANDSTORE_SERVICE: "${SANDSTORE_SERVICE:-sandstore-headless}"
     SANDSTORE_ADDRESS: "${SANDSTORE_ADDRESS:-}"
     SANDSTORE_CLIENT_ADDRESS: "${SANDSTORE_CLIENT_ADDRESS:-}"
-    SANDSTORE_ETCD: "${SANDSTORE_ETCD:-http://etcd-cluster:2379}"
+    SANDSTORE_ETCD: "${SANDSTORE_ETCD:-https://etcd-cluster:2379}"
+    SANDSTORE_ETCD_CERTS: "${SANDSTORE_ETCD_CERTS:-/etcd-certs}"
     SANDSTORE_ETCD_PREFIX: "${SANDSTORE_ETCD_PREFIX:-/sandstore}"
     SANDSTORE_HTTP: "${SANDSTORE_HTTP:-0.0.0.0:9080}"
     SANDSTORE_POD_LABEL: "${SANDSTORE_POD_LABEL:-}"
@@ -60,24 +61,69 @@ x-node: &node
     volumes: {condition: service_completed_successfully}
 
 services:
-  # A new named volume belongs to root: this gives each to its user, and ends.
+  # Makes certificates, or renews those older than a month, and hands each to its holder alone. A new named volume
+  # belongs to root: this gives each to its user, and ends.
   volumes:
     image: ${SANDSTORE_IMAGE:?}
     user: "0:0"
     network_mode: none
-    entrypoint: ["chown", "10001:10001", "/data/0", "/data/1", "/data/2"]
-    command: []
-    volumes: [data-0:/data/0, data-1:/data/1, data-2:/data/2]
+    entrypoint: [bash, -ec]
+    command:
+      - |
+        certs() { /opt/jre/bin/java -XX:TieredStopAtLevel=1 -cp '/opt/sandstore/*' io.sandstore.cli.Main certs "$$@"; }
+        cd /authorities
+        if [ ! -e made ]; then
+          rm -rf store etcd
+          certs create store --node sandstore-0,sandstore-1,sandstore-2 --client client
+          certs create etcd --client root,sandstore --host localhost,etcd-cluster
+          touch made
+        elif [ -n "$$(find made -mtime +30)" ]; then
+          certs rotate store
+          certs rotate etcd
+          touch made
+        fi
+        cp -ru store/sandstore-? etcd/root etcd/sandstore /certs
+        chown -R 10001:10001 /certs/sandstore*
+        chown 10001:10001 /data/?
+    volumes:
+      - authorities:/authorities
+      - data-0:/data/0
+      - certs-0:/certs/sandstore-0
+      - data-1:/data/1
+      - certs-1:/certs/sandstore-1
+      - data-2:/data/2
+      - certs-2:/certs/sandstore-2
+      - etcd-root:/certs/root
+      - etcd-user:/certs/sandstore
 
   etcd-cluster:
     image: ${ETCD_IMAGE:-rancher/mirrored-coreos-etcd:v3.5.12}
-    command: [etcd, --name=etcd-cluster-0, --data-dir=/data/etcd, --listen-client-urls=http://0.0.0.0:2379, --advertise-client-urls=http://etcd-cluster:2379, --listen-peer-urls=http://127.0.0.1:2380]
+    command:
+      - etcd
+      - --name=etcd-cluster-0
+      - --data-dir=/data/etcd
+      - --listen-client-urls=https://0.0.0.0:2379
+      - --advertise-client-urls=https://etcd-cluster:2379
+      - --listen-peer-urls=http://127.0.0.1:2380
+      - --cert-file=/certs/cert.pem
+      - --key-file=/certs/key.pem
+      - --trusted-ca-file=/certs/ca.pem
+      - --client-cert-auth
+      - --enable-grpc-gateway=false
+    environment:
+      ETCDCTL_ENDPOINTS: https://localhost:2379
+      ETCDCTL_CERT: /certs/cert.pem
+      ETCDCTL_KEY: /certs/key.pem
+      ETCDCTL_CACERT: /certs/ca.pem
+      ETCDCTL_DIAL_TIMEOUT: 10s
     entrypoint: []
     mem_limit: 256m
     restart: unless-stopped
-    volumes: [etcd:/data]
+    volumes: [etcd:/data, etcd-root:/certs:ro]
+    depends_on:
+      volumes: {condition: service_completed_successfully}
     healthcheck:
-      test: ["CMD", "etcdctl", "--endpoints=http://127.0.0.1:2379", "endpoint", "health"]
+      test: ["CMD", "etcdctl", "endpoint", "health"]
       interval: 2s
       timeout: 3s
       retries: 30
@@ -87,17 +133,17 @@ services:
     <<: *node
     environment: {<<: *environment, SANDSTORE_NAME: sandstore-0}
     networks: {default: {aliases: [sandstore-0.sandstore-headless]}}
-    volumes: [data-0:/data]
+    volumes: [data-0:/data, certs-0:/certs:ro, etcd-user:/etcd-certs:ro]
     ports: ["${COMPOSE_PORT:-30081}:9070"]
   sandstore-1:
     <<: *node
     environment: {<<: *environment, SANDSTORE_NAME: sandstore-1}
     networks: {default: {aliases: [sandstore-1.sandstore-headless]}}
-    volumes: [data-1:/data]
+    volumes: [data-1:/data, certs-1:/certs:ro, etcd-user:/etcd-certs:ro]
   sandstore-2:
     <<: *node
     environment: {<<: *environment, SANDSTORE_NAME: sandstore-2}
     networks: {default: {aliases: [sandstore-2.sandstore-headless]}}
-    volumes: [data-2:/data]
+    volumes: [data-2:/data, certs-2:/certs:ro, etcd-user:/etcd-certs:ro]
 
-volumes: {etcd: {}, data-0: {}, data-1: {}, data-2: {}}
+volumes: {etcd: {}, data-0: {}, data-1: {}, data-2: {}, authorities: {}, certs-0: {}, certs-1: {}, certs-2: {}, etcd-root: {}, etcd-user: {}}

@@ -4,6 +4,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: mounted
+  labels: {sandstore.io/client: "true"}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
@@ -25,8 +26,11 @@ spec:
           date >> /mnt/visits
           cat /mnt/visits
       env:
+        - {name: SANDSTORE_CERTS, value: /certs}
         - name: SANDSTORE_SEEDS
           value: sandstore-0.sandstore-headless:9070,sandstore-1.sandstore-headless:9070,sandstore-2.sandstore-headless:9070
       securityContext: {privileged: true} # nothing less gives a pod /dev/fuse
-      volumeMounts: [{name: tools, mountPath: /tools}]
-  volumes: [{name: tools, emptyDir: {}}]
+      volumeMounts: [{name: tools, mountPath: /tools}, {name: certs, mountPath: /certs, readOnly: true}]
+  volumes:
+    - {name: tools, emptyDir: {}}
+    - {name: certs, secret: {secretName: sandstore-client-tls}} # an admin's; docs/kubernetes.md makes others

@@ -7,6 +7,7 @@
 # shellcheck shell=bash
 source "$flows/lock.sh"
 : "${NAMESPACE:=default}"
+source "$flows/secrets.sh"
 
 # Every call of kubectl names its context: nothing ever uses the current one.
 kube() { kubectl --context="$KUBE_CONTEXT" --namespace="$NAMESPACE" --request-timeout=15s "$@"; }
@@ -76,6 +77,7 @@ change() {
 # The cluster must be the remote one: by name and by where its API server is.
 require_context() {
   local server
+  refuse_insecure
   [[ $NAMESPACE =~ ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$ ]] ||
     die "NAMESPACE must be up to 63 small letters, digits and hyphens, not '$NAMESPACE'"
   [ "$NAMESPACE" = default ] || where=" NAMESPACE=$NAMESPACE"
@@ -116,10 +118,12 @@ has_namespace() {
   [ -n "$there" ]
 }
 
+# provide_namespace LEVEL: of Pod Security. One that is there may have pods of others, and keeps its labels.
 provide_namespace() {
   local there
   if has_namespace; then return 0; fi
-  printf '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"%s"}}\n' "$NAMESPACE" >"$scratch/namespace.json"
+  printf '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"%s","labels":{"pod-security.kubernetes.io/enforce":"%s"}}}\n' \
+    "$NAMESPACE" "$1" >"$scratch/namespace.json"
   ask there apply -f "$scratch/namespace.json"
   say "$there"
 }
@@ -264,10 +268,10 @@ await_steady() {
 find_foreign() {
   local kind names
   foreign=''
-  for kind in statefulset deployment poddisruptionbudget service configmap secret serviceaccount role rolebinding storageclass pvc pod; do
+  for kind in statefulset deployment poddisruptionbudget networkpolicy service configmap secret serviceaccount role rolebinding storageclass pvc pod; do
     ask names get "$kind" -l "!$MARK" -o "jsonpath={range .items[*]}$kind/{.metadata.name}|{.metadata.labels.app}{\"\\n\"}{end}"
     foreign=$foreign$(printf '%s\n' "$names" | awk -F'|' -v label="${1:-no}" '
-      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-local-ssd|sandstore-pull|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 ";" }')
+      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-local-ssd|sandstore-pull|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 ";" }')
   done
   foreign=$(printf '%s' "$foreign" | tr -d '\n' | tr ';' '\n')
 }

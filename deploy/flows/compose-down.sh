@@ -7,6 +7,7 @@ require_profile
 require_docker
 read_profile
 SANDSTORE_IMAGE=${SANDSTORE_IMAGE:-unused} compose down --volumes --remove-orphans --timeout 30
+rm -rf target/compose/client
 # find_left KIND WORDS...: sets left to how many there are.
 find_left() {
   left=$(docker "$1" ls ${2:+"$2"} --quiet --filter label=com.docker.compose.project=sandstore) || die "docker does not say what is left" "see: docker ps --all, docker volume ls"

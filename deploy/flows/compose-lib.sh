@@ -17,7 +17,16 @@ compose() {
     }
     match($0, /^    SANDSTORE_[A-Z0-9_]*:/) { if (own) next; there[substr($0, 5, RLENGTH - 5)] = 1 }
     { print }' - deploy/docker/compose.yaml >"target/compose/$profile.yaml"
-  docker compose --file "target/compose/$profile.yaml" --env-file "target/compose/$profile.env" "$@"
+  # The shell's SANDSTORE_CERTS is a client's, on this computer.
+  SANDSTORE_CERTS='' docker compose --file "target/compose/$profile.yaml" --env-file "target/compose/$profile.env" "$@"
+}
+
+# Exports SANDSTORE_CERTS, the directory of an admin's certificate. A volume keeps it, and not a checkout.
+fetch_compose_client() {
+  mkdir -p target/compose
+  within QUERY_TIMEOUT docker cp sandstore-volumes-1:/authorities/store/client target/compose 2>"$scratch/words" ||
+    die "Compose has no certificate for a client" "$(cat "$scratch/words")" "run: make compose-up"
+  export SANDSTORE_CERTS=$PWD/target/compose/client
 }
 
 # Somebody else's port would be found out after minutes, below the logs of etcd.

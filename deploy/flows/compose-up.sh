@@ -3,7 +3,11 @@
 source "$(dirname "$0")/lib.sh"
 source "$flows/config.sh"
 source "$flows/compose-lib.sh"
+source "$flows/etcd.sh"
 
+etcdctl_in_container() { refusal=$(within QUERY_TIMEOUT docker exec sandstore-etcd-cluster-1 etcdctl "$@" 2>&1); }
+
+refuse_insecure
 require_profile
 require_registry compose-up
 require_docker
@@ -18,5 +22,7 @@ compose up --detach --wait --wait-timeout 120 || {
   compose logs --tail 20
   die "not everything came up" "more: docker compose -f deploy/docker/compose.yaml logs; take it down: make compose-down"
 }
+prefix=${SANDSTORE_ETCD_PREFIX:-$(setting SANDSTORE_ETCD_PREFIX)}
+confine_etcd "${prefix:-/sandstore}" etcdctl_in_container
 compose ps
 "$flows/compose-smoke.sh"

@@ -38,6 +38,10 @@ fill_in_choices() {
   swap $set 'storage: 20Gi' "storage: ${CLAIM_GB}Gi"
   # The one variable that a JVM puts above its command line.
   [ -z "$java_options" ] || swap $set ' env:' "&\\"$'\n'"            - {name: _JAVA_OPTIONS, value: \"$java_options\"}"
+  # The line of the third node's Secret, once more for each further node.
+  awk -v nodes="$REPLICAS" '{ print } /name: sandstore-2-tls/ { for (i = 3; i < nodes; i++) { gsub(/sandstore-[0-9]/, "sandstore-" i); print } }' \
+    "$rendered/$set.yaml" >"$scratch/swapped"
+  mv "$scratch/swapped" "$rendered/$set.yaml"
   swap rbac 'sandstore-0, sandstore-1, sandstore-2' "${pods// /, }"
   [ "$NAMESPACE" = default ] || swap rbac 'namespace: default' "namespace: \"$NAMESPACE\""
   swap service-nodeport ', nodePort: 30080' "${port%, nodePort: any}"

@@ -64,7 +64,7 @@ find_pushed_image
 require_context
 require_architecture
 require_storage_class
-provide_namespace
+provide_namespace restricted
 lock k8s-deploy
 instance=$(date -u +%Y%m%d-%H%M%S)-$$
 render "$instance" "$image"
@@ -74,7 +74,8 @@ destroy
 
 doing="applying"
 still_locked
-step "configuration and services"
+step "certificates, configuration and services"
+[ -n "$brought" ] || apply_secrets
 for file in "$rendered"/*.yaml; do
   case ${file##*/} in statefulset-* | gateway.yaml) ;; *) change apply -f "$file" ;; esac
 done
@@ -86,6 +87,7 @@ change apply -f "$rendered/statefulset-etcd.yaml"
 doing="waiting for etcd"
 etcd_count=$(sed -n 's/^  replicas: \([0-9]*\).*/\1/p' "$rendered/statefulset-etcd.yaml")
 await_set etcd-cluster "$etcd_count" $((60 * etcd_count))
+confine_etcd "$(config_of "$rendered/configmap.yaml" | sed -n 's/^SANDSTORE_ETCD_PREFIX=//p')" etcdctl_in_pod
 
 step "nodes: $image"
 still_locked
@@ -100,8 +102,11 @@ ask phases get pvc -l "$OURS,component=node" -o 'jsonpath={.items[*].status.phas
 kube get pods,pvc -l "$OURS" -o wide || true # for people only
 doing="trying it from outside"
 find_endpoint "$DEPLOY_TIMEOUT"
+fetch_client
 if has_load_balancer; then await_load_balancer; fi
 ENDPOINT=$target "$flows/smoke.sh" || { state=failed && exit 1; }
 [ -z "$S3" ] || deploy_gateway
 say "Sand Store runs at $target"
+say "an admin's certificate: SANDSTORE_CERTS=$SANDSTORE_CERTS"
+say "try: SANDSTORE_CERTS='$SANDSTORE_CERTS' bin/sandstore ls / --target $target"
 state=deployed

@@ -39,7 +39,7 @@ check_choices() {
   if has_load_balancer; then
     [[ $CLIENTS =~ ^$range(,$range)*$ ]] ||
       die "CLIENTS must say which addresses may reach the load balancer, not '$CLIENTS'" \
-        "whoever reaches it may read and change everything" "name this computer too: CLIENTS=203.0.113.7/32,10.0.0.0/8"
+        "name this computer too: CLIENTS=203.0.113.7/32,10.0.0.0/8"
   elif [ -n "$CLIENTS" ]; then
     die "CLIENTS would keep nobody out: environment '$ENVIRONMENT' has no load balancer" "leave it out, and use the machine's firewall"
   fi

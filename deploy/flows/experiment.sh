@@ -17,7 +17,7 @@ for PROFILE; do
 done
 require_context
 require_ssd_node
-provide_namespace
+provide_namespace privileged
 lock experiment
 ask answer get pods -l $EXPERIMENT -o name
 [ -z "$answer" ] || die "another experiment is at work in namespace $NAMESPACE, or was killed there" \

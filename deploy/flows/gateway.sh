@@ -65,7 +65,7 @@ update_gateway() {
   ask there get deployment -l "$OURS,component=s3" -o name
   [ -n "$there" ] || return 0
   still_locked
-  change set image deployment/sandstore-s3 "s3=$1"
+  change set image deployment/sandstore-s3 "*=$1"
   await_gateway "$POD_TIMEOUT"
   say "the gateway for S3 runs it, too"
 }

@@ -17,7 +17,7 @@ now() { date +%s; }
 
 # --- How a flow ends ---
 # Every flow that changes the cluster ends with one line 'state: ...':
-#   deployed, destroyed, updated, rolled-back   it did what it is for
+#   deployed, destroyed, updated, rolled-back, certified   it did what it is for
 #   refused      something was missing or wrong; nothing was changed
 #   halted       an update stopped at a pod that does not work; the others were left alone
 #   failed       it changed something and could not go on; the words before say what to do
@@ -99,6 +99,11 @@ require_number() { # VARIABLE LEAST MOST MEANING
   local value=${!1:-}
   [[ $value =~ ^[1-9][0-9]{0,8}$ && $value -ge $2 && $value -le $3 ]] ||
     die "$1 must be a number from $2 to $3, not '$value'" "it is $4"
+}
+
+refuse_insecure() {
+  [ "${INSECURE:-0}" = 0 ] || die "INSECURE is for 'make up' alone: these nodes can be reached from other computers" \
+    "leave it out: certificates are made for you"
 }
 
 require_registry() {

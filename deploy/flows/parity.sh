@@ -67,6 +67,7 @@ for ((round = 1; round <= ROUNDS; round++)); do
   step "round $round of $ROUNDS: Docker Compose"
   "$flows/compose-up.sh" >"$out/compose.log" 2>&1 || die "Compose did not come up" "see: $out/compose.log"
   export SANDSTORE_IMAGE=$image
+  fetch_compose_client
   primary_behind_published_port
   # By the machine's own address, as for the NodePort: at 127.0.0.1 Docker puts a proxy between.
   measure compose "${machine%:*}:$COMPOSE_PORT" "$PHASES"
@@ -75,6 +76,7 @@ for ((round = 1; round <= ROUNDS; round++)); do
   step "round $round of $ROUNDS: Kubernetes, through the NodePort"
   "$flows/deploy.sh" >"$out/k8s.log" 2>&1 || die "the deploy failed" "see: $out/k8s.log"
   find_endpoint
+  fetch_client
   measure kubernetes "$target" "$PHASES"
   ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP}{"\n"}{end}'
   # shellcheck disable=SC2154 # ask has set it

@@ -12,8 +12,18 @@ preflight() {
   for file in "$rendered"/*.yaml; do dry_run "$file"; done
   dry_run_pods statefulset-etcd
   dry_run_pods statefulset-sandstore
+  prepare_secrets
   require_quota
   try_pull
+}
+
+prepare_secrets() {
+  : >"$scratch/secrets.yaml"
+  find_brought
+  [ -z "$brought" ] || { say "the certificates are yours:$brought" && return 0; }
+  make_authorities
+  render_secrets "$instance"
+  dry_run "$scratch/secrets.yaml"
 }
 
 require_architecture() {
@@ -104,7 +114,7 @@ require_quota() {
   ask claims get pvc -l "$OURS" -o 'jsonpath={range .items[*]}claim|{.spec.resources.requests.storage}{"\n"}{end}'
   ask wanted create --dry-run=client -f "$rendered" -o "jsonpath=wanted|{.spec.replicas}|{$of.requests.cpu}|{$of.requests.memory}|{$of.limits.cpu}|{$of.limits.memory}|{.spec.volumeClaimTemplates[*].spec.resources.requests.storage}{\"\\n\"}"
   find_ours "$kinds"
-  short=$({ printf '%s\n' "$pods" "$claims" "$wanted" && printf '%s\n' "$ours" | sed 's/^/object|/' && cat "$rendered"/*.yaml && printf 'quota|%s\n' "$quotas" | sed 's/^\([^q]\)/quota|\1/'; } | awk '
+  short=$({ printf '%s\n' "$pods" "$claims" "$wanted" && printf '%s\n' "$ours" | sed 's/^/object|/' && cat "$rendered"/*.yaml "$scratch/secrets.yaml" && printf 'quota|%s\n' "$quotas" | sed 's/^\([^q]\)/quota|\1/'; } | awk '
     function quantity(text,  number, unit) {
       number = text + 0
       unit = text
@@ -121,7 +131,7 @@ require_quota() {
     }
     function object(sum, kind, group) { # service, .apps
       sum["count/" kind "s" group]++
-      if (kind == "service" || kind == "configmap") sum[kind "s"]++
+      if (kind == "service" || kind == "configmap" || kind == "secret") sum[kind "s"]++
     }
     BEGIN {
       factor["m"] = 0.001; factor["k"] = 1000; factor["M"] = 1e6; factor["G"] = 1e9; factor["T"] = 1e12

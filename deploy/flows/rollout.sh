@@ -44,6 +44,13 @@ require_running() {
     "run: $kube_words scale statefulset sandstore --replicas=$node_count"
 }
 
+require_certificates() {
+  ask answer get configmap "$set_config" -o 'jsonpath={.data.SANDSTORE_CERTS}'
+  [ -n "$answer" ] || die "this cluster was deployed without certificates, and nodes with and without do not talk to each other" \
+    "so its pods cannot get them one at a time. Save its files (sandstore backup --help)," \
+    "run: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes), and restore them"
+}
+
 require_spare_node() {
   [ "$node_count" -ge 3 ] || [ "${ALLOW_DOWNTIME:-}" = 1 ] ||
     die "with REPLICAS=$node_count no node can be spared: clients may have to wait while one is replaced" \

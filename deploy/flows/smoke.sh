@@ -4,6 +4,7 @@ source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 require_context
 find_endpoint
+fetch_client
 step "smoke test from here through $target"
 bin/sandstore smoke --target "$target" || die "the smoke test failed at $target" \
   "if the address is wrong from here, set ENDPOINT=host:port" "see also: make k8s-status, make k8s-logs"

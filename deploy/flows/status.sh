@@ -8,6 +8,7 @@ see_set
 code=69
 if [ -n "$set_name" ]; then
   find_endpoint
+  fetch_client
   code=0
   bin/sandstore status --target "$target" --timeout 10 || code=$?
 fi
@@ -18,6 +19,10 @@ if [ -n "$set_name" ]; then
   say "deployed   NAMESPACE=$NAMESPACE $set_choices"
   say "image      $set_image"
   say "ConfigMap  $set_config"
+  say "client     SANDSTORE_CERTS=$SANDSTORE_CERTS"
+  if call get namespace "$NAMESPACE" -o 'jsonpath={.metadata.labels.pod-security\.kubernetes\.io/enforce}'; then
+    say "security   Pod Security of the namespace: ${answer:-no label; the pods would pass restricted}"
+  fi
   say "before     ${set_previous:-none to roll back to}"
   say "revisions  current $set_current, update $set_update$([ "$set_current" = "$set_update" ] || printf ': a rollout is half-way')"
   say "partition  $set_partition$([ "$set_partition" = 0 ] || printf ': no pod below it is replaced')"

@@ -18,7 +18,7 @@ why_fixed() {
   DATA_DIR) say "the data lies there" ;;
   NODES | MEMBERS | DISCOVERY | SERVICE | ADDRESS) say "the members were counted and named by it" ;;
   ETCD | ETCD_PREFIX) say "what etcd knows of this cluster lies there" ;;
-  CERTS) say "nodes with and without certificates do not talk to each other" ;;
+  CERTS | ETCD_CERTS) say "the Secrets are mounted there" ;;
   LISTEN | HTTP | POD_LABEL) say "the Services and probes rely on it" ;;
   MEMORY_MB | BUFFERS) say "the pods' memory was laid out for it" ;;
   esac
@@ -123,12 +123,14 @@ ask running get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.S
 # shellcheck disable=SC2154 # ask has set it
 [ "$running" = "$profile" ] || die "profile '$running' runs, not '$profile': data of one is nothing to the other" \
   "update what runs: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes)"
+require_certificates
 recall_environment
 require_spare_node
 require_same_manifests
 compare_configuration
 require_all_steady 20
 find_endpoint
+fetch_client
 require_primary
 
 doing="building"

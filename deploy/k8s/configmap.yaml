@@ -8,7 +8,7 @@ metadata:
 data:
   SANDSTORE_LISTEN: 0.0.0.0:9070
   SANDSTORE_DATA_DIR: /data/sandstore
-  SANDSTORE_CERTS: ""
+  SANDSTORE_CERTS: /certs
   SANDSTORE_PROFILE: raft
   SANDSTORE_PROFILE_PARTS: ""
   SANDSTORE_DISCOVERY: dns
@@ -17,7 +17,8 @@ data:
   SANDSTORE_SERVICE: sandstore-headless
   SANDSTORE_ADDRESS: ""
   SANDSTORE_CLIENT_ADDRESS: ""
-  SANDSTORE_ETCD: http://etcd-cluster:2379
+  SANDSTORE_ETCD: https://etcd-cluster:2379
+  SANDSTORE_ETCD_CERTS: /etcd-certs
   SANDSTORE_ETCD_PREFIX: /sandstore
   SANDSTORE_HTTP: 0.0.0.0:9080
   SANDSTORE_POD_LABEL: sandstore.io/entry

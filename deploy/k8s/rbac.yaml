@@ -1,4 +1,4 @@
-# A node may change the three pods' labels, and nothing else in the cluster.
+# A node may patch the three pods, for their labels, and nothing else in the cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -25,3 +25,42 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: sandstore}
 subjects:
   - {kind: ServiceAccount, name: sandstore, namespace: default}
+---
+# Who may reach the nodes, where the network plug-in enforces it. A pod's own machine always may: so do probes, and
+# an API server that runs there.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: sandstore
+  labels: {app: sandstore, sandstore.io/instance: by-hand}
+spec:
+  podSelector:
+    matchLabels: {app: sandstore, component: node}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 9070}]
+      from:
+        - podSelector: {matchLabels: {app: sandstore, component: node}}
+        - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/client: "true"}}}
+        # Who comes by the NodePort. Most plug-ins count pods in, until you narrow it to your clients' network.
+        - ipBlock: {cidr: 0.0.0.0/0}
+    - ports: [{port: 9080}]
+      from:
+        - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/monitor: "true"}}}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: etcd-cluster
+  labels: {app: sandstore, sandstore.io/instance: by-hand}
+spec:
+  podSelector:
+    matchLabels: {app: sandstore, component: etcd}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 2379}]
+      from:
+        - podSelector: {matchLabels: {app: sandstore, component: node}}
+    - ports: [{port: 2380}]
+      from:
+        - podSelector: {matchLabels: {app: sandstore, component: etcd}}

@@ -41,15 +41,29 @@ spec:
             - etcd
             - --name=etcd-cluster-0
             - --data-dir=/data/etcd
-            - --listen-client-urls=http://0.0.0.0:2379
-            - --advertise-client-urls=http://etcd-cluster-0.etcd-cluster:2379
+            - --listen-client-urls=https://0.0.0.0:2379
+            - --advertise-client-urls=https://etcd-cluster-0.etcd-cluster:2379
             - --listen-peer-urls=http://127.0.0.1:2380
+            - --cert-file=/certs/tls.crt
+            - --key-file=/certs/tls.key
+            - --trusted-ca-file=/certs/ca.crt
+            - --client-cert-auth
+            - --enable-grpc-gateway=false
+            - --listen-metrics-urls=http://0.0.0.0:2381
             - --auto-compaction-mode=periodic
             - --auto-compaction-retention=1h
+          # etcdctl in this container is etcd's root: that is the CN of the server's own certificate.
+          env:
+            - {name: ETCDCTL_ENDPOINTS, value: "https://localhost:2379"}
+            - {name: ETCDCTL_CERT, value: /certs/tls.crt}
+            - {name: ETCDCTL_KEY, value: /certs/tls.key}
+            - {name: ETCDCTL_CACERT, value: /certs/ca.crt}
+            - {name: ETCDCTL_DIAL_TIMEOUT, value: 10s}
           ports:
             - {name: client, containerPort: 2379}
+            - {name: health, containerPort: 2381}
           readinessProbe:
-            httpGet: {path: /health, port: client}
+            httpGet: {path: /health, port: health}
             periodSeconds: 2
             timeoutSeconds: 2
           resources:
@@ -61,6 +75,10 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: certs, mountPath: /certs, readOnly: true}
+      volumes:
+        - name: certs
+          secret: {secretName: etcd-cluster-tls, defaultMode: 288} # 0440
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -22,7 +22,7 @@ spec:
     matchLabels: {app: sandstore, sandstore.io/instance: by-hand, component: s3}
   template:
     metadata:
-      labels: {app: sandstore, sandstore.io/instance: by-hand, component: s3}
+      labels: {app: sandstore, sandstore.io/instance: by-hand, component: s3, sandstore.io/client: "true"}
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9000"
@@ -38,17 +38,31 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       tolerations:
         - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
+      # The gateway wants a file for its owner's eyes only, and a Secret's are root's. An environment gets dumped.
+      initContainers:
+        - name: keys
+          image: sandstore-node:raft-latest
+          command: [install, --mode=600, /keys/keys, /tmp/keys]
+          resources:
+            requests: {cpu: 100m, memory: 640Mi}
+            limits: {cpu: "2", memory: 640Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            - {name: keys, mountPath: /keys, readOnly: true}
       containers:
         - name: s3
           image: sandstore-node:raft-latest
           args:
             - s3
             - --listen=0.0.0.0:9000
+            - --keys=/tmp/keys
             - --target=sandstore-0.sandstore-headless:9070,sandstore-1.sandstore-headless:9070,sandstore-2.sandstore-headless:9070
           env:
-            - name: SANDSTORE_S3_KEYS
-              valueFrom:
-                secretKeyRef: {name: sandstore-s3, key: keys}
+            - {name: SANDSTORE_CERTS, value: /certs}
           ports:
             - {name: s3, containerPort: 9000}
           livenessProbe:
@@ -72,6 +86,11 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
+            - {name: certs, mountPath: /certs, readOnly: true}
       volumes:
+        - name: certs
+          secret: {secretName: sandstore-client-tls}
+        - name: keys
+          secret: {secretName: sandstore-s3}
         - name: tmp
           emptyDir: {sizeLimit: 64Mi}

@@ -2,4 +2,4 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [base.yaml, budgets.yaml]
-patchesStrategicMerge: [nodes.yaml, etcd.yaml, load-balancer.yaml]
+patchesStrategicMerge: [nodes.yaml, etcd.yaml, load-balancer.yaml, network.yaml]

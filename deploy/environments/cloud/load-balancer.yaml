@@ -4,5 +4,5 @@ metadata:
   name: sandstore-client
 spec:
   type: LoadBalancer
-  # Whoever reaches this port may do anything. The deploy fills in who may.
+  # The deploy fills in who may reach this port.
   loadBalancerSourceRanges: [CLIENTS]

@@ -639,14 +639,14 @@ class BadDayTest {
             "services.nodeports", "1",
             "count/statefulsets.apps", "2",
             "count/pods", "4",
-            "secrets", "1");
+            "replicationcontrollers", "1");
     Map<String, Object> used =
         object(
             "services", "4",
             "services.nodeports", "1",
             "count/statefulsets.apps", "2",
             "count/pods", "4",
-            "secrets", "3");
+            "replicationcontrollers", "3");
     cluster.put(
         "resourcequota", "default", "few", object("status", object("hard", hard, "used", used)));
     in(here.flow("deploy"), "deployed");
@@ -656,6 +656,9 @@ class BadDayTest {
     hard.put("services", "4");
     hard.put("count/statefulsets.apps", "1");
     refusedBeforeAnythingIsDeleted("statefulsets.apps is at most 1; 0 are used by others");
+    hard.put("secrets", "7");
+    used.put("secrets", "8");
+    refusedBeforeAnythingIsDeleted("secrets is at most 7; 1 are used by others");
   }
 
   @Test

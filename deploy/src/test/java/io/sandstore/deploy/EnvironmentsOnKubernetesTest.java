@@ -101,7 +101,8 @@ class EnvironmentsOnKubernetesTest {
       }
     }
 
-    private String underLoad(String endpoint) throws Exception {
+    private String underLoad(String address) throws Exception {
+      Load.Endpoint endpoint = new Load.Endpoint(shell, address);
       try (Load load = new Load(endpoint, "/" + namespace, PAUSE);
           SandstoreClient client = Load.connect(endpoint)) {
         load.awaitMore(20, MINUTES);
@@ -135,7 +136,7 @@ class EnvironmentsOnKubernetesTest {
       }
     }
 
-    private void killPrimary(String endpoint) throws Exception {
+    private void killPrimary(Load.Endpoint endpoint) throws Exception {
       String primary = Load.primary(endpoint);
       shell.kubectl("delete", "pod", primary, "--grace-period=0", "--force", "--wait=false");
       Shell.await(

@@ -82,7 +82,7 @@ class EnvironmentsTest {
               .containsAnyOf("no deploy made", "label it");
           List<Map<String, Object>> manifests =
               SimulatedKubectl.manifests(here.repository.resolve("target/k8s/rendered/default"));
-          assertThat(manifests).hasSize(environment.equals(CLOUD) ? 11 : 10);
+          assertThat(manifests).hasSize(environment.equals(CLOUD) ? 13 : 12);
           Map<String, String> node = new TreeMap<>(Map.of("SANDSTORE_NAME", "sandstore-0"));
           for (Map<String, Object> manifest : manifests) {
             assertThat(ManifestsTest.unknownFields(models, manifest)).as(variables).isEmpty();
@@ -108,6 +108,7 @@ class EnvironmentsTest {
     assertThat(ofNodes(CONTAINER + ".env")).contains("-Xmx100m", "SANDSTORE_NAME");
     assertThat(ofNodes(CONTAINER + ".startupProbe")).contains("/livez");
     assertThat(field("persistentvolumeclaim", "data-sandstore-3", ".spec")).contains("7Gi");
+    assertThat(ofNodes(POD + ".volumes")).contains("sandstore-3-tls", "sandstore-3/key.pem");
     assertThat(field("role", "sandstore", ".rules")).contains("sandstore-3");
     assertThat(field("deployment", "sandstore-s3", CONTAINER))
         .contains(",sandstore-3.sandstore-headless:9070");
@@ -170,6 +171,7 @@ class EnvironmentsTest {
     here.broken.add("sandstore smoke");
     assertThat(run("deploy", "ENVIRONMENT=edge NAMESPACE=second", "failed"))
         .contains("namespace/second created", "make k8s-status NAMESPACE=second");
+    assertThat(cluster.all("namespace").toList().toString()).contains("enforce=restricted");
     assertThat(field("rolebinding", "sandstore", ".subjects[0].namespace")).isEqualTo("second");
     assertThat(field("service", "sandstore-client", ".spec")).doesNotContain("nodePort");
     assertThat(here.kubectlCalls())

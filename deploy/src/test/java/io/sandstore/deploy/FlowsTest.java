@@ -29,6 +29,7 @@ class FlowsTest {
           "k8s-deploy",
           "k8s-update",
           "k8s-rollback",
+          "k8s-certs",
           "k8s-logs",
           "k8s-logs-crash",
           "k8s-status",
@@ -278,6 +279,47 @@ class FlowsTest {
     here.byHand(
         "patch", "statefulset", "sandstore", "--type=merge", "-p", "{\"spec\":{\"replicas\":0}}");
     refused(run("update", Map.of()), "has 0 replicas");
+  }
+
+  @Test
+  void thereIsNoWayWithoutCertificates() throws Exception {
+    here.deployed();
+    for (String flow : List.of("deploy", "update")) {
+      refused(run(flow, Map.of("INSECURE", "1")), "INSECURE is for 'make up' alone");
+    }
+    SimulatedCluster.map(here.cluster.get("configmap", "sandstore-config").orElseThrow(), "data")
+        .put("SANDSTORE_CERTS", "");
+    for (String flow : List.of("update", "certs")) {
+      refused(run(flow, Map.of()), "deployed without certificates");
+    }
+  }
+
+  @Test
+  void certificatesAreKeptByTheClusterAndGoWithIt() throws Exception {
+    here.deployed();
+    assertThat(here.make("k8s-certs", "DO=create --client ann").state()).isEqualTo("certified");
+    Path clients = here.repository.resolve("target/k8s/certs/minikube-laptop/default");
+    Files.move(clients, directory.resolve("of another checkout"));
+    assertThat(run("certs", Map.of()).state()).isEqualTo("certified");
+    assertThat(here.calls).noneMatch(call -> call.startsWith("sandstore certs"));
+    assertThat(clients.resolve("ann/key.pem")).hasContent("key.pem of ann");
+    assertThat(clients.resolve("client/key.pem")).hasContent("key.pem of client");
+    assertThat(run("destroy", Map.of()).state()).isEqualTo("destroyed");
+    assertThat(here.cluster.all("secret")).isEmpty();
+    assertThat(clients).doesNotExist();
+  }
+
+  @Test
+  void secretsOfAnotherAuthorityAreUsedIfTheyAreAllThere() throws Exception {
+    for (String name : List.of("0", "1", "2", "client", "etcd")) {
+      here.cluster.put(
+          "secret", "default", "sandstore-" + name + "-tls", SimulatedCluster.object());
+    }
+    refused(run("deploy", Map.of()), "add: etcd-cluster-tls");
+    here.cluster.put("secret", "default", "etcd-cluster-tls", SimulatedCluster.object());
+    assertThat(run("deploy", Map.of()).state()).isEqualTo("deployed");
+    assertThat(here.cluster.all("secret")).hasSize(6);
+    assertThat(here.cluster.history).noneMatch(event -> event.contains("secret/"));
   }
 
   @Test

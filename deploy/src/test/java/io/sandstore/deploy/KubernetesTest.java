@@ -2,6 +2,7 @@ package io.sandstore.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.namespace.FeatureLevel;
@@ -9,9 +10,11 @@ import io.sandstore.wire.ClusterStatus;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -54,7 +57,7 @@ class KubernetesTest {
 
   private final Shell here = new Shell(ManifestsTest.ROOT, Map.of());
   @TempDir static Path temporary;
-  private String endpoint;
+  private Load.Endpoint endpoint;
 
   @BeforeAll
   void buildAndPush() throws Exception {
@@ -64,7 +67,7 @@ class KubernetesTest {
         .as("kubectl label node <node> sandstore.io/storage=ssd")
         .isNotEmpty();
     String given = System.getenv().getOrDefault("ENDPOINT", "");
-    endpoint = given.isEmpty() ? here.machine() + ":30080" : given;
+    endpoint = new Load.Endpoint(here, given.isEmpty() ? here.machine() + ":30080" : given);
   }
 
   @AfterAll
@@ -224,6 +227,43 @@ class KubernetesTest {
     }
   }
 
+  // --- Locks ---
+
+  @Test
+  @Order(8)
+  void aStrangerIsRefusedAndANodeMayDoNoMoreThanItNeeds() throws Exception {
+    here.with("SANDSTORE_CERTS", "")
+        .run(MINUTES, List.of("bin/sandstore", "ls", "/", "--target", endpoint.address()))
+        .fails("SANDSTORE_CERTS");
+    assertThat(here.kubectl("exec", "etcd-cluster-0", "--", "etcdctl", "role", "get", "sandstore"))
+        .contains("(prefix /sandstore/)");
+    assertThat(rightsBeyondAnybodys("default"))
+        .containsExactlyInAnyOrderElementsOf(
+            PODS.stream().map(pod -> "pods [] [" + pod + "] [patch]").toList());
+    assertThat(rightsBeyondAnybodys("kube-system")).isEmpty();
+  }
+
+  private List<String> rightsBeyondAnybodys(String namespace) throws Exception {
+    List<String> anybodys = rights("nobody", namespace);
+    return rights("sandstore", namespace).stream().filter(r -> !anybodys.contains(r)).toList();
+  }
+
+  private List<String> rights(String account, String namespace) throws Exception {
+    return here.with("NAMESPACE", namespace)
+        .kubectl("auth", "can-i", "--list", "--as=system:serviceaccount:default:" + account)
+        .replaceAll(" +", " ")
+        .lines()
+        .toList();
+  }
+
+  @Test
+  @Order(9)
+  void theImageSaysWhatItIsMadeOf() throws Exception {
+    String bill = here.kubectl("exec", "sandstore-0", "--", "cat", "/opt/sbom.cdx.json");
+    assertThat(String.join(" ", new ObjectMapper().readTree(bill).findValuesAsText("purl")))
+        .contains("pkg:maven/io.grpc/grpc-api@", "/sandstore-node@", "/openjdk@25", "/libc6@");
+  }
+
   // --- Faults ---
 
   @Test
@@ -233,8 +273,14 @@ class KubernetesTest {
     String address = here.field("pod/" + pod, "{.status.podIP}");
     try (Load load = new Load(endpoint, "/deleted-pod")) {
       load.awaitMore(20, MINUTES);
+      // It comes back with a new certificate; the others take theirs as they run.
+      here.make("k8s-certs", "DO=rotate").succeeds();
       here.kubectl("delete", "pod", pod, "--wait=true");
       Shell.await(pod + " is back", MINUTES, () -> here.ready(pod));
+      Shell.await(
+          "new certificates",
+          MINUTES,
+          () -> here.kubectl("logs", "sandstore-0").contains("new certificates in"));
       load.awaitMore(20, MINUTES);
       load.verify();
     }
@@ -331,7 +377,7 @@ class KubernetesTest {
           }
           Thread.sleep(100);
         }
-      } catch (java.io.IOException | InterruptedException e) {
+      } catch (Exception e) {
         least.set(-1);
       }
     }
@@ -413,6 +459,7 @@ class KubernetesTest {
           () -> here.tryKubectl("logs", "sandstore-2", "--previous").code() == 0);
       assertThat(here.make("k8s-logs-crash", "POD=sandstore-2").succeeds().output())
           .contains("IllegalStateException: planted by the test", "NodeCommand.run");
+      assertNoSecretIn(here.make("k8s-logs-crash", "POD=sandstore-2").output());
 
       here.make("k8s-update").fails("is not Ready", "k8s-rollback");
 
@@ -538,7 +585,7 @@ class KubernetesTest {
     assertThat(
             here.kubectl(
                 "get",
-                "all,pvc,configmaps,roles,rolebindings,serviceaccounts,storageclasses",
+                "all,pvc,secrets,networkpolicies,configmaps,roles,rolebindings,serviceaccounts,storageclasses",
                 "-l",
                 "app=sandstore",
                 "-o",
@@ -556,6 +603,7 @@ class KubernetesTest {
     for (String file : List.of("configmap", "storageclass", "rbac", "service-headless")) {
       here.kubectl("apply", "-f", "deploy/k8s/" + file + ".yaml");
     }
+    here.make("k8s-certs").succeeds();
     String image = Files.readString(ManifestsTest.ROOT.resolve("target/k8s/raft.image")).strip();
     Path manifest = temporary.resolve("sandstore.yaml");
     Files.writeString(
@@ -579,7 +627,7 @@ class KubernetesTest {
   @Test
   @Order(32)
   void tooLargeRequestsStayPendingAndAreExplained() throws Exception {
-    Shell greedy = here.copyTo(temporary.resolve("greedy")).with("DEPLOY_TIMEOUT", "30");
+    Shell greedy = here.copyTo(temporary.resolve("greedy")).with("DEPLOY_TIMEOUT", "15");
     greedy.edit(
         "deploy/k8s/statefulset-sandstore.yaml",
         "requests: {cpu: 250m, memory: 640Mi}\n            limits: {cpu: \"2\", memory: 640Mi}",
@@ -608,7 +656,7 @@ class KubernetesTest {
   void whatComesInAsAnObjectIsAFile() throws Exception {
     Path keys = ManifestsTest.ROOT.resolve("target/k8s/s3.keys");
     String[] key = Files.readString(keys).strip().split(" ", 2);
-    String address = "http://" + endpoint.replaceFirst(":.*", ":30900");
+    String address = "http://" + endpoint.address().replaceFirst(":.*", ":30900");
     try (S3Client s3 =
             S3Client.builder()
                 .endpointOverride(URI.create(address))
@@ -624,6 +672,29 @@ class KubernetesTest {
       assertThat(client.stat("/photos/a/b").size()).isEqualTo(4);
       assertThat(s3.getObjectAsBytes(b -> b.bucket("photos").key("a/b")).asUtf8String())
           .isEqualTo("sand");
+    }
+    StringBuilder shown = new StringBuilder(here.make("k8s-status").succeeds().output());
+    shown.append(here.kubectl("get", "all,configmaps,events", "-o", "yaml"));
+    shown.append(here.kubectl("get", "secrets", "-o", "jsonpath={.items[*].metadata}"));
+    for (String pod : List.of("sandstore-0", "deployment/sandstore-s3")) {
+      shown.append(here.kubectl("exec", pod, "--", "printenv"));
+    }
+    shown.append(here.kubectl("logs", "-l", "app=sandstore", "--all-containers", "--tail=-1"));
+    assertThat(shown).contains("SANDSTORE_CERTS=/certs", " serves at ").doesNotContain(key[1]);
+    assertNoSecretIn(shown.toString());
+  }
+
+  /** Neither as a Secret has them, nor as their files do. */
+  private void assertNoSecretIn(String shown) throws Exception {
+    String keys = "jsonpath={range .items[*]}{.data.tls\\.key}{.data.keys} {end}";
+    String[] secrets =
+        here.kubectl("get", "secrets", "-l", "app=sandstore", "-o", keys).split(" +", -1);
+    assertThat(secrets).hasSizeGreaterThanOrEqualTo(6);
+    for (String secret : secrets) {
+      String file = new String(Base64.getDecoder().decode(secret), StandardCharsets.UTF_8);
+      assertThat(shown)
+          .doesNotContain(secret)
+          .doesNotContain(file.lines().filter(line -> line.length() > 16).toList());
     }
   }
 }

@@ -6,6 +6,8 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Telemetry;
+import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
@@ -16,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 
@@ -30,6 +33,9 @@ final class Load implements AutoCloseable {
   /** Builds of images run beside: the load must leave them some of the machine. */
   private static final Duration PAUSE = Duration.ofMillis(40);
 
+  /** Where a cluster is reached, and who can fetch its certificates: each deploy makes others. */
+  record Endpoint(Shell shell, String address) {}
+
   private record Written(String path, long seed, int size) {}
 
   final List<IOException> errors = Collections.synchronizedList(new ArrayList<>());
@@ -40,11 +46,11 @@ final class Load implements AutoCloseable {
   private final Duration pause;
   private volatile boolean running = true;
 
-  Load(String endpoint, String directory) throws IOException {
+  Load(Endpoint endpoint, String directory) throws Exception {
     this(endpoint, directory, PAUSE);
   }
 
-  Load(String endpoint, String directory, Duration pause) throws IOException {
+  Load(Endpoint endpoint, String directory, Duration pause) throws Exception {
     this.pause = pause;
     client = connect(endpoint);
     client.mkdir(directory, 0755);
@@ -56,13 +62,15 @@ final class Load implements AutoCloseable {
     }
   }
 
-  static SandstoreClient connect(String endpoint) {
+  static SandstoreClient connect(Endpoint endpoint) throws Exception {
+    Certificates admin = new Certificates(endpoint.shell().secret("sandstore-client-tls"));
     return new SandstoreClient(
-        JvmHost.create(16), ClientConfig.of(endpoint).withTimeout(Duration.ofSeconds(60)));
+        JvmHost.create(16, Telemetry.NONE, Optional.of(admin)),
+        ClientConfig.of(endpoint.address()).withTimeout(Duration.ofSeconds(60)));
   }
 
   /** The node that calls itself so; empty if none does. */
-  static String primary(String endpoint) throws Exception {
+  static String primary(Endpoint endpoint) throws Exception {
     try (SandstoreClient client = connect(endpoint)) {
       return client.status().getNodesList().stream()
           .map(ClusterStatus.Entry::getStatus)

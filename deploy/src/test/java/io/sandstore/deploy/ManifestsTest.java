@@ -77,7 +77,8 @@ class ManifestsTest {
       throws Exception {
     String kind = (String) manifest.get("kind");
     String version = manifest.get("apiVersion").toString().replace('/', '.') + ".";
-    for (String part : List.of("", "apps.", "rbac.", "storage.", "policy.", version)) {
+    for (String part :
+        List.of("", "apps.", "rbac.", "storage.", "policy.", "networking.v1.", version)) {
       Class<?> type;
       try {
         type = models.loadClass("io.fabric8.kubernetes.api.model." + part + kind);
@@ -140,7 +141,9 @@ class ManifestsTest {
             "SANDSTORE_DATA_DIR",
             "SANDSTORE_DISCOVERY",
             "SANDSTORE_SERVICE",
+            "SANDSTORE_CERTS",
             "SANDSTORE_ETCD",
+            "SANDSTORE_ETCD_CERTS",
             "SANDSTORE_HTTP",
             "SANDSTORE_POD_LABEL",
             "SANDSTORE_DRAIN_MS");

@@ -2,6 +2,7 @@ package io.sandstore.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -68,6 +69,17 @@ record Shell(Path checkout, Map<String, String> environment) {
     return tryKubectl("get", object, "-o", "jsonpath=" + path).output.strip();
   }
 
+  /** A new directory with a Secret's files, as a pod would have them. */
+  Path secret(String name) throws Exception {
+    Path directory =
+        Files.createTempDirectory(Files.createDirectories(Path.of("target/secrets")), name);
+    String data = kubectl("get", "secret", name, "-o", "jsonpath={.data}");
+    for (var file : new ObjectMapper().readTree(data).properties()) {
+      Files.write(directory.resolve(file.getKey()), file.getValue().binaryValue());
+    }
+    return directory;
+  }
+
   boolean ready(String pod) throws Exception {
     return field("pod/" + pod, "{.status.conditions[?(@.type==\"Ready\")].status}").equals("True");
   }
@@ -86,7 +98,7 @@ record Shell(Path checkout, Map<String, String> environment) {
     return builder.start();
   }
 
-  private Result run(Duration limit, List<String> command) throws Exception {
+  Result run(Duration limit, List<String> command) throws Exception {
     Path output = Files.createTempFile("sandstore-e2e", ".out");
     try {
       Process process = start(command, output);

@@ -128,6 +128,7 @@ final class SimulatedKubectl {
         case "label" -> mark(line, "labels");
         case "rollout" -> undo(line);
         case "logs" -> logs(line);
+        case "exec" -> Answer.of("");
         case "describe" -> Answer.of("Name: " + line.words().getLast() + "\n");
         default -> new Answer(1, "", "error: unknown command " + arguments + "\n");
       };

@@ -395,11 +395,33 @@ final class StandIns implements AutoCloseable {
     if (verb.equals("profile")) {
       return profile(directory, arguments);
     }
+    if (verb.equals("certs")) {
+      return certs(arguments);
+    }
     if (broken.contains("sandstore")) {
       return new Answer(69, "", "sandstore: cannot reach 192.0.2.7:30080: Connect timed out\n");
     }
     boolean leads = cluster.quorum() && !broken.contains("sandstore " + verb);
     return new Answer(leads ? 0 : 69, "NODE ADDRESS ROLE READY\n", "");
+  }
+
+  /** Of {@code certs create DIR --node A,B --client C}, files that say whose they are. */
+  private static Answer certs(List<String> arguments) {
+    try {
+      for (int i = 3; i < arguments.size(); i++) {
+        if (List.of("--node", "--client").contains(arguments.get(i))) {
+          for (String name : arguments.get(i + 1).split(",", -1)) {
+            Path own = Files.createDirectories(Path.of(arguments.get(2), name));
+            for (String file : List.of("ca.pem", "cert.pem", "key.pem")) {
+              Files.writeString(own.resolve(file), file + " of " + name);
+            }
+          }
+        }
+      }
+      return Answer.of("");
+    } catch (IOException e) {
+      return new Answer(74, "", "sandstore: " + e + "\n");
+    }
   }
 
   /** As the command does: {@code profile env PROFILE}. */

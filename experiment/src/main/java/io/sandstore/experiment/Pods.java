@@ -1,6 +1,10 @@
 package io.sandstore.experiment;
 
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Telemetry;
+import io.sandstore.host.jvm.Certificates;
+import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
@@ -18,6 +22,7 @@ final class Pods implements Nodes {
 
   private static final List<String> NAMES = List.of("sandstore-0", "sandstore-1", "sandstore-2");
   private static final String RUNS_AT = "Sand Store runs at ";
+  private static final String CERTIFICATE = "an admin's certificate: SANDSTORE_CERTS=";
 
   /** The unit of times in /proc. */
   private static final Duration TICK = Duration.ofMillis(10);
@@ -39,6 +44,7 @@ final class Pods implements Nodes {
   private final Disk disk;
   private final Map<String, Long> processes = new LinkedHashMap<>();
   private String endpoint = "";
+  private String certificate = "";
   private boolean deployed;
   private boolean closed;
 
@@ -65,12 +71,8 @@ final class Pods implements Nodes {
     }
     deployed = true;
     String said = flows.run("deploy/flows/deploy.sh");
-    endpoint =
-        said.lines()
-            .filter(line -> line.startsWith(RUNS_AT))
-            .findFirst()
-            .orElseThrow(() -> new IOException("the deploy named no address: " + said))
-            .substring(RUNS_AT.length());
+    endpoint = after(RUNS_AT, said);
+    certificate = after(CERTIFICATE, said);
     for (String pod : NAMES) {
       if (!field(pod, ".spec.containers[0].image").equals(image)) {
         throw new IOException("another image was pushed since the experiment began with " + image);
@@ -84,13 +86,23 @@ final class Pods implements Nodes {
     System.out.println("  deployed at " + endpoint + ", the nodes' data is in " + disk.directory());
   }
 
+  private static String after(String words, String said) throws IOException {
+    return said.lines()
+        .filter(line -> line.startsWith(words))
+        .findFirst()
+        .orElseThrow(() -> new IOException("the deploy did not say '" + words + "': " + said))
+        .substring(words.length());
+  }
+
   private String field(String pod, String path) throws IOException {
     return kubectl.run("get", "pod", pod, "--output=jsonpath={" + path + "}");
   }
 
   @Override
   public SandstoreClient client() {
-    return SandstoreClient.connect(endpoint);
+    return new SandstoreClient(
+        JvmHost.create(16, Telemetry.NONE, Certificates.in(certificate)),
+        ClientConfig.of(endpoint));
   }
 
   /** Fails if a node was restarted, whose figures would be of no use. */

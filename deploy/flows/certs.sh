@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# Brings the clients' certificates to this checkout, and makes all where a cluster that was applied by hand has none.
+# DO: what 'sandstore certs' is to do to them first, without its directory. No pod is restarted.
+source "$(dirname "$0")/lib.sh"
+source "$flows/cluster.sh"
+source "$flows/rollout.sh"
+names_its_end=yes
+read -r verb options <<<"${DO:-}"
+
+change_authorities() {
+  local pod
+  # shellcheck disable=SC2086 # they are words
+  certs "$verb" "$authorities/store" $options
+  [ "$verb" != show ] || cat "$scratch/words"
+  # etcd reads a new certificate while it runs, but no new authority.
+  [ "$verb$options" != rotate ] || certs rotate "$authorities/etcd"
+  # Who was revoked and is needed gets a new one.
+  for pod in $(all_pods); do [ -d "$authorities/store/$pod" ] || certs create "$authorities/store" --node "$pod"; done
+  [ -d "$authorities/store/client" ] || certs create "$authorities/store" --client client
+}
+
+keep_authorities() {
+  local archive
+  ask archive get secret $AUTHORITIES --ignore-not-found -o 'jsonpath={.data.archive}'
+  if [ -n "$archive" ]; then
+    mkdir "$authorities"
+    printf '%s\n' "$archive" | base64 --decode | tar -xzf - -C "$authorities"
+  else
+    ask answer get secret sandstore-0-tls --ignore-not-found -o name
+    [ -z "$answer" ] || die "the Secret $AUTHORITIES is gone, and the nodes believe in no other authority" \
+      "bring it back; or: make k8s-deploy (it wipes)"
+    make_authorities
+  fi
+  [ -z "$verb" ] || change_authorities
+  render_secrets "${set_instance:-by-hand}"
+  still_locked
+  apply_secrets
+  [ "${verb:-show}" = show ] || say "the kubelets bring the files to the pods within about two minutes: wait so long before a next step"
+}
+
+require_context
+lock k8s-certs
+see_set
+ask prefix get configmap "${set_config:=sandstore-config}" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_ETCD_PREFIX}'
+[ -n "$prefix" ] || not_running
+require_certificates
+find_brought
+if [ -z "$brought" ]; then
+  keep_authorities
+elif [ -n "$verb" ]; then
+  die "the certificates are not of this flow's making: ask whoever makes$brought"
+fi
+
+# An etcd that was applied by hand, or has lost its disk, knows no users.
+ask answer get pod etcd-cluster-0 --ignore-not-found -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}'
+if [ "$answer" = True ]; then
+  confine_etcd "$prefix" etcdctl_in_pod
+else
+  say "etcd is not ready: if it is new, run 'make k8s-certs$where' when it is, to keep the nodes below $prefix/"
+fi
+
+fetch_client
+for own in "$authorities"/store/*/; do
+  name=$(basename "$own")
+  case " $(all_pods)client * " in *" $name "*) continue ;; esac
+  cp -R "${own%/}" "$clients"
+  say "the certificate of $name: $clients/$name"
+done
+say "an admin's certificate: SANDSTORE_CERTS=$SANDSTORE_CERTS"
+state=certified

@@ -1,0 +1,86 @@
+# Certificates as Secrets in cert-manager's layout, one for each holder (decision 51). The cluster keeps them, and
+# not a checkout: a flow fetches what it needs. Sourced by cluster.sh.
+# shellcheck shell=bash
+source "$flows/etcd.sh"
+AUTHORITIES=sandstore-authorities
+authorities=$scratch/authorities # store/ and etcd/, as 'sandstore certs' makes them
+brought=                         # not empty: somebody else makes the Secrets
+clients=$PWD/target/k8s/certs/${KUBE_CONTEXT//[^A-Za-z0-9_-]/_}/$NAMESPACE
+
+# As SECRET=DIRECTORY words.
+holders() {
+  local pod
+  for pod in $(all_pods); do say "$pod-tls=store/$pod"; done
+  say sandstore-client-tls=store/client sandstore-etcd-tls=etcd/sandstore etcd-cluster-tls=etcd/root
+}
+
+# Sets brought. Secrets of our names without our mark are another authority's, and it has to make them all.
+find_brought() {
+  local names each lacking=''
+  ask names get secret -l "!$MARK" -o 'jsonpath={.items[*].metadata.name}'
+  for each in $(holders); do
+    each=${each%=*}
+    if [[ " $names " = *" $each "* ]]; then brought="$brought $each"; else lacking="$lacking $each"; fi
+  done
+  [ -z "$brought" ] || [ -z "$lacking" ] || die "there are Secrets with the names of Sand Store that no deploy made:$brought" \
+    "remove them; or, if they are your own certificates, add:$lacking" "see docs/kubernetes.md, Certificates"
+}
+
+certs() { bin/sandstore certs "$@" >"$scratch/words" 2>&1 || die "sandstore certs $1 failed" "$(cat "$scratch/words")"; }
+
+make_authorities() {
+  local pods
+  pods=$(all_pods)
+  pods=${pods% }
+  certs create "$authorities/store" --node "${pods// /,}" --client client
+  certs create "$authorities/etcd" --client root,sandstore \
+    --host localhost,etcd-cluster,etcd-cluster-0.etcd-cluster,etcd-cluster-1.etcd-cluster,etcd-cluster-2.etcd-cluster
+}
+
+# secret NAME INSTANCE KEY=FILE...: a manifest, with those of the files that are there.
+secret() {
+  local each text
+  printf '%s\n' --- 'apiVersion: v1' 'kind: Secret' 'metadata:' "  name: $1" "  labels: {app: sandstore, $MARK: \"$2\"}" 'data:'
+  for each in "${@:3}"; do
+    [ -f "${each#*=}" ] || continue
+    text=$(base64 <"${each#*=}")
+    printf '  %s: "' "${each%%=*}"
+    # shellcheck disable=SC2086 # its lines are joined
+    printf '%s' $text '"' $'\n'
+  done
+}
+
+# render_secrets INSTANCE: never among the rendered manifests, which stay on the disk. The authorities come first:
+# from them the others can be written again.
+render_secrets() {
+  local each own
+  tar -czf "$authorities.tgz" -C "$authorities" store etcd
+  {
+    secret $AUTHORITIES "$1" "archive=$authorities.tgz"
+    for each in $(holders); do
+      own=$authorities/${each#*=}
+      secret "${each%=*}" "$1" "tls.crt=$own/cert.pem" "tls.key=$own/key.pem" "ca.crt=$own/ca.pem" "crl.pem=$own/crl.pem"
+    done
+  } >"$scratch/secrets.yaml"
+}
+
+# On the server's side: else kubectl notes what it applied in an annotation.
+apply_secrets() { change apply --server-side --force-conflicts -f "$scratch/secrets.yaml"; }
+
+etcdctl_in_pod() { call exec etcd-cluster-0 -- etcdctl "$@"; }
+
+# Exports SANDSTORE_CERTS, the directory of an admin's certificate; empty where the cluster has none.
+fetch_client() {
+  local data file
+  export SANDSTORE_CERTS=''
+  ask data get secret sandstore-client-tls --ignore-not-found -o 'jsonpath={.data.ca\.crt}|{.data.tls\.key}|{.data.tls\.crt}'
+  [ -n "$data" ] || return 0
+  SANDSTORE_CERTS=$clients/client
+  mkdir -p "$SANDSTORE_CERTS"
+  chmod 700 "$clients"
+  for file in "$SANDSTORE_CERTS"/{ca,key,cert}.pem; do
+    (umask 077 && printf '%s\n' "${data%%|*}" | base64 --decode >"$file.$$")
+    mv "$file.$$" "$file" # a client may be reading it
+    data=${data#*|}
+  done
+}
