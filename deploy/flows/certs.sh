@@ -19,6 +19,12 @@ change_authorities() {
   [ -d "$authorities/store/client" ] || certs create "$authorities/store" --client client
 }
 
+publish() {
+  render_secrets "${set_instance:-by-hand}"
+  still_locked
+  apply_secrets
+}
+
 keep_authorities() {
   local archive
   ask archive get secret $AUTHORITIES --ignore-not-found -o 'jsonpath={.data.archive}'
@@ -31,10 +37,11 @@ keep_authorities() {
       "bring it back; or: make k8s-deploy (it wipes)"
     make_authorities
   fi
-  [ -z "$verb" ] || change_authorities
-  render_secrets "${set_instance:-by-hand}"
-  still_locked
-  apply_secrets
+  publish # first what a flow before may have been interrupted in
+  if [ -n "$verb" ]; then
+    change_authorities
+    publish
+  fi
   [ "${verb:-show}" = show ] || say "the kubelets bring the files to the pods within about two minutes: wait so long before a next step"
 }
 

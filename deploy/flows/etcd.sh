@@ -5,7 +5,8 @@
 # certificate's CN for the user. ETCDCTL leaves its words in refusal when it fails. Bears repetition.
 confine_etcd() {
   local words
-  for words in 'user add root --no-password' 'user add sandstore --no-password' 'role add sandstore' \
+  for words in 'user add root --no-password' 'role add root' 'user grant-role root root' \
+    'user add sandstore --no-password' 'role add sandstore' \
     "role grant-permission sandstore --prefix readwrite $1/" 'user grant-role sandstore sandstore' 'auth enable'; do
     # shellcheck disable=SC2086 # they are words
     "$2" $words || [[ $refusal = *'already exists'* ]] || die "etcd refuses: etcdctl $words" "$refusal"

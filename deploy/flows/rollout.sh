@@ -48,7 +48,7 @@ require_certificates() {
   ask answer get configmap "$set_config" -o 'jsonpath={.data.SANDSTORE_CERTS}'
   [ -n "$answer" ] || die "this cluster was deployed without certificates, and nodes with and without do not talk to each other" \
     "so its pods cannot get them one at a time. Save its files (sandstore backup --help)," \
-    "run: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes), and restore them"
+    "push an image of this release (make k8s-build), run: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes), and restore them"
 }
 
 require_spare_node() {

@@ -54,7 +54,7 @@ secret() {
 # from them the others can be written again.
 render_secrets() {
   local each own
-  tar -czf "$authorities.tgz" -C "$authorities" store etcd
+  COPYFILE_DISABLE=1 tar -czf "$authorities.tgz" -C "$authorities" store etcd # macOS would add files of its own
   {
     secret $AUTHORITIES "$1" "archive=$authorities.tgz"
     for each in $(holders); do

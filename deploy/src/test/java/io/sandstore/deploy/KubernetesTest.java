@@ -1,5 +1,7 @@
 package io.sandstore.deploy;
 
+import io.sandstore.wire.Account;
+import io.sandstore.client.AccountBook;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -241,6 +243,34 @@ class KubernetesTest {
         .containsExactlyInAnyOrderElementsOf(
             PODS.stream().map(pod -> "pods [] [" + pod + "] [patch]").toList());
     assertThat(rightsBeyondAnybodys("kube-system")).isEmpty();
+  }
+
+  @Test
+  @Order(9)
+  void aServiceAccountIsAUserByATokenThatWasMadeForUs() throws Exception {
+    String said = here.make("k8s-certs", "DO=create --client guest --role guest").succeeds().output();
+    String certificate = said.replaceFirst("(?s).*the certificate of guest: ([^\n]*).*", "$1");
+    Shell guest = here.with("SANDSTORE_CERTS", certificate);
+    try (SandstoreClient admin = Load.connect(endpoint)) {
+      new AccountBook(admin).addUser("sa.default.default", Account.User.newBuilder().setRole("reader"));
+    }
+    List<String> mkdir = List.of("bin/sandstore", "mkdir", "/a", "--target", endpoint.address());
+    here.kubectl("apply", "-f", "deploy/examples/token-review.yaml");
+    try {
+      Shell.await("nodes may ask", MINUTES, () -> !rightsBeyondAnybodys("kube-system").isEmpty());
+      guest.with("SANDSTORE_TOKEN", tokenFor("others")).run(MINUTES, mkdir).fails("for audience");
+      guest.with("SANDSTORE_TOKEN", tokenFor("sandstore")).run(MINUTES, mkdir).fails("reader 'sa.default.default' may not ask for 'mkdir'");
+    } finally {
+      here.kubectl("delete", "-f", "deploy/examples/token-review.yaml");
+    }
+  }
+
+  private String tokenFor(String audience) throws Exception {
+    Path request = temporary.resolve("token-request.json");
+    Files.writeString(request, "{\"spec\": {\"audiences\": [\"" + audience + "\"]}}");
+    String tokens = "/api/v1/namespaces/default/serviceaccounts/default/token";
+    String answer = here.kubectl("create", "--raw", tokens, "-f", request.toString());
+    return new ObjectMapper().readTree(answer).at("/status/token").asText();
   }
 
   private List<String> rightsBeyondAnybodys(String namespace) throws Exception {
