@@ -30,7 +30,10 @@ case $PROFILE in */* | *.conf) read_profile && parts=$(setting SANDSTORE_PROFILE
 
 find_tag
 mkdir -p target/k8s
-revision=$(git describe --always --dirty --abbrev=40 --exclude='*' 2>/dev/null) || revision=unknown
+# The last commit that changed what goes in: one of documents would make another image, and an update of all pods.
+inputs="Dockerfile $(sed -n 's/^!//p' .dockerignore 2>/dev/null || true)"
+# shellcheck disable=SC2086 # they are words
+revision=$(git log -1 --format=%H -- $inputs 2>/dev/null)$(git diff --quiet HEAD -- $inputs >/dev/null 2>&1 || echo -dirty)
 step "building $tag"
 # shellcheck disable=SC2086 # the flags are words
 DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \

@@ -208,7 +208,7 @@ final class RequestHandler implements RpcServer.Handler {
       String outcome = "error";
       Caller as = caller;
       try {
-        Principal who = principal(request, deadline);
+        Principal who = principal(deadline);
         as = who.caller();
         checkPermitted(as, request);
         if (awaitLock(request, deadline)) {
@@ -221,7 +221,7 @@ final class RequestHandler implements RpcServer.Handler {
         outcome = outcome(answer.header());
         return answer;
       } catch (PosixException e) {
-        outcome = e.errno().name();
+        outcome = (revoked ? Errno.EACCES : e.errno()).name();
         throw e;
       } finally {
         host.telemetry()
@@ -237,7 +237,7 @@ final class RequestHandler implements RpcServer.Handler {
     }
 
     /** Who is known no more loses its link. It may have a new token for the next one. */
-    private Principal principal(Header request, Deadline deadline)
+    private Principal principal(Deadline deadline)
         throws IOException, InterruptedException {
       try {
         return login.now(deadline);
@@ -246,7 +246,6 @@ final class RequestHandler implements RpcServer.Handler {
           throw e;
         }
         revoked = true;
-        Audit.answered(caller, from, request, e.errno().name());
         throw new PosixException(Errno.EAGAIN, String.valueOf(e.getMessage()));
       }
     }
