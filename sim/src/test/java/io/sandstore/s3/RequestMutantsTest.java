@@ -21,6 +21,15 @@ class RequestMutantsTest {
   private static final String SCOPE = "20130524/us-east-1/s3/aws4_request";
   private static final String KEY = "AKIAIOSFODNN7EXAMPLE";
   private static final String SECRET = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
+  private static final String PRESIGNED =
+      String.join(
+          "&",
+          "X-Amz-Algorithm=AWS4-HMAC-SHA256",
+          "X-Amz-Credential=" + Uris.encode(KEY + "/" + SCOPE, false),
+          "X-Amz-Date=" + TIME,
+          "X-Amz-Expires=86400",
+          "X-Amz-SignedHeaders=host",
+          "X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404");
   private static final Instant THEN = Instant.parse("2013-05-24T00:00:00Z");
 
   private final Signatures signatures =
@@ -76,22 +85,12 @@ class RequestMutantsTest {
 
   @Test
   void aPresignedQueryCountsAsItWasSigned() throws IOException {
-    String signature = "aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404";
-    String whole =
-        String.join(
-            "&",
-            "X-Amz-Algorithm=AWS4-HMAC-SHA256",
-            "X-Amz-Credential=" + Uris.encode(KEY + "/" + SCOPE, false),
-            "X-Amz-Date=" + TIME,
-            "X-Amz-Expires=86400",
-            "X-Amz-SignedHeaders=host",
-            "X-Amz-Signature=" + signature);
     Mutants.feed(
         "presigned",
-        whole,
+        PRESIGNED,
         query -> {
           verify(query, Map.of("host", HOST));
-          assertThat(Uris.parameters(query)).containsAll(Uris.parameters(whole));
+          assertThat(Uris.parameters(query)).containsAll(Uris.parameters(PRESIGNED));
         });
   }
 
@@ -108,10 +107,10 @@ class RequestMutantsTest {
 
   @Test
   void chunksGiveWhatWasSignedOrNothing() throws IOException {
-    Seal seal = new Seal(Seal.keyOf(SECRET, SCOPE), TIME, SCOPE, "0");
+    Seal seal = verify(PRESIGNED, Map.of("host", HOST));
     String chunk = "AWS4-HMAC-SHA256-PAYLOAD";
     String sum = "x-amz-checksum-crc32:NSRBwg==";
-    String first = seal.next(chunk, "0", Seal.EMPTY_HASH, Seal.hash("abc"));
+    String first = seal.next(chunk, seal.signature(), Seal.EMPTY_HASH, Seal.hash("abc"));
     String last = seal.next(chunk, first, Seal.EMPTY_HASH, Seal.EMPTY_HASH);
     String trailer = seal.next("AWS4-HMAC-SHA256-TRAILER", last, Seal.hash(sum + "\n"));
     String whole =
