@@ -30,6 +30,9 @@ final class Planted {
   /** How a process ended, and what it printed. */
   record Ended(int status, String output) {}
 
+  /** For a process of some seconds the thorough compiler costs more than it gains. */
+  static final String SHORT_LIVED = "-XX:TieredStopAtLevel=1";
+
   private static final String CLASS_PATH = System.getProperty("java.class.path");
 
   private final Path directory;
@@ -74,6 +77,7 @@ final class Planted {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(List.of("-Xmx800m", "-XX:+UseSerialGC", "-Djdk.trackAllThreads=false"));
+    command.add(SHORT_LIVED);
     command.add("--add-opens=java.base/java.lang=ALL-UNNAMED");
     command.add("-Dlogback.configurationFile=" + System.getProperty("logback.configurationFile"));
     command.addAll(List.of("-cp", String.join(File.pathSeparator, path), program.getName()));

@@ -23,6 +23,9 @@ class SimulationTest {
   private static final int FIRST = Integer.getInteger("sim.first", 1);
   private static final int STEPS = Integer.getInteger("sim.steps", 10_000);
 
+  /** Seeds with which a process is done in some seconds. */
+  private static final int FEW = 15;
+
   @TempDir Path directory;
 
   /**
@@ -101,6 +104,7 @@ class SimulationTest {
           new ProcessBuilder(
                   Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                   "-Xmx800m",
+                  seeds / processes <= FEW ? Planted.SHORT_LIVED : "-XX:+TieredCompilation",
                   "-XX:+UseSerialGC",
                   "--add-opens=java.base/java.lang=ALL-UNNAMED",
                   "-Djdk.trackAllThreads=false",
