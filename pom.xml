@@ -178,6 +178,9 @@
           <parameters>true</parameters>
           <compilerArgs>
             <arg>-Xlint:all,-processing,-classfile,-options</arg>
+            <!-- It lives for seconds: the thorough compiler would only take a core from it. -->
+            <arg>-J-XX:TieredStopAtLevel=1</arg>
+            <arg>-J-XX:+UseSerialGC</arg>
             <arg>-Werror</arg>
           </compilerArgs>
         </configuration>
@@ -188,6 +191,8 @@
               <!-- Tests are linted, but nulls and odd constructions are part of what they try. -->
               <compilerArgs combine.self="override">
                 <arg>-Xlint:all,-processing,-classfile,-options,-try,-path</arg>
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
+                <arg>-J-XX:+UseSerialGC</arg>
                 <arg>-Werror</arg>
               </compilerArgs>
               <annotationProcessorPaths combine.self="override"/>

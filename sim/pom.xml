@@ -5,7 +5,10 @@
   <artifactId>sandstore-sim</artifactId>
   <name>Sand Store: sim</name>
 
-  <properties><fuzz.skip>false</fuzz.skip></properties>
+  <properties>
+    <maven.test.skip>false</maven.test.skip>
+    <fuzz.skip>${maven.test.skip}</fuzz.skip>
+  </properties>
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-node</artifactId><version>${project.version}</version></dependency>

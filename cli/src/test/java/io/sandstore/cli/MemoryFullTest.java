@@ -6,9 +6,12 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -23,6 +26,26 @@ class MemoryFullTest {
   private static final int WRITERS = 32;
   private static final int LINKS_MAX = 200_000;
   private static final String TARGET = "t".repeat(4000);
+
+  private static void unlink(SandstoreClient client, int links) throws Exception {
+    AtomicInteger next = new AtomicInteger();
+    Callable<Void> some =
+        () -> {
+          for (int i = next.getAndIncrement(); i < links; i = next.getAndIncrement()) {
+            try {
+              client.unlink("/links/" + i);
+            } catch (PosixException e) {
+              assertThat(e.errno()).isEqualTo(Errno.ENOENT); // the refused ones
+            }
+          }
+          return null;
+        };
+    try (ExecutorService removers = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (Future<Void> remover : removers.invokeAll(Collections.nCopies(WRITERS, some))) {
+        remover.get();
+      }
+    }
+  }
 
   @Test
   void aFullHeapRefusesMoreFilesAndServesOn(@TempDir Path directory) throws Exception {
@@ -62,13 +85,7 @@ class MemoryFullTest {
       cluster.nodes.startAll(); // what was accepted fits again
       cluster.awaitAll();
       assertThat(client.readlink("/links/0")).isEqualTo(TARGET);
-      for (int i = 0; i < next.get() / 2; i++) {
-        try {
-          client.unlink("/links/" + i);
-        } catch (PosixException e) {
-          assertThat(e.errno()).isEqualTo(Errno.ENOENT); // the refused ones
-        }
-      }
+      unlink(client, next.get() / 2);
       FaultsTest.await(
           () -> {
             try {
