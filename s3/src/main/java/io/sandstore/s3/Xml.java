@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.MissingResourceException;
 import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamConstants;
 import javax.xml.stream.XMLStreamException;
@@ -179,7 +180,7 @@ final class Xml {
           default -> {}
         }
       }
-    } catch (XMLStreamException e) {
+    } catch (XMLStreamException | MissingResourceException e) { // the JDK lacks some messages
       throw S3Error.MALFORMED_XML.with("the body is no XML");
     }
   }

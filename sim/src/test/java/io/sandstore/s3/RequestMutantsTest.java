@@ -1,6 +1,7 @@
 package io.sandstore.s3;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.fuzz.Mutants;
 import java.io.ByteArrayInputStream;
@@ -130,6 +131,12 @@ class RequestMutantsTest {
               new ChunkedBody(new ByteArrayInputStream(input), Optional.of(seal), true);
           assertThat(body.readNBytes(input.length + 1)).asString().isEqualTo("abc");
         });
+  }
+
+  @Test
+  void aDocumentForWhichTheParserHasNoWordsIsRefused() {
+    byte[] found = "<!DOCTYPE d [<\1ENTITY e 'f'>]><d/>".getBytes(StandardCharsets.UTF_8);
+    assertThatThrownBy(() -> Xml.parse(found, "d", child -> {})).isInstanceOf(S3Exception.class);
   }
 
   @Test
