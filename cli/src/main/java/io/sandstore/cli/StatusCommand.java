@@ -49,7 +49,7 @@ final class StatusCommand implements Callable<Integer> {
   public Integer call() throws IOException, InterruptedException {
     try (SandstoreClient client = target.connect()) {
       while (true) {
-        ClusterStatus status = client.status();
+        ClusterStatus status = ask(client);
         if (watch && System.console() != null) {
           System.out.print("\033[H\033[2J"); // to the top of an empty screen
         }
@@ -64,6 +64,16 @@ final class StatusCommand implements Callable<Integer> {
           return primary ? 0 : ExitCode.UNAVAILABLE.number();
         }
         Thread.sleep(EVERY);
+      }
+    }
+  }
+
+  /** On a busy machine a JVM's first handshake takes longer than a node has for its answer. */
+  private static ClusterStatus ask(SandstoreClient client) throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      ClusterStatus status = client.status();
+      if (attempt == 3 || status.getNodesList().stream().anyMatch(n -> n.hasStatus())) {
+        return status;
       }
     }
   }
