@@ -28,6 +28,11 @@ public interface Network {
     return "";
   }
 
+  /** How much longer a new link may take to its first frame, for what both ends compute. */
+  default Duration handshake() {
+    return Duration.ZERO;
+  }
+
   /** What this process shows besides its certificate; empty: nothing. */
   default String token() {
     return "";

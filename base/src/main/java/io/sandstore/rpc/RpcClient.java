@@ -379,7 +379,9 @@ public final class RpcClient implements Closeable {
     private void giveUp(CompletableFuture<Connection> attempt, IOException cause) {
       Link silent;
       synchronized (this) {
-        boolean longEnough = host.clock().nanos() - dialedAtNanos >= DIAL_LIMIT.toNanos();
+        boolean longEnough =
+            host.clock().nanos() - dialedAtNanos
+                >= DIAL_LIMIT.plus(host.network().handshake()).toNanos();
         if (attempt != current || attempt.isDone() || !longEnough) {
           return;
         }

@@ -404,7 +404,7 @@ public final class RpcServer implements Closeable {
     Frame frame;
     while ((frame = link.receive()) != null) {
       if (frame.header().getId() != 0 || guest.kind == Kind.NODE) { // nobody judges the others
-      guest.heardAt = host.clock().nanos();
+        guest.heardAt = host.clock().nanos();
       }
       if (frame.header().getId() == 0) {
         requests.receive(frame.header());

@@ -65,7 +65,11 @@ class UsersTest {
   static void noSecretIsOnADiskInALogOrInAnAnswer() throws Exception {
     String said;
     try {
-      said = run("status --json") + run("token list --json") + run("key list") + http("GET", "/metrics", "").body();
+      said =
+          run("status --json")
+              + run("token list --json")
+              + run("key list")
+              + http("GET", "/metrics", "").body();
     } finally {
       cluster.close();
     }
@@ -94,7 +98,10 @@ class UsersTest {
     URI page = URI.create(cluster.nodes.dashboard(NODE).replace("/ui", path));
     try (HttpClient http = HttpClient.newHttpClient()) {
       return http.send(
-          HttpRequest.newBuilder(page).header("Authorization", "Bearer " + token).method(method, HttpRequest.BodyPublishers.ofString("DEBUG")).build(),
+          HttpRequest.newBuilder(page)
+              .header("Authorization", "Bearer " + token)
+              .method(method, HttpRequest.BodyPublishers.ofString("DEBUG"))
+              .build(),
           HttpResponse.BodyHandlers.ofString());
     }
   }
@@ -125,7 +132,8 @@ class UsersTest {
       byte[] bytes = TestCluster.content(1, 9 << 20);
       TestCluster.write(ann, "/lab/result", bytes);
       Authority.in(certificates).renew();
-      FaultsTest.await(() -> Files.readString(cluster.nodes.log(NODE)).contains("new certificates"));
+      FaultsTest.await(
+          () -> Files.readString(cluster.nodes.log(NODE)).contains("new certificates"));
       assertThat(TestCluster.read(ann, "/lab/result")).isEqualTo(bytes);
       assertThatThrownBy(() -> ann.mkdir("/load/hers", 0755)).hasMessageContaining("no permission");
 
@@ -158,13 +166,21 @@ class UsersTest {
       byte[] bytes = TestCluster.content(2, 1 << 20);
       RequestBody body = RequestBody.fromBytes(bytes);
       s3.putObject(r -> r.bucket("bobs").key("a/whole"), body);
-      s3.copyObject(r -> r.sourceBucket("bobs").sourceKey("a/whole").destinationBucket("bobs").destinationKey("copy"));
+      s3.copyObject(
+          r ->
+              r.sourceBucket("bobs")
+                  .sourceKey("a/whole")
+                  .destinationBucket("bobs")
+                  .destinationKey("copy"));
       String id = s3.createMultipartUpload(r -> r.bucket("bobs").key("parts")).uploadId();
-      String tag = s3.uploadPart(r -> r.bucket("bobs").key("parts").uploadId(id).partNumber(1), body).eTag();
+      String tag =
+          s3.uploadPart(r -> r.bucket("bobs").key("parts").uploadId(id).partNumber(1), body).eTag();
       CompletedPart part = CompletedPart.builder().partNumber(1).eTag(tag).build();
-      s3.completeMultipartUpload(r -> r.bucket("bobs").key("parts").uploadId(id).multipartUpload(u -> u.parts(part)));
+      s3.completeMultipartUpload(
+          r -> r.bucket("bobs").key("parts").uploadId(id).multipartUpload(u -> u.parts(part)));
       for (String name : List.of("a/whole", "copy", "parts")) {
-        assertThat(s3.getObjectAsBytes(r -> r.bucket("bobs").key(name)).asByteArray()).isEqualTo(bytes);
+        assertThat(s3.getObjectAsBytes(r -> r.bucket("bobs").key(name)).asByteArray())
+            .isEqualTo(bytes);
         assertThat(admin.stat("/bobs/" + name).uid()).isEqualTo(502);
       }
       assertThat(s3.listObjectsV2(r -> r.bucket("shown")).contents()).hasSize(1);
@@ -194,7 +210,9 @@ class UsersTest {
     FaultsTest.await(() -> http("PUT", "/log-level", operator).statusCode() == 200);
     assertThat(http("PUT", "/log-level", reader).statusCode()).isEqualTo(403);
     assertThat(http("PUT", "/log-level", "").statusCode()).isEqualTo(401);
-    assertThat(audit()).containsPattern("olga.*log_level.*ok").containsPattern("rob.*log_level.*EACCES");
+    assertThat(audit())
+        .containsPattern("olga.*log_level.*ok")
+        .containsPattern("rob.*log_level.*EACCES");
   }
 
   @Test
@@ -207,7 +225,9 @@ class UsersTest {
       browser.open(cluster.nodes.dashboard(NODE).replace("127.0.0.1", "elsewhere.localhost"));
       assertThat(awaitShown(browser, "this needs a token")).doesNotContain(NODE);
       browser.screenshot(Path.of("target/screenshots/login.png"));
-      browser.evaluate("(document.forms[0].token.value = '%s', document.forms[0].requestSubmit())".formatted(token.text()));
+      browser.evaluate(
+          "(document.forms[0].token.value = '%s', document.forms[0].requestSubmit())"
+              .formatted(token.text()));
       assertThat(awaitShown(browser, "seen from " + NODE)).doesNotContain(secrets);
       run("token revoke " + token.name());
       assertThat(awaitShown(browser, "was revoked")).doesNotContain(NODE);

@@ -1,6 +1,5 @@
 package io.sandstore.control;
 
-import java.util.concurrent.TimeUnit;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.node.TokenIssuer;
@@ -11,6 +10,7 @@ import java.net.http.HttpResponse;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 
 /** Tokens of Kubernetes' service accounts, by TokenReview: each is user sa.NAMESPACE.NAME. */
 final class ServiceAccounts implements TokenIssuer {

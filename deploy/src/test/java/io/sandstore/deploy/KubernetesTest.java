@@ -1,13 +1,13 @@
 package io.sandstore.deploy;
 
-import io.sandstore.wire.Account;
-import io.sandstore.client.AccountBook;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
+import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.wire.Account;
 import io.sandstore.wire.ClusterStatus;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -248,18 +248,23 @@ class KubernetesTest {
   @Test
   @Order(9)
   void aServiceAccountIsAUserByATokenThatWasMadeForUs() throws Exception {
-    String said = here.make("k8s-certs", "DO=create --client guest --role guest").succeeds().output();
+    String said =
+        here.make("k8s-certs", "DO=create --client guest --role guest").succeeds().output();
     String certificate = said.replaceFirst("(?s).*the certificate of guest: ([^\n]*).*", "$1");
     Shell guest = here.with("SANDSTORE_CERTS", certificate);
     try (SandstoreClient admin = Load.connect(endpoint)) {
-      new AccountBook(admin).addUser("sa.default.default", Account.User.newBuilder().setRole("reader"));
+      new AccountBook(admin)
+          .addUser("sa.default.default", Account.User.newBuilder().setRole("reader"));
     }
     List<String> mkdir = List.of("bin/sandstore", "mkdir", "/a", "--target", endpoint.address());
     here.kubectl("apply", "-f", "deploy/examples/token-review.yaml");
     try {
       Shell.await("nodes may ask", MINUTES, () -> !rightsBeyondAnybodys("kube-system").isEmpty());
       guest.with("SANDSTORE_TOKEN", tokenFor("others")).run(MINUTES, mkdir).fails("for audience");
-      guest.with("SANDSTORE_TOKEN", tokenFor("sandstore")).run(MINUTES, mkdir).fails("reader 'sa.default.default' may not ask for 'mkdir'");
+      guest
+          .with("SANDSTORE_TOKEN", tokenFor("sandstore"))
+          .run(MINUTES, mkdir)
+          .fails("reader 'sa.default.default' may not ask for 'mkdir'");
     } finally {
       here.kubectl("delete", "-f", "deploy/examples/token-review.yaml");
     }

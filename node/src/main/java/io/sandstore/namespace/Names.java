@@ -47,18 +47,18 @@ final class Names {
   private void link(Tree.Place place, Inode inode) {
     tree.link(place.key(), inode.id());
     if (inode.links() > 1) {
-    namespace.linked.count(inode.id(), place.directory().id(), 1);
-} else {
- namespace.linked.forget(inode.id()); // its parent tells it again
-}
+      namespace.linked.count(inode.id(), place.directory().id(), 1);
+    } else {
+      namespace.linked.forget(inode.id()); // its parent tells it again
+    }
     added(place, inode);
   }
 
   private void unlink(Tree.Place place, Inode inode) {
     tree.dentries.remove(place.key());
     if (inode.links() > 1) { // of its last name it keeps the place, as an open file
-    namespace.linked.count(inode.id(), place.directory().id(), -1);
-}
+      namespace.linked.count(inode.id(), place.directory().id(), -1);
+    }
     namespace.changes.removed(place.key(), inode);
   }
 

@@ -237,8 +237,7 @@ final class RequestHandler implements RpcServer.Handler {
     }
 
     /** Who is known no more loses its link. It may have a new token for the next one. */
-    private Principal principal(Deadline deadline)
-        throws IOException, InterruptedException {
+    private Principal principal(Deadline deadline) throws IOException, InterruptedException {
       try {
         return login.now(deadline);
       } catch (PosixException e) {
