@@ -11,7 +11,7 @@ source "$flows/compose-lib.sh"
 : "${WARM_UP:=90}"
 : "${CONCURRENCY:=8}"
 : "${PHASES:=PING,WRITE,READ,STAT,CREATE,LISTDIR,SMALL_FILE,MIXED}"
-: "${LAYERS:=PING,READ,STAT,CREATE}" # the phases that show what lies between
+: "${LAYERS:=PING,READ,STAT,CREATE}" # the phases that show what lies between, or none
 : "${GOAL:=0.9}"
 out=target/parity
 csv=$out/parity.csv
@@ -81,11 +81,11 @@ for ((round = 1; round <= ROUNDS; round++)); do
   ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP}{"\n"}{end}'
   # shellcheck disable=SC2154 # ask has set it
   read -r pod primary <<<"$entries"
-  if [ -n "$primary" ]; then
+  if [ "$LAYERS" != none ] && [ -n "$primary" ]; then
     step "round $round of $ROUNDS: the same pods, without the NodePort"
     measure pod-address "$primary:9070" "$LAYERS"
   fi
-  if process=$(pod_process "$pod"); then
+  if [ "$LAYERS" != none ] && process=$(pod_process "$pod"); then
     step "round $round of $ROUNDS: the same pods, from inside the primary's network"
     measure inside "127.0.0.1:9070" "$LAYERS" nsenter "--net=/proc/$process/ns/net"
   fi
@@ -93,10 +93,12 @@ for ((round = 1; round <= ROUNDS; round++)); do
   "$flows/destroy.sh" >>"$out/k8s.log" 2>&1
 done
 
-step "what kube-proxy's NodePort costs"
-bin/sandstore ratios "$csv" --of kubernetes --over pod-address 2>/dev/null | tee "$out/nodeport.txt" || say "the pod's address is not reachable from here"
-step "what the pod network (CNI) costs"
-bin/sandstore ratios "$csv" --of pod-address --over inside 2>/dev/null | tee "$out/cni.txt" || say "this computer's Docker does not run the pods: not measured"
+if [ "$LAYERS" != none ]; then
+  step "what kube-proxy's NodePort costs"
+  bin/sandstore ratios "$csv" --of kubernetes --over pod-address 2>/dev/null | tee "$out/nodeport.txt" || say "the pod's address is not reachable from here"
+  step "what the pod network (CNI) costs"
+  bin/sandstore ratios "$csv" --of pod-address --over inside 2>/dev/null | tee "$out/cni.txt" || say "this computer's Docker does not run the pods: not measured"
+fi
 step "what the volumes do"
 sort "$out/volumes.txt"
 step "Kubernetes against Compose (figures: $csv, plot: $out/parity.svg)"

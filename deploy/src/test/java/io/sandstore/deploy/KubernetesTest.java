@@ -310,6 +310,7 @@ class KubernetesTest {
       load.awaitMore(20, MINUTES);
       // It comes back with a new certificate; the others take theirs as they run.
       here.make("k8s-certs", "DO=rotate").succeeds();
+      here.kubectl("annotate", "pod", "sandstore-0", "rotated=yes"); // its kubelet looks at once
       here.kubectl("delete", "pod", pod, "--wait=true");
       Shell.await(pod + " is back", MINUTES, () -> here.ready(pod));
       Shell.await(
