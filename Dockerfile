@@ -60,6 +60,9 @@ RUN jlink --output /opt/jre --strip-java-debug-attributes --no-header-files --no
     --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.unsupported,jdk.jcmd,jdk.jfr \
     && /opt/jre/bin/java -XX:+UseCompactObjectHeaders -XX:+UseG1GC --enable-native-access=ALL-UNNAMED -Xshare:dump
 COPY --from=build /src/cli/target/lib /opt/sandstore
+# BoringSSL where the JVM finds it even if /tmp is full, or may not hold programs, as with Compose.
+RUN library=META-INF/native/libconscrypt_openjdk_jni-linux-$(uname -m | sed s/aarch64/aarch_64/).so \
+    && cd /tmp && jar xf /opt/sandstore/conscrypt-*.jar "$library" && mv "$library" /opt/jre/lib
 COPY --from=build /src/extensions /opt/sandstore/extensions
 ARG PROFILE
 # What the profile is made of, if it is not one of those that were copied.
@@ -92,11 +95,10 @@ EXPOSE 9070 9080
 # into 640 MiB. A profile that keeps blocks in memory takes SANDSTORE_MEMORY_MB more, which 'make
 # k8s-deploy' adds to the pod's limit. For more than 256 of it, and for other sizes of a node, the
 # deploy sets _JAVA_OPTIONS. The thresholds are ten times the standard: what only a start
-# needs is not worth the slow compiler. Ciphers are: they are 25 times as fast by it.
+# needs is not worth the slow compiler.
 ENTRYPOINT ["/opt/jre/bin/java", "-Xmx364m", "-Xmn32m", "-XX:MetaspaceSize=64m", \
   "-XX:MaxDirectMemorySize=400m", \
   "-XX:Tier4InvocationThreshold=50000", "-XX:Tier4CompileThreshold=150000", "-XX:Tier4BackEdgeThreshold=400000", \
-  "-XX:CompileCommand=quiet", "-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.01", \
   "-XX:+UseSerialGC", "-XX:+UseCompactObjectHeaders", "-XX:+ExitOnOutOfMemoryError", \
   "-XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa", "-Xlog:disable", \
   "-Xlog:all=error:stderr", "-XX:-UsePerfData", "-Djdk.virtualThreadScheduler.parallelism=8", \

@@ -45,7 +45,7 @@
          target of its own each of those that take minutes. -->
     <test.groups/>
     <test.excluded>cluster,long</test.excluded>
-    <argLine>-Xmx1g -XX:+UseSerialGC --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${session.executionRootDirectory}/config/logback-test.xml</argLine>
+    <argLine>-Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${session.executionRootDirectory}/config/logback-test.xml</argLine>
   </properties>
 
   <dependencyManagement>
@@ -61,6 +61,7 @@
       <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><version>1.5.18</version></dependency>
       <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-server</artifactId><version>12.1.14</version></dependency>
       <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>4.7.7</version></dependency>
+      <dependency><groupId>org.conscrypt</groupId><artifactId>conscrypt-openjdk-uber</artifactId><version>2.10.0</version></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>2.2.2</version></dependency>
       <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.22.4</version></dependency>
       <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.0</version></dependency>

@@ -7,5 +7,6 @@
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-wire</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>org.conscrypt</groupId><artifactId>conscrypt-openjdk-uber</artifactId></dependency>
   </dependencies>
 </project>

@@ -70,7 +70,7 @@ services:
     entrypoint: [bash, -ec]
     command:
       - |
-        certs() { /opt/jre/bin/java -XX:TieredStopAtLevel=1 -cp '/opt/sandstore/*' io.sandstore.cli.Main certs "$$@"; }
+        certs() { /opt/jre/bin/java -XX:TieredStopAtLevel=1 --enable-native-access=ALL-UNNAMED -cp '/opt/sandstore/*' io.sandstore.cli.Main certs "$$@"; }
         cd /authorities
         if [ ! -e made ]; then
           rm -rf store etcd

@@ -46,6 +46,15 @@ public final class BufferPool {
       throw new IllegalArgumentException(bytes + " bytes asked of " + bufferBytes);
     }
     permits.acquireUninterruptibly();
+    return lend(bytes);
+  }
+
+  /** A whole empty buffer if one is free now, and else the one that is given, as it is. */
+  public Lease takeOr(ByteBuffer own) {
+    return permits.tryAcquire() ? lend(bufferBytes) : new Lease(own, () -> {});
+  }
+
+  private Lease lend(int bytes) {
     ByteBuffer buffer;
     synchronized (free) {
       buffer = free.pollFirst();

@@ -254,7 +254,7 @@ class TlsTest {
     }
   }
 
-  /** Over one connection, on which both sides renew their keys meanwhile. */
+  /** Over one connection. */
   @Test
   void manyTalkAtOnce() throws Exception {
     serve(machine(TestCertificates.NODE_1), "node-1");

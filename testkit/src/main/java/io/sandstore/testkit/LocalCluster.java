@@ -247,9 +247,6 @@ public final class LocalCluster {
           "-XX:Tier4InvocationThreshold=50000",
           "-XX:Tier4CompileThreshold=150000",
           "-XX:Tier4BackEdgeThreshold=400000",
-          // But for the ciphers: only that compiler has the processor's instructions for them.
-          "-XX:CompileCommand=quiet",
-          "-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.01",
           memory(""),
           "-XX:+UseSerialGC",
           "-XX:+UseCompactObjectHeaders",

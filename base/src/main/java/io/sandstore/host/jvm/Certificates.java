@@ -1,5 +1,8 @@
 package io.sandstore.host.jvm;
 
+import java.util.function.Function;
+import java.security.PublicKey;
+import java.security.Provider;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
 import java.io.ByteArrayInputStream;
@@ -76,9 +79,6 @@ public final class Certificates {
   private static final Duration WARN_BEFORE = Duration.ofDays(30);
 
   private static final long FILE_BYTES_MAX = 1 << 20;
-  private static final int SESSIONS_MAX = 1024;
-  private static final String[] PROTOCOLS = {"TLSv1.3"};
-  private static final String[] SUITES = {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384"};
   private static final Pattern PRIVATE_KEY =
       Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
 
@@ -90,7 +90,7 @@ public final class Certificates {
   record Loaded(
       Subject subject,
       X509Certificate own,
-      SSLContext context,
+      Tls tls,
       List<X509Certificate> authorities,
       Instant signer,
       List<X509CRL> revoked,
@@ -119,21 +119,6 @@ public final class Certificates {
       } catch (GeneralSecurityException | IOException e) {
         throw new CertificateException(e);
       }
-    }
-
-    /** For a connection; a client's sessions are found again by the address. */
-    SSLEngine engine(InetSocketAddress address, boolean client) {
-      SSLEngine engine =
-          client
-              ? context.createSSLEngine(address.getHostString(), address.getPort())
-              : context.createSSLEngine();
-      engine.setUseClientMode(client);
-      SSLParameters parameters = engine.getSSLParameters();
-      parameters.setProtocols(PROTOCOLS);
-      parameters.setCipherSuites(SUITES);
-      parameters.setNeedClientAuth(!client);
-      engine.setSSLParameters(parameters);
-      return engine;
     }
 
     /** What a certificate is worth whose key the other end has. */
@@ -182,6 +167,7 @@ public final class Certificates {
   private final Path directory;
   private final LongSupplier nanos;
   private final InstantSource clock;
+  private final Function<PublicKey, Optional<Provider>> library;
 
   // Guarded by this.
   private Loaded loaded;
@@ -199,6 +185,11 @@ public final class Certificates {
   }
 
   Certificates(Path directory, LongSupplier nanos, InstantSource clock) {
+    this(directory, nanos, clock, Tls::libraryFor);
+  }
+
+  Certificates(Path directory, LongSupplier nanos, InstantSource clock, Function<PublicKey, Optional<Provider>> library) {
+    this.library = library;
     this.nanos = nanos;
     this.clock = clock;
     this.lookedAt = nanos.getAsLong();
@@ -334,7 +325,7 @@ public final class Certificates {
   private Loaded load(Path directory) throws IOException {
     Path file = file(directory, CERTIFICATE);
     List<X509Certificate> chain = read(file);
-    PrivateKey key = key(file(directory, KEY), chain.getFirst());
+    Tls tls = tls(file(directory, KEY), chain);
     List<X509Certificate> authorities = read(file(directory, AUTHORITIES));
     Subject subject =
         named(chain.getFirst())
@@ -344,18 +335,10 @@ public final class Certificates {
                         file
                             + " names nobody: it needs one URI like sandstore://CLUSTER/node/NAME"
                             + " or sandstore://CLUSTER/user/NAME"));
-    try {
-      SSLContext context = SSLContext.getInstance("TLSv1.3");
-      context.init(
-          new KeyManager[] {new OneKey(chain.toArray(X509Certificate[]::new), key)},
-          new TrustManager[] {new JudgedLater()},
-          null);
-      context.getClientSessionContext().setSessionCacheSize(SESSIONS_MAX);
-      context.getServerSessionContext().setSessionCacheSize(SESSIONS_MAX);
       return new Loaded(
           subject,
           chain.getFirst(),
-          context,
+          tls,
           authorities,
           authorities.stream()
               .filter(authority -> isSignedBy(chain.getFirst(), authority))
@@ -364,9 +347,6 @@ public final class Certificates {
               .orElse(Instant.MAX),
           revoked(directory.resolve(REVOKED)),
           clock);
-    } catch (GeneralSecurityException e) {
-      throw new IOException(directory + " cannot be used: " + e.getMessage(), e);
-    }
   }
 
   /** One of the files, by our name or, in a directory of its making, by cert-manager's. */
@@ -429,8 +409,7 @@ public final class Certificates {
     }
   }
 
-  /** The key of a certificate; both may be in the middle of being replaced. */
-  private static PrivateKey key(Path file, X509Certificate certificate) throws IOException {
+  private Tls tls(Path file, List<X509Certificate> chain) throws IOException {
     Matcher pem = PRIVATE_KEY.matcher(new String(bytes(file), StandardCharsets.ISO_8859_1));
     if (!pem.find()) {
       throw new IOException(
@@ -439,27 +418,8 @@ public final class Certificates {
               + " 'openssl pkcs8 -topk8 -nocrypt' makes one of other forms");
     }
     try {
-      String kind = certificate.getPublicKey().getAlgorithm();
-      PrivateKey key =
-          KeyFactory.getInstance(kind)
-              .generatePrivate(
-                  new PKCS8EncodedKeySpec(Base64.getMimeDecoder().decode(pem.group(1))));
-      Signature signature =
-          Signature.getInstance(
-              switch (kind) {
-                case "EC" -> "SHA256withECDSA";
-                case "RSA" -> "SHA256withRSA";
-                default -> kind;
-              });
-      signature.initSign(key);
-      signature.update(certificate.getEncoded());
-      byte[] signed = signature.sign();
-      signature.initVerify(certificate.getPublicKey());
-      signature.update(certificate.getEncoded());
-      if (!signature.verify(signed)) {
-        throw new IOException(file + " is not the key of the certificate beside it");
-      }
-      return key;
+      byte[] key = Base64.getMimeDecoder().decode(pem.group(1));
+      return new Tls(chain, key, library.apply(chain.getFirst().getPublicKey()));
     } catch (GeneralSecurityException | IllegalArgumentException e) {
       throw new IOException(
           file + " is not the key of the certificate beside it: " + e.getMessage(), e);
@@ -478,101 +438,6 @@ public final class Certificates {
       return named.size() == 1 ? Optional.of(named.getFirst()) : Optional.empty();
     } catch (CertificateParsingException e) {
       return Optional.empty();
-    }
-  }
-
-  /** Shows the one certificate there is, whoever asks: who does not take it can say so. */
-  private static final class OneKey extends X509ExtendedKeyManager {
-    private static final String ALIAS = "own";
-    private final X509Certificate[] chain;
-    private final PrivateKey key;
-
-    OneKey(X509Certificate[] chain, PrivateKey key) {
-      this.chain = chain;
-      this.key = key;
-    }
-
-    @Override
-    public String chooseEngineClientAlias(String[] kinds, Principal[] issuers, SSLEngine engine) {
-      return ALIAS;
-    }
-
-    @Override
-    public String chooseEngineServerAlias(String kind, Principal[] issuers, SSLEngine engine) {
-      return ALIAS;
-    }
-
-    @Override
-    public String chooseClientAlias(String[] kinds, Principal[] issuers, Socket socket) {
-      return ALIAS;
-    }
-
-    @Override
-    public String chooseServerAlias(String kind, Principal[] issuers, Socket socket) {
-      return ALIAS;
-    }
-
-    @Override
-    public String[] getClientAliases(String kind, Principal[] issuers) {
-      return new String[] {ALIAS};
-    }
-
-    @Override
-    public String[] getServerAliases(String kind, Principal[] issuers) {
-      return new String[] {ALIAS};
-    }
-
-    @Override
-    public X509Certificate[] getCertificateChain(String alias) {
-      return Arrays.copyOf(chain, chain.length);
-    }
-
-    @Override
-    public PrivateKey getPrivateKey(String alias) {
-      return key;
-    }
-  }
-
-  /**
-   * Lets every handshake end that shows a key. {@link Loaded#judge} says right after it what the
-   * certificate is worth, before anybody gets at the link's bytes ({@link TlsChannel}): so it is
-   * asked for a session that goes on, too, and who is refused can be told why. A refusal in the
-   * handshake would be a number.
-   */
-  private static final class JudgedLater extends X509ExtendedTrustManager {
-    @Override
-    public void checkClientTrusted(X509Certificate[] chain, String kind, SSLEngine engine) {}
-
-    @Override
-    public void checkServerTrusted(X509Certificate[] chain, String kind, SSLEngine engine) {}
-
-    @Override
-    public void checkClientTrusted(X509Certificate[] chain, String kind, Socket socket)
-        throws CertificateException {
-      throw new CertificateException("there are no sockets here");
-    }
-
-    @Override
-    public void checkServerTrusted(X509Certificate[] chain, String kind, Socket socket)
-        throws CertificateException {
-      throw new CertificateException("there are no sockets here");
-    }
-
-    @Override
-    public void checkClientTrusted(X509Certificate[] chain, String kind)
-        throws CertificateException {
-      throw new CertificateException("there are no sockets here");
-    }
-
-    @Override
-    public void checkServerTrusted(X509Certificate[] chain, String kind)
-        throws CertificateException {
-      throw new CertificateException("there are no sockets here");
-    }
-
-    @Override
-    public X509Certificate[] getAcceptedIssuers() {
-      return new X509Certificate[0];
     }
   }
 }

@@ -216,12 +216,22 @@ final class TcpLink implements Link {
         telemetry.network(moved, 0);
         sentAt = System.nanoTime();
       } else {
-        out.clear().limit((int) Math.min(out.capacity(), end - at));
-        region.readInto(out, at);
-        moved = out.position();
-        flush();
+        moved = copy(region, at, end - at);
       }
       at += moved;
+    }
+  }
+
+  private int copy(FileRegion region, long position, long count) throws IOException {
+    try (BufferPool.Lease lease =
+        direct.isPresent() ? new BufferPool.Lease(out, () -> {}) : TlsChannel.LARGE.takeOr(out)) {
+      ByteBuffer piece = lease.buffer();
+      piece.limit((int) Math.min(count, Math.min(piece.capacity(), TlsChannel.PIECE_BYTES)));
+      region.readInto(piece, position);
+      writeFully(piece.flip());
+      return piece.limit();
+    } finally {
+      out.clear();
     }
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import java.util.concurrent.LinkedBlockingQueue;
 import com.sun.management.UnixOperatingSystemMXBean;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Frame;
@@ -88,27 +89,10 @@ public final class TcpNetwork implements Network {
             HANDSHAKES,
             10,
             TimeUnit.SECONDS,
-            new NewestFirst(), // of connections, those that were closed cost nothing
+            new LinkedBlockingQueue<>(), // of connections, those that were closed cost nothing
             Thread.ofPlatform().daemon().name("handshake").factory());
     threads.allowCoreThreadTimeOut(true);
     return threads;
-  }
-
-  /**
-   * A handshake comes here several times. If each time it waited behind a crowd, all would be given
-   * up half done and begun again, and a node that starts under load would let nobody in for
-   * minutes.
-   */
-  private static final class NewestFirst extends LinkedBlockingDeque<Runnable> {
-    private static final long serialVersionUID = 1;
-
-    /** Beyond it most were closed meanwhile, and must get their turn to give their memory back. */
-    private static final int WAITING_MAX = CONNECTIONS_MAX / 4;
-
-    @Override
-    public boolean offer(Runnable step) {
-      return size() < WAITING_MAX ? offerFirst(step) : offerLast(step);
-    }
   }
 
   @Override

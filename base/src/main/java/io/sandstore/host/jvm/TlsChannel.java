@@ -1,5 +1,8 @@
 package io.sandstore.host.jvm;
 
+import java.util.concurrent.CompletionException;
+import javax.net.ssl.SSLEngineResult.Status;
+import io.sandstore.host.BufferPool;
 import io.sandstore.host.Proof;
 import java.io.EOFException;
 import java.io.IOException;
@@ -40,6 +43,12 @@ final class TlsChannel implements ByteChannel {
   /** What a link's own buffer, of 32 KiB, becomes. */
   private static final int BUFFER_BYTES = 2 * RECORD_BYTES;
 
+  /** What a block is sent and taken in: an eighth of the system calls that one record would take. */
+  static final int PIECE_BYTES = 128 << 10;
+
+  /** For pieces. No link waits for one: without, it goes on with its own small buffers. */
+  static final BufferPool LARGE = new BufferPool(16, PIECE_BYTES + 1024);
+
   /**
    * Records without a byte for anybody that may come between two writes. With each the other end
    * may ask for new keys, which wait here until the next write; it needs that once in 128 GiB.
@@ -57,7 +66,7 @@ final class TlsChannel implements ByteChannel {
   private final Executor computing;
   private final SSLEngine engine;
 
-  // On the heap: there the ciphers work without a copy, and it is what a node has more of.
+  // On the heap: it is what a node has more of, and gets back soon.
   private final ByteBuffer in = ByteBuffer.allocate(BUFFER_BYTES).limit(0);
   private final ByteBuffer out = ByteBuffer.allocate(BUFFER_BYTES);
 
@@ -69,9 +78,9 @@ final class TlsChannel implements ByteChannel {
   private volatile @Nullable Proof proof;
   private volatile @Nullable X509Certificate other;
   private boolean plain;
+  private boolean shaken;
 
   /**
-   * @param address of the other end, by which its sessions are found again
    * @param computing has the processors that handshakes may take
    */
   TlsChannel(
@@ -85,7 +94,7 @@ final class TlsChannel implements ByteChannel {
     this.client = client;
     this.remote = address.getHostString() + ":" + address.getPort();
     this.computing = computing;
-    this.engine = own.engine(address, client);
+    this.engine = own.tls().engine(client);
   }
 
   /** Who the other end is; shakes hands first, if that has not been done. */
@@ -102,7 +111,6 @@ final class TlsChannel implements ByteChannel {
 
   private Proof shakeHands() throws IOException {
     Proof shown;
-    engine.beginHandshake();
     if (speaksPlainly()) {
       plain = true;
       shown =
@@ -114,7 +122,9 @@ final class TlsChannel implements ByteChannel {
                       + " to a directory with ca.pem, cert.pem and key.pem of its cluster");
     } else {
       try {
-        while (step(engine.getHandshakeStatus())) {}
+        for (answer(); !shaken; answer()) {
+          receive();
+        }
         Certificate[] chain = engine.getSession().getPeerCertificates();
         X509Certificate[] certificates =
             Arrays.copyOf(chain, chain.length, X509Certificate[].class);
@@ -135,9 +145,8 @@ final class TlsChannel implements ByteChannel {
   /** The number that TLS has for it: who is not one of ours may understand it. */
   private void sayWhy() {
     try {
-      out.clear();
-      engine.wrap(NOTHING, out);
-      send();
+      engine.wrap(NOTHING, out.clear());
+      send(out);
     } catch (IOException e) {
       // It is gone.
     }
@@ -145,58 +154,92 @@ final class TlsChannel implements ByteChannel {
 
   /** Looks at the first byte from the other end, before anything else is made of it. */
   private boolean speaksPlainly() throws IOException {
+    engine.beginHandshake();
     if (client) {
-      while (step(engine.getHandshakeStatus()) && !in.hasRemaining()) {}
-    } else {
-      receive();
+      answer();
     }
+    receive();
     byte first = in.get(in.position());
     return first != HANDSHAKE && first != ALERT;
   }
 
-  /** One step of the handshake; false: it is over. */
-  private boolean step(HandshakeStatus status) throws IOException {
-    switch (status) {
-      case NEED_TASK -> {
-        Runnable task = engine.getDelegatedTask();
-        if (task != null) {
-          compute(
-              () -> {
-                task.run();
-                return task;
-              });
+  /** Says what the handshake has to say to all that has come. */
+  private void answer() throws IOException {
+    for (boolean more = true; more; ) {
+      out.clear();
+      more = compute(this::advance);
+      send(out);
+    }
+  }
+
+  /** As far as the handshake gets without the socket; true: there is more to say than has room. */
+  private boolean advance() throws IOException {
+    while (!shaken) {
+      switch (engine.getHandshakeStatus()) {
+        case NEED_TASK -> runTasks();
+        case NEED_WRAP -> {
+          if (!went(engine.wrap(NOTHING, out))) {
+            return true;
+          }
         }
-      }
-      case NEED_WRAP -> {
-        out.clear();
-        while (engine.getHandshakeStatus() == HandshakeStatus.NEED_WRAP
-            && out.remaining() >= RECORD_BYTES) {
-          engine.wrap(NOTHING, out);
+        case NEED_UNWRAP, NEED_UNWRAP_AGAIN -> {
+          if (!decipher(in, emptied())) {
+            return false;
+          }
         }
-        send();
-      }
-      case NEED_UNWRAP, NEED_UNWRAP_AGAIN -> {
-        if (!in.hasRemaining()) {
-          receive();
-          return true; // whoever waits for the first byte looks at it
-        }
-        if (!decipher(emptied())) {
-          receive();
-        }
-      }
-      case FINISHED, NOT_HANDSHAKING -> {
-        return false;
+        case FINISHED, NOT_HANDSHAKING -> throw closed(); // only a result says that it ended well
       }
     }
-    return true;
+    return false;
+  }
+
+  private void runTasks() {
+    for (Runnable task; (task = engine.getDelegatedTask()) != null; ) {
+      task.run();
+    }
+  }
+
+  /** False if a call of the engine lacked bytes, or room for them. */
+  private boolean went(SSLEngineResult result) throws IOException {
+    if (result.getStatus() == Status.CLOSED) {
+      throw closed();
+    }
+    if (result.getHandshakeStatus() == HandshakeStatus.FINISHED) {
+      shaken = true;
+    }
+    return result.getStatus() == Status.OK;
+  }
+
+  private EOFException closed() {
+    return new EOFException("the connection to " + remote + " is closed");
+  }
+
+  private interface Step<T> {
+    T take() throws IOException;
   }
 
   /** Waits for a processor; nothing is computed for a connection that was closed meanwhile. */
-  private <T> T compute(Supplier<T> what) throws IOException {
-    return CompletableFuture.supplyAsync(
-            () -> channel.isOpen() ? Optional.of(what.get()) : Optional.<T>empty(), computing)
-        .join()
-        .orElseThrow(ClosedChannelException::new);
+  private <T> T compute(Step<T> step) throws IOException {
+    CompletableFuture<T> outcome = new CompletableFuture<>();
+    computing.execute(
+        () -> {
+          try {
+            if (!channel.isOpen()) {
+              throw new ClosedChannelException();
+            }
+            outcome.complete(step.take());
+          } catch (IOException | RuntimeException | Error e) {
+            outcome.completeExceptionally(e);
+          }
+        });
+    try {
+      return outcome.join();
+    } catch (CompletionException e) {
+      if (e.getCause() instanceof IOException failure) {
+        throw failure;
+      }
+      throw e;
+    }
   }
 
   private void receive() throws IOException {
@@ -210,7 +253,7 @@ final class TlsChannel implements ByteChannel {
     in.compact();
     try {
       if (!in.hasRemaining()) {
-        throw new IOException(remote + " sent a record over the limit");
+        throw overTheLimit();
       }
       return channel.read(in) >= 0;
     } finally {
@@ -218,15 +261,19 @@ final class TlsChannel implements ByteChannel {
     }
   }
 
-  private void send() throws IOException {
-    out.flip();
-    while (out.hasRemaining()) {
-      channel.write(out);
+  private IOException overTheLimit() {
+    return new IOException(remote + " sent a record over the limit");
+  }
+
+  private void send(ByteBuffer records) throws IOException {
+    records.flip();
+    while (records.hasRemaining()) {
+      channel.write(records);
     }
   }
 
   /**
-   * Sends as much as fits into the buffer. What the other end asked for with its last words, such
+   * Sends as much as fits into a buffer. What the other end asked for with its last words, such
    * as new keys, goes first by itself.
    */
   @Override
@@ -235,15 +282,24 @@ final class TlsChannel implements ByteChannel {
     if (plain) {
       return channel.write(from);
     }
+    if (from.remaining() <= BUFFER_BYTES) {
+      return write(from, out);
+    }
+    try (BufferPool.Lease large = LARGE.takeOr(out)) {
+      return write(from, large.buffer());
+    }
+  }
+
+  private int write(ByteBuffer from, ByteBuffer records) throws IOException {
     int before = from.remaining();
     int answered = emptyRecords.get();
-    out.clear();
-    while (from.hasRemaining() && out.remaining() >= RECORD_BYTES) {
-      if (engine.wrap(from, out).getStatus() != SSLEngineResult.Status.OK) {
-        throw new EOFException("the connection to " + remote + " is closed");
+    records.clear();
+    while (from.hasRemaining() && records.remaining() >= RECORD_BYTES) {
+      if (!went(engine.wrap(from, records))) {
+        throw closed();
       }
     }
-    send();
+    send(records);
     int sent = before - from.remaining();
     if (sent > 0) { // and so all that was asked for before
       emptyRecords.addAndGet(-answered);
@@ -267,11 +323,11 @@ final class TlsChannel implements ByteChannel {
       if (!roomy && into.position() > before) {
         return into.position() - before;
       }
-      if (!decipher(roomy ? into : emptied())) {
+      if (!decipher(in, roomy ? into : emptied())) {
         if (into.position() > before) {
           return into.position() - before;
         }
-        if (!more()) {
+        if (!(into.remaining() < 2 * BUFFER_BYTES ? more() : muchMore(into))) {
           return -1; // lengths of frames say whether something is missing
         }
       }
@@ -279,25 +335,46 @@ final class TlsChannel implements ByteChannel {
     return move(rest, into);
   }
 
+  /** As {@link #more}, for one who has much room: all whole records go there at once. */
+  private boolean muchMore(ByteBuffer into) throws IOException {
+    try (BufferPool.Lease large = LARGE.takeOr(in)) {
+      ByteBuffer records = large.buffer();
+      if (records == in) {
+        return more();
+      }
+      records.limit(Math.min(records.capacity(), into.remaining() - CLEAR_BYTES)).put(in);
+      boolean open = channel.read(records) >= 0;
+      records.flip();
+      while (decipher(records, into)) {}
+      if (records.remaining() > RECORD_BYTES) {
+        throw overTheLimit();
+      }
+      in.clear().put(records).flip();
+      return open;
+    }
+  }
+
   /** The next record; false: it is not here yet. */
-  private boolean decipher(ByteBuffer into) throws IOException {
-    SSLEngineResult result = engine.unwrap(in, into);
+  private boolean decipher(ByteBuffer records, ByteBuffer into) throws IOException {
+    if (!records.hasRemaining()) {
+      rest.limit(0); // it may have been emptied for this
+      return false;
+    }
+    SSLEngineResult result = engine.unwrap(records, into);
     if (into == rest) {
       rest.flip();
     }
     if (result.getHandshakeStatus() == HandshakeStatus.NEED_TASK) {
-      step(HandshakeStatus.NEED_TASK);
+      runTasks();
     }
     boolean empty = result.bytesConsumed() > 0 && result.bytesProduced() == 0;
     if (proof != null && empty && emptyRecords.incrementAndGet() > EMPTY_RECORDS_MAX) {
       throw new IOException(remote + " sends records with nothing in them");
     }
-    return switch (result.getStatus()) {
-      case OK -> true;
-      case BUFFER_UNDERFLOW -> false;
-      case BUFFER_OVERFLOW, CLOSED ->
-          throw new EOFException("the connection to " + remote + " is closed");
-    };
+    if (result.getStatus() == Status.BUFFER_OVERFLOW) {
+      throw overTheLimit();
+    }
+    return went(result);
   }
 
   private ByteBuffer emptied() {
@@ -322,7 +399,11 @@ final class TlsChannel implements ByteChannel {
   /** Without a word: frames say whether one is whole, and another thread may be writing. */
   @Override
   public void close() throws IOException {
-    channel.close();
+    try {
+      channel.close();
+    } finally {
+      Tls.free(engine);
+    }
   }
 
   /** True if these are the first bytes of somebody who wants to speak TLS. */

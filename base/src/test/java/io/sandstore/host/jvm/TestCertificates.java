@@ -24,7 +24,7 @@ public enum TestCertificates {
   NOBODY;
 
   static {
-    // Keys are renewed after 1 MiB instead of 128 GiB, if nobody spoke TLS in this process before.
+    // The JDK renews keys after 1 MiB instead of 128 GiB, if nobody spoke TLS in this process before.
     Security.setProperty("jdk.tls.keyLimits", "AES/GCM/NoPadding KeyUpdate 2^20");
   }
 

@@ -1,5 +1,21 @@
 package io.sandstore.host.jvm;
 
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.SSLContext;
+import java.security.KeyStore;
+import java.net.ProtocolException;
+import java.util.concurrent.Callable;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
+import java.util.Random;
+import java.util.List;
+import java.util.Optional;
+import java.time.InstantSource;
+import io.sandstore.host.BufferPool;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -45,30 +61,122 @@ class TlsChannelTest {
     server.close();
   }
 
-  private static Certificates of(TestCertificates who) {
-    return new Certificates(who.directory());
+  private enum Library {
+    BORING_SSL,
+    JDK;
+
+    Certificates of(TestCertificates who) {
+      return new Certificates(
+          who.directory(),
+          System::nanoTime,
+          InstantSource.system(),
+          key -> this == JDK ? Optional.empty() : Optional.of(Tls.libraryFor(key).orElseThrow()));
+    }
   }
 
-  private TlsChannel served(Executor computing) throws IOException {
+  private TlsChannel served(Library library, Executor computing) throws IOException {
     InetSocketAddress from = (InetSocketAddress) server.getRemoteAddress();
-    return new TlsChannel(server, of(TestCertificates.NODE_1), false, from, computing);
+    return new TlsChannel(server, library.of(TestCertificates.NODE_1), false, from, computing);
+  }
+
+  private TlsChannel dialled(Library library) throws IOException {
+    InetSocketAddress to = (InetSocketAddress) client.getRemoteAddress();
+    return new TlsChannel(client, library.of(TestCertificates.ANN), true, to, Runnable::run);
+  }
+
+  private static <T> Future<T> beside(Callable<T> what) {
+    FutureTask<T> task = new FutureTask<>(what);
+    OWN_THREAD.execute(task);
+    return task;
+  }
+
+  /** Releases before have the JDK's; two of those renew their keys on the way. */
+  @ParameterizedTest
+  @CsvSource({
+    "BORING_SSL, BORING_SSL, 5000000, 0",
+    "BORING_SSL, BORING_SSL, 5000000, 16",
+    "BORING_SSL, JDK, 900000, 0",
+    "JDK, BORING_SSL, 900000, 0",
+    "JDK, JDK, 5000000, 0"
+  })
+  void bytesArriveHoweverTheyAreCut(Library here, Library there, int bytes, int largeBuffersTaken)
+      throws Exception {
+    List<BufferPool.Lease> taken =
+        Stream.generate(() -> TlsChannel.LARGE.take(1)).limit(largeBuffersTaken).toList();
+    try (TlsChannel one = dialled(here);
+        TlsChannel other = served(there, OWN_THREAD)) {
+      Future<Proof> shown = beside(other::proof);
+      assertThat(List.of(one.proof(), shown.get())).hasOnlyElementsOfType(Proof.Certified.class);
+      Future<Void> back = beside(() -> pass(bytes, other, one));
+      pass(bytes, one, other);
+      back.get();
+    } finally {
+      taken.forEach(BufferPool.Lease::close);
+    }
+    assertThat(TlsChannel.LARGE.used()).isZero();
+  }
+
+  private static Void pass(int count, TlsChannel from, TlsChannel to) throws Exception {
+    byte[] bytes = new byte[count];
+    new Random(1).nextBytes(bytes);
+    Future<ByteBuffer> sent = beside(() -> inPieces(ByteBuffer.wrap(bytes), 2, from::write));
+    assertThat(inPieces(ByteBuffer.allocateDirect(bytes.length), 3, to::read).mismatch(sent.get()))
+        .isNegative();
+    return null;
+  }
+
+  private interface Move {
+    int some(ByteBuffer bytes) throws IOException;
+  }
+
+  private static ByteBuffer inPieces(ByteBuffer bytes, int seed, Move move) throws IOException {
+    Random random = new Random(seed);
+    while (bytes.position() < bytes.capacity()) {
+      int piece = 1 + random.nextInt(1 << random.nextInt(20));
+      assertThat(move.some(bytes.limit(Math.min(bytes.capacity(), bytes.position() + piece))))
+          .isPositive();
+    }
+    return bytes.flip();
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void whoShowsNoCertificateGetsNoFurther(Library library) throws Exception {
+    TlsChannel channel = served(library, Runnable::run);
+    SSLContext context = SSLContext.getInstance("TLSv1.3");
+    KeyStore believed = KeyStore.getInstance("PKCS12");
+    believed.load(null, null);
+    believed.setCertificateEntry(
+        "ca", library.of(TestCertificates.ANN).current().authorities().getFirst());
+    TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+    trust.init(believed);
+    context.init(null, trust.getTrustManagers(), null);
+    SSLEngine engine = context.createSSLEngine();
+    engine.setUseClientMode(true);
+    Future<Proof> proof = beside(channel::proof);
+    shakeHands(engine);
+    assertThatThrownBy(proof::get).hasCauseInstanceOf(ProtocolException.class);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"BORING_SSL, 17000", "BORING_SSL, 30000", "BORING_SSL, 65535", "JDK, 30000"})
+  void aRecordOverTheLimitEndsTheConnection(Library library, int length) throws Exception {
+    TlsChannel channel = served(library, Runnable::run);
+    Future<Integer> read = beside(() -> channel.read(ByteBuffer.allocateDirect(1 << 20)));
+    dialled(library).proof();
+    ByteBuffer record = ByteBuffer.allocate(5 + length).put(new byte[] {23, 3, 3});
+    client.write(record.putShort((short) length).clear());
+    assertThatThrownBy(read::get).hasCauseInstanceOf(IOException.class);
   }
 
   /** Of each request for new keys something would be kept until the next write. */
-  @Test
-  void whoAsksForNewKeysWithoutEndIsLeft() throws Exception {
-    TlsChannel channel = served(Runnable::run);
-    CompletableFuture<Integer> read =
-        CompletableFuture.supplyAsync(
-            () -> {
-              try {
-                return channel.read(ByteBuffer.allocate(1 << 15));
-              } catch (IOException e) {
-                throw new java.io.UncheckedIOException(e);
-              }
-            },
-            OWN_THREAD);
-    SSLEngine engine = shakeHands();
+  @ParameterizedTest
+  @EnumSource
+  void whoAsksForNewKeysWithoutEndIsLeft(Library library) throws Exception {
+    TlsChannel channel = served(library, Runnable::run);
+    Future<Integer> read = beside(() -> channel.read(ByteBuffer.allocate(1 << 15)));
+    SSLEngine engine = Library.JDK.of(TestCertificates.STRANGER).current().tls().engine(true);
+    shakeHands(engine);
     ByteBuffer out = ByteBuffer.allocate(1 << 15);
     for (int i = 0; i < 10 * TlsChannel.EMPTY_RECORDS_MAX && !read.isDone(); i++) {
       engine.beginHandshake(); // of a connection that is there: new keys
@@ -80,14 +188,10 @@ class TlsChannelTest {
       }
     }
     client.shutdownOutput();
-    assertThatThrownBy(read::join).hasMessageContaining("records with nothing in them");
+    assertThatThrownBy(read::get).hasMessageFindingMatch("nothing in them|TOO_MANY_KEY_UPDATES");
   }
 
-  private SSLEngine shakeHands() throws IOException {
-    SSLEngine engine =
-        of(TestCertificates.STRANGER)
-            .current()
-            .engine((InetSocketAddress) listener.getLocalAddress(), true);
+  private void shakeHands(SSLEngine engine) throws IOException {
     ByteBuffer in = ByteBuffer.allocate(1 << 16).limit(0);
     ByteBuffer out = ByteBuffer.allocate(1 << 15);
     engine.beginHandshake();
@@ -107,27 +211,15 @@ class TlsChannelTest {
         }
       }
     }
-    return engine;
   }
 
   /** Threads that requests share compute nothing for strangers, and nobody does for who is gone. */
   @Test
   void aHandshakeWaitsForItsTurn() throws Exception {
     BlockingQueue<Runnable> waiting = new LinkedBlockingQueue<>();
-    TlsChannel channel = served(waiting::add);
-    CompletableFuture<Proof> proof = new CompletableFuture<>();
-    OWN_THREAD.execute(
-        () -> {
-          try {
-            proof.complete(channel.proof());
-          } catch (IOException e) {
-            proof.completeExceptionally(e);
-          }
-        });
-    SSLEngine engine =
-        of(TestCertificates.ANN)
-            .current()
-            .engine((InetSocketAddress) listener.getLocalAddress(), true);
+    TlsChannel channel = served(Library.BORING_SSL, waiting::add);
+    Future<Proof> proof = beside(channel::proof);
+    SSLEngine engine = Library.JDK.of(TestCertificates.ANN).current().tls().engine(true);
     engine.beginHandshake();
     ByteBuffer out = ByteBuffer.allocate(1 << 15);
     engine.wrap(ByteBuffer.allocate(0), out);
@@ -135,7 +227,7 @@ class TlsChannelTest {
     Runnable first = waiting.take();
     channel.close();
     first.run();
-    assertThatThrownBy(proof::join).hasCauseInstanceOf(ClosedChannelException.class);
+    assertThatThrownBy(proof::get).hasCauseInstanceOf(ClosedChannelException.class);
     assertThat(waiting).isEmpty();
   }
 }

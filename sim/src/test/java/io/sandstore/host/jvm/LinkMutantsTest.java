@@ -97,8 +97,8 @@ class LinkMutantsTest {
         hello,
         input -> {
           Other other = new Other(input);
-          try {
-            assertThat(new TlsChannel(other, own, false, from, Runnable::run).proof())
+          try (TlsChannel channel = new TlsChannel(other, own, false, from, Runnable::run)) {
+            assertThat(channel.proof())
                 .isInstanceOf(Proof.Refused.class);
           } catch (EOFException e) {
             if (other.heard.size() == 0) { // else it was taken, and answered
