@@ -66,7 +66,12 @@ class FileCommandsTest {
   private Run shell(Map<String, String> environment, String script) throws Exception {
     List<String> java = new ArrayList<>();
     java.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    java.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "--enable-native-access=ALL-UNNAMED", "-cp"));
+    java.addAll(
+        List.of(
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "--enable-native-access=ALL-UNNAMED",
+            "-cp"));
     java.add("'" + System.getProperty("java.class.path") + "'");
     java.add(Main.class.getName());
     Path err = local.resolve("shell.err");

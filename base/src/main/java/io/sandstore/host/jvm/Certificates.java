@@ -1,51 +1,36 @@
 package io.sandstore.host.jvm;
 
-import java.util.function.Function;
-import java.security.PublicKey;
-import java.security.Provider;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
 import java.security.KeyStore;
-import java.security.Principal;
-import java.security.PrivateKey;
-import java.security.Signature;
+import java.security.Provider;
+import java.security.PublicKey;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509CRL;
 import java.security.cert.X509Certificate;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Base64;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import javax.net.ssl.KeyManager;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLEngine;
-import javax.net.ssl.SSLParameters;
-import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
-import javax.net.ssl.X509ExtendedKeyManager;
-import javax.net.ssl.X509ExtendedTrustManager;
 import javax.net.ssl.X509TrustManager;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -188,7 +173,11 @@ public final class Certificates {
     this(directory, nanos, clock, Tls::libraryFor);
   }
 
-  Certificates(Path directory, LongSupplier nanos, InstantSource clock, Function<PublicKey, Optional<Provider>> library) {
+  Certificates(
+      Path directory,
+      LongSupplier nanos,
+      InstantSource clock,
+      Function<PublicKey, Optional<Provider>> library) {
     this.library = library;
     this.nanos = nanos;
     this.clock = clock;
@@ -335,18 +324,18 @@ public final class Certificates {
                         file
                             + " names nobody: it needs one URI like sandstore://CLUSTER/node/NAME"
                             + " or sandstore://CLUSTER/user/NAME"));
-      return new Loaded(
-          subject,
-          chain.getFirst(),
-          tls,
-          authorities,
-          authorities.stream()
-              .filter(authority -> isSignedBy(chain.getFirst(), authority))
-              .map(authority -> authority.getNotAfter().toInstant())
-              .max(Comparator.naturalOrder())
-              .orElse(Instant.MAX),
-          revoked(directory.resolve(REVOKED)),
-          clock);
+    return new Loaded(
+        subject,
+        chain.getFirst(),
+        tls,
+        authorities,
+        authorities.stream()
+            .filter(authority -> isSignedBy(chain.getFirst(), authority))
+            .map(authority -> authority.getNotAfter().toInstant())
+            .max(Comparator.naturalOrder())
+            .orElse(Instant.MAX),
+        revoked(directory.resolve(REVOKED)),
+        clock);
   }
 
   /** One of the files, by our name or, in a directory of its making, by cert-manager's. */

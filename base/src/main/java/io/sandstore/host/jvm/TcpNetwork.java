@@ -1,6 +1,5 @@
 package io.sandstore.host.jvm;
 
-import java.util.concurrent.LinkedBlockingQueue;
 import com.sun.management.UnixOperatingSystemMXBean;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Frame;
@@ -22,7 +21,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingDeque;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;

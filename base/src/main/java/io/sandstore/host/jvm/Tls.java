@@ -1,61 +1,34 @@
 package io.sandstore.host.jvm;
 
-import io.sandstore.host.Proof;
-import io.sandstore.host.Subject;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
-import java.net.InetSocketAddress;
+import io.sandstore.host.BufferPool;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
-import java.security.KeyStore;
 import java.security.Principal;
 import java.security.PrivateKey;
+import java.security.Provider;
+import java.security.PublicKey;
 import java.security.Signature;
 import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
-import java.security.cert.CertificateParsingException;
-import java.security.cert.X509CRL;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.ECPublicKey;
 import java.security.spec.PKCS8EncodedKeySpec;
-import java.time.Duration;
-import java.time.Instant;
-import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Base64;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.LongSupplier;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
-import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.TrustManager;
-import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509ExtendedTrustManager;
-import javax.net.ssl.X509TrustManager;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import io.sandstore.host.BufferPool;
-import java.nio.ByteBuffer;
-import java.security.Provider;
-import java.security.PublicKey;
-import java.security.interfaces.ECPublicKey;
-import java.security.interfaces.RSAPublicKey;
-import javax.net.ssl.SSLException;
 import org.conscrypt.AllocatedBuffer;
 import org.conscrypt.BufferAllocator;
 import org.conscrypt.Conscrypt;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes the engines of TLS 1.3 for one certificate: BoringSSL's, which are fast from a process's
@@ -260,10 +233,9 @@ final class Tls {
   }
 
   /**
-   * Lets every handshake end that shows a key. {@link Certificates.Loaded#judge} says right after it what the
-   * certificate is worth, before anybody gets at the link's bytes ({@link TlsChannel}): so
-   * who is refused can be told why. A refusal in the
-   * handshake would be a number.
+   * Lets every handshake end that shows a key. {@link Certificates.Loaded#judge} says right after
+   * it what the certificate is worth, before anybody gets at the link's bytes ({@link TlsChannel}):
+   * so who is refused can be told why. A refusal in the handshake would be a number.
    */
   private static final class JudgedLater extends X509ExtendedTrustManager {
     @Override

@@ -1,7 +1,5 @@
 package io.sandstore.host.jvm;
 
-import java.util.concurrent.CompletionException;
-import javax.net.ssl.SSLEngineResult.Status;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Proof;
 import java.io.EOFException;
@@ -14,14 +12,14 @@ import java.nio.channels.ClosedChannelException;
 import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
 import java.util.Arrays;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult;
 import javax.net.ssl.SSLEngineResult.HandshakeStatus;
+import javax.net.ssl.SSLEngineResult.Status;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +41,9 @@ final class TlsChannel implements ByteChannel {
   /** What a link's own buffer, of 32 KiB, becomes. */
   private static final int BUFFER_BYTES = 2 * RECORD_BYTES;
 
-  /** What a block is sent and taken in: an eighth of the system calls that one record would take. */
+  /**
+   * What a block is sent and taken in: an eighth of the system calls that one record would take.
+   */
   static final int PIECE_BYTES = 128 << 10;
 
   /** For pieces. No link waits for one: without, it goes on with its own small buffers. */
@@ -273,8 +273,8 @@ final class TlsChannel implements ByteChannel {
   }
 
   /**
-   * Sends as much as fits into a buffer. What the other end asked for with its last words, such
-   * as new keys, goes first by itself.
+   * Sends as much as fits into a buffer. What the other end asked for with its last words, such as
+   * new keys, goes first by itself.
    */
   @Override
   public int write(ByteBuffer from) throws IOException {

@@ -24,7 +24,8 @@ public enum TestCertificates {
   NOBODY;
 
   static {
-    // The JDK renews keys after 1 MiB instead of 128 GiB, if nobody spoke TLS in this process before.
+    // The JDK renews keys after 1 MiB instead of 128 GiB, if nobody spoke TLS in this process
+    // before.
     Security.setProperty("jdk.tls.keyLimits", "AES/GCM/NoPadding KeyUpdate 2^20");
   }
 

@@ -98,8 +98,7 @@ class LinkMutantsTest {
         input -> {
           Other other = new Other(input);
           try (TlsChannel channel = new TlsChannel(other, own, false, from, Runnable::run)) {
-            assertThat(channel.proof())
-                .isInstanceOf(Proof.Refused.class);
+            assertThat(channel.proof()).isInstanceOf(Proof.Refused.class);
           } catch (EOFException e) {
             if (other.heard.size() == 0) { // else it was taken, and answered
               throw e;
