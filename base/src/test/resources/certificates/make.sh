@@ -4,7 +4,9 @@ set -eu
 cd "$(dirname "$0")"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-key() { openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1" 2>/dev/null; }
+algorithm='EC -pkeyopt ec_paramgen_curve:P-256'
+# shellcheck disable=SC2086 # several words
+key() { openssl genpkey -algorithm $algorithm -out "$1" 2>/dev/null; }
 authority() { # NAME CLUSTER
   mkdir -p "$work/$1" && touch "$work/$1/index" && echo 01 > "$work/$1/serial"
   key "$work/$1/key.pem"
@@ -50,4 +52,9 @@ authority others sand
   certificate ann-next others sandstore://sand/client/ann $always
   certificate stranger others sandstore://sand/node/node-1 $always
   certificate nobody own https://example.org/node-1 $always
+  authority third sand
+  algorithm='RSA -pkeyopt rsa_keygen_bits:4096'
+  certificate rsa third sandstore://sand/node/rsa $always
+  algorithm=ED25519
+  certificate edwards third sandstore://sand/node/edwards $always
 }

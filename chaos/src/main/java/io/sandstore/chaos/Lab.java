@@ -105,10 +105,8 @@ final class Lab implements AutoCloseable {
       }
       Files.createDirectories(data());
       List<String> command = new ArrayList<>(inside());
-      // Most nodes live for some seconds here: the thorough compiler would take the cores from
-      // them. But ciphers are forty times as slow without it.
-      String compilers = "-XX:TieredStopAtLevel=" + (client.isPresent() ? 4 : 1);
-      command.addAll(LocalCluster.command(compilers, "-Dsandstore.test.halt=" + haltOrder()));
+      // Most nodes live for some seconds here: the thorough compiler would only take their cores.
+      command.addAll(LocalCluster.command("-XX:TieredStopAtLevel=1", "-Dsandstore.test.halt=" + haltOrder()));
       ProcessBuilder builder = new ProcessBuilder(command);
       var environment = builder.environment();
       environment.keySet().removeIf(key -> key.startsWith("SANDSTORE_"));

@@ -12,7 +12,6 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.Provider;
-import java.security.PublicKey;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.CertificateParsingException;
@@ -26,7 +25,6 @@ import java.util.Base64;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -152,7 +150,7 @@ public final class Certificates {
   private final Path directory;
   private final LongSupplier nanos;
   private final InstantSource clock;
-  private final Function<PublicKey, Optional<Provider>> library;
+  private final Optional<Provider> library;
 
   // Guarded by this.
   private Loaded loaded;
@@ -170,14 +168,11 @@ public final class Certificates {
   }
 
   Certificates(Path directory, LongSupplier nanos, InstantSource clock) {
-    this(directory, nanos, clock, Tls::libraryFor);
+    this(directory, nanos, clock, Tls.BORING_SSL);
   }
 
   Certificates(
-      Path directory,
-      LongSupplier nanos,
-      InstantSource clock,
-      Function<PublicKey, Optional<Provider>> library) {
+      Path directory, LongSupplier nanos, InstantSource clock, Optional<Provider> library) {
     this.library = library;
     this.nanos = nanos;
     this.clock = clock;
@@ -313,7 +308,7 @@ public final class Certificates {
 
   private Loaded load(Path directory) throws IOException {
     Path file = file(directory, CERTIFICATE);
-    List<X509Certificate> chain = read(file);
+    List<X509Certificate> chain = chain(file);
     Tls tls = tls(file(directory, KEY), chain);
     List<X509Certificate> authorities = read(file(directory, AUTHORITIES));
     Subject subject =
@@ -336,6 +331,15 @@ public final class Certificates {
             .orElse(Instant.MAX),
         revoked(directory.resolve(REVOKED)),
         clock);
+  }
+
+  private static List<X509Certificate> chain(Path file) throws IOException {
+    List<X509Certificate> chain = read(file);
+    Optional<String> fault = Tls.fault(chain);
+    if (fault.isPresent()) {
+      throw new IOException(file + " cannot be shown to others: " + fault.get());
+    }
+    return chain;
   }
 
   /** One of the files, by our name or, in a directory of its making, by cert-manager's. */
@@ -408,7 +412,7 @@ public final class Certificates {
     }
     try {
       byte[] key = Base64.getMimeDecoder().decode(pem.group(1));
-      return new Tls(chain, key, library.apply(chain.getFirst().getPublicKey()));
+      return new Tls(chain, key, library);
     } catch (GeneralSecurityException | IllegalArgumentException e) {
       throw new IOException(
           file + " is not the key of the certificate beside it: " + e.getMessage(), e);

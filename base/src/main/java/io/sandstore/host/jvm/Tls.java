@@ -10,6 +10,7 @@ import java.security.PrivateKey;
 import java.security.Provider;
 import java.security.PublicKey;
 import java.security.Signature;
+import java.security.cert.CertificateEncodingException;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.security.interfaces.ECPublicKey;
@@ -41,7 +42,17 @@ final class Tls {
   /** BoringSSL lets nobody choose, and takes the first of these where processors have AES. */
   private static final String[] SUITES = {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384"};
 
-  private static final Optional<Provider> BORING_SSL = boringSsl();
+  /** Empty where it cannot be loaded. */
+  static final Optional<Provider> BORING_SSL = boringSsl();
+
+  /** Three certificates of RSA with 4,096 bits fit. */
+  private static final int CHAIN_BYTES_MAX = 5 << 10;
+
+  /**
+   * All that the other end may say in a handshake. BoringSSL would take 100 KiB of a stranger's
+   * certificates, which are twenty times as much on the heap when they are parsed.
+   */
+  static final int HANDSHAKE_BYTES_MAX = CHAIN_BYTES_MAX + (4 << 10);
 
   /** More than BoringSSL takes or gives in one call. */
   private static final int PASSING_BYTES = 18 << 10;
@@ -55,9 +66,9 @@ final class Tls {
   private final SSLContext context;
 
   /**
-   * @param pkcs8 the key of the chain's first
+   * @param chain one without a {@link #fault}
    * @param library empty: the JDK's own
-   * @throws GeneralSecurityException if it is not
+   * @throws GeneralSecurityException if the key is not that of the chain's first
    */
   Tls(List<X509Certificate> chain, byte[] pkcs8, Optional<Provider> library)
       throws GeneralSecurityException {
@@ -75,12 +86,28 @@ final class Tls {
     context.getServerSessionContext().setSessionCacheSize(1);
   }
 
-  /** The fastest that can show a key of this kind. */
-  static Optional<Provider> libraryFor(PublicKey key) {
-    boolean common =
-        key.getAlgorithm().equals("RSA")
-            || (key instanceof ECPublicKey ec && ec.getParams().getOrder().bitLength() <= 384);
-    return common ? BORING_SSL : Optional.empty();
+  /**
+   * Why others would not get through a handshake with one who shows this chain; empty: they would.
+   * The same for both libraries, since nobody knows which the other end has.
+   */
+  static Optional<String> fault(List<X509Certificate> chain) {
+    PublicKey key = chain.getFirst().getPublicKey();
+    if (!key.getAlgorithm().equals("RSA")
+        && !(key instanceof ECPublicKey ec && ec.getParams().getOrder().bitLength() <= 384)) {
+      return Optional.of("its key must be of ECDSA with P-256 or P-384, or of RSA");
+    }
+    int bytes = 0;
+    try {
+      for (X509Certificate certificate : chain) {
+        bytes += certificate.getEncoded().length;
+      }
+    } catch (CertificateEncodingException e) {
+      return Optional.of(String.valueOf(e.getMessage()));
+    }
+    return bytes > CHAIN_BYTES_MAX
+        ? Optional.of(
+            "its certificates have %d bytes, %d at most".formatted(bytes, CHAIN_BYTES_MAX))
+        : Optional.empty();
   }
 
   private static Optional<Provider> boringSsl() {
@@ -100,12 +127,7 @@ final class Tls {
       byte[] pkcs8, X509Certificate certificate, Optional<Provider> library)
       throws GeneralSecurityException {
     String kind = certificate.getPublicKey().getAlgorithm();
-    String scheme =
-        switch (kind) {
-          case "EC" -> "SHA256withECDSA";
-          case "RSA" -> "SHA256withRSA";
-          default -> kind;
-        };
+    String scheme = kind.equals("EC") ? "SHA256withECDSA" : "SHA256withRSA";
     KeyFactory keys =
         library.isPresent()
             ? KeyFactory.getInstance(kind, library.get())

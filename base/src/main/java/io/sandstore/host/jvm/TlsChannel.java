@@ -80,6 +80,9 @@ final class TlsChannel implements ByteChannel {
   private boolean plain;
   private boolean shaken;
 
+  /** How many more bytes of the other end the handshake takes. */
+  private int handshakeLeft = Tls.HANDSHAKE_BYTES_MAX;
+
   /**
    * @param computing has the processors that handshakes may take
    */
@@ -183,7 +186,7 @@ final class TlsChannel implements ByteChannel {
           }
         }
         case NEED_UNWRAP, NEED_UNWRAP_AGAIN -> {
-          if (!decipher(in, emptied())) {
+          if (!decipherHandshake()) {
             return false;
           }
         }
@@ -191,6 +194,19 @@ final class TlsChannel implements ByteChannel {
       }
     }
     return false;
+  }
+
+  /** The engine gets to see no more than the handshake may have: it parses what it sees. */
+  private boolean decipherHandshake() throws IOException {
+    boolean cut = in.remaining() > handshakeLeft;
+    ByteBuffer allowed = in.slice(in.position(), Math.min(in.remaining(), handshakeLeft));
+    boolean went = decipher(allowed, emptied());
+    in.position(in.position() + allowed.position());
+    handshakeLeft -= allowed.position();
+    if (cut && !went) {
+      throw new SSLException("a handshake of more than " + Tls.HANDSHAKE_BYTES_MAX + " bytes");
+    }
+    return went;
   }
 
   private void runTasks() {

@@ -102,6 +102,28 @@ class CertificatesTest {
     assertThatThrownBy(() -> in(own)).hasMessageContaining("cert.pem");
     files("own", TestCertificates.NOBODY);
     assertThatThrownBy(() -> in(own)).hasMessageContaining("names nobody");
+    files("own", TestCertificates.EDWARDS);
+    assertThatThrownBy(() -> in(own)).hasMessageContaining("P-256 or P-384, or of RSA");
+    Path chain = files("own", TestCertificates.ANN).resolve("cert.pem");
+    Files.writeString(chain, Files.readString(chain).repeat(20));
+    assertThatThrownBy(() -> in(own)).hasMessageContaining("5120 at most");
+  }
+
+  /** It makes keys of RSA unless it is told otherwise. */
+  @Test
+  void whatCertManagerMakesIsReadAndGetsThroughAHandshake() throws Exception {
+    Path own = files("own", TestCertificates.RSA);
+    Files.move(own.resolve("cert.pem"), own.resolve("tls.crt"));
+    Files.move(own.resolve("key.pem"), own.resolve("tls.key"));
+    Files.move(own.resolve("ca.pem"), own.resolve("ca.crt"));
+    Host host = JvmHost.create(2, Telemetry.NONE, Optional.of(in(own)));
+    String address;
+    try (ServerSocket free = new ServerSocket(0)) {
+      address = "127.0.0.1:" + free.getLocalPort();
+    }
+    try (Network.Listener listener = host.network().listen(address, CertificatesTest::answer)) {
+      meet(host, address);
+    }
   }
 
   @Test

@@ -21,7 +21,11 @@ public enum TestCertificates {
   /** Calls itself node-1 of another cluster, signed by the same authority. */
   FOREIGN,
   /** Signed by the same authority for something else. */
-  NOBODY;
+  NOBODY,
+  /** A node with a key of RSA, 4,096 bits, and an authority of its own. */
+  RSA,
+  /** Likewise with a key of Ed25519. */
+  EDWARDS;
 
   static {
     // The JDK renews keys after 1 MiB instead of 128 GiB, if nobody spoke TLS in this process

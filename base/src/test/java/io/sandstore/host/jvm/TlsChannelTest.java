@@ -13,8 +13,13 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.KeyStore;
+import java.security.cert.X509Certificate;
 import java.time.InstantSource;
+import java.util.Base64;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -60,7 +65,7 @@ class TlsChannelTest {
     server.close();
   }
 
-  private enum Library {
+  enum Library {
     BORING_SSL,
     JDK;
 
@@ -69,7 +74,7 @@ class TlsChannelTest {
           who.directory(),
           System::nanoTime,
           InstantSource.system(),
-          key -> this == JDK ? Optional.empty() : Optional.of(Tls.libraryFor(key).orElseThrow()));
+          this == JDK ? Optional.empty() : Optional.of(Tls.BORING_SSL.orElseThrow()));
     }
   }
 
@@ -155,6 +160,20 @@ class TlsChannelTest {
     Future<Proof> proof = beside(channel::proof);
     shakeHands(engine);
     assertThatThrownBy(proof::get).hasCauseInstanceOf(ProtocolException.class);
+  }
+
+  /** A node of 256 MiB ran out of memory by 57 strangers that showed 90 KB of certificates. */
+  @ParameterizedTest
+  @EnumSource
+  void whoShowsMoreCertificatesThanAnybodyNeedsGetsNoFurther(Library library) throws Exception {
+    Future<Proof> proof = beside(served(library, Runnable::run)::proof);
+    Path own = TestCertificates.ANN.directory();
+    X509Certificate one = Certificates.read(own.resolve("cert.pem")).getFirst();
+    int many = 1 + Tls.HANDSHAKE_BYTES_MAX / one.getEncoded().length;
+    String key = Files.readString(own.resolve("key.pem")).replaceAll("-----.*-----", "");
+    byte[] pkcs8 = Base64.getMimeDecoder().decode(key);
+    shakeHands(new Tls(Collections.nCopies(many, one), pkcs8, Optional.empty()).engine(true));
+    assertThatThrownBy(proof::get).hasMessageContaining("a handshake of more than");
   }
 
   @ParameterizedTest
