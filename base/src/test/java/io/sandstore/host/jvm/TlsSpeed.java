@@ -7,6 +7,7 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
+import java.security.Security;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.FutureTask;
@@ -31,6 +32,8 @@ class TlsSpeed {
   void inTurns() throws Exception {
     for (Library library : Library.values()) {
       Certificates own = library.of(TestCertificates.NODE_1);
+      // As outside of tests, which have the JDK renew its keys all the time.
+      Security.setProperty("jdk.tls.keyLimits", "AES/GCM/NoPadding KeyUpdate 2^37");
       List<Long> millis = new ArrayList<>();
       List<Long> rates = new ArrayList<>();
       for (int turn = 0; turn < TURNS; turn++) {
