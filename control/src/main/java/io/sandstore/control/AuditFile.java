@@ -6,13 +6,14 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.encoder.EncoderBase;
 import ch.qos.logback.core.rolling.FixedWindowRollingPolicy;
+import ch.qos.logback.core.rolling.LengthCounter;
+import ch.qos.logback.core.rolling.LengthCounterBase;
 import ch.qos.logback.core.rolling.RollingFileAppender;
-import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
-import ch.qos.logback.core.util.Duration;
-import ch.qos.logback.core.util.FileSize;
+import ch.qos.logback.core.rolling.TriggeringPolicyBase;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.sandstore.node.Audit;
 import java.io.Closeable;
+import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -30,7 +31,7 @@ final class AuditFile implements Closeable {
   private static final int OLD_FILES = 4;
 
   /** All of them are a fifth of what a full disk keeps for the log. */
-  private static final long FILE_BYTES = 10 << 20;
+  static final long FILE_BYTES = 10 << 20;
 
   private static final byte[] NOTHING = {};
 
@@ -53,10 +54,7 @@ final class AuditFile implements Closeable {
     old.start();
     file.setRollingPolicy(old);
 
-    SizeBasedTriggeringPolicy<ILoggingEvent> full = new SizeBasedTriggeringPolicy<>();
-    full.setContext(context);
-    full.setMaxFileSize(new FileSize(FILE_BYTES));
-    full.setCheckIncrement(Duration.buildBySeconds(1));
+    Full full = new Full();
     full.start();
     file.setTriggeringPolicy(full);
 
@@ -71,6 +69,25 @@ final class AuditFile implements Closeable {
     logger.setLevel(Level.OFF);
     logger.detachAppender(file);
     file.stop();
+  }
+
+  /** Counts what is written. Logback's own looks now and then, and much can come in between. */
+  private static final class Full extends TriggeringPolicyBase<ILoggingEvent> {
+    private final LengthCounter written = new LengthCounterBase();
+
+    @Override
+    public LengthCounter getLengthCounter() {
+      return written;
+    }
+
+    @Override
+    public boolean isTriggeringEvent(File current, ILoggingEvent event) {
+      boolean full = written.getLength() >= FILE_BYTES;
+      if (full) {
+        written.reset();
+      }
+      return full;
+    }
   }
 
   private static final class Lines extends EncoderBase<ILoggingEvent> {
