@@ -130,7 +130,7 @@ final class Experiment implements Callable<Integer> {
       names = "--resume",
       paramLabel = "ID",
       description =
-          "goes on with an experiment that was broken off; of all else only --where, --device and --dir need be said again")
+          "goes on with an experiment that was broken off; of all else only --where, --device, --yes and --dir need be said again")
   Optional<String> resume = Optional.empty();
 
   /** What there is to be taken away if somebody ends us now. */
@@ -233,8 +233,10 @@ final class Experiment implements Callable<Integer> {
           "rounds and duration are at least 1, an image has at least 4 GiB");
     }
     List<Turn.Pair> pairs = new ArrayList<>();
+    List<Substrate> described = new ArrayList<>();
     for (String substrate : substrates) {
       Substrate read = Substrate.read(SUBSTRATES, substrate);
+      described.add(read);
       if (aged && read.isPlain()) {
         throw new IllegalArgumentException(
             "--aged fills a file system to 80 %, and " + substrate + " is this disk itself");
@@ -247,8 +249,7 @@ final class Experiment implements Callable<Integer> {
     }
     Map<String, String> machine = enter(site, pairs);
     machine.putAll(new Machine(site.shell()).describe(site.directory(), profiles));
-    for (String substrate : substrates) {
-      Substrate read = Substrate.read(SUBSTRATES, substrate);
+    for (Substrate read : described) {
       machine.put("substrate " + read.name(), read.description() + ": " + read.mkfs());
     }
     String title =
@@ -262,6 +263,7 @@ final class Experiment implements Callable<Integer> {
         id,
         title,
         pairs,
+        described,
         rounds,
         phases,
         concurrencies,
@@ -291,11 +293,6 @@ final class Experiment implements Callable<Integer> {
   }
 
   private void run(Site site, Plan plan, Path directory) throws IOException, InterruptedException {
-    Map<String, Substrate> known = new LinkedHashMap<>();
-    for (String name : substrates) {
-      Substrate substrate = Substrate.read(SUBSTRATES, name);
-      known.put(substrate.name(), substrate);
-    }
     int turn = 0;
     for (int round = 1; round <= plan.rounds(); round++) {
       for (Turn.Pair pair : plan.pairs()) {
@@ -303,10 +300,7 @@ final class Experiment implements Callable<Integer> {
         if (ending || Plan.has(directory, round, pair)) {
           continue;
         }
-        Substrate substrate =
-            known.containsKey(pair.substrate())
-                ? known.get(pair.substrate())
-                : Substrate.read(SUBSTRATES, pair.substrate());
+        Substrate substrate = plan.substrate(pair.substrate(), SUBSTRATES);
         System.out.printf("turn %d of %d: %s%n", turn, plan.rounds() * plan.pairs().size(), pair);
         Turn taken = take(site, plan, round, pair, substrate);
         if (!ending) {

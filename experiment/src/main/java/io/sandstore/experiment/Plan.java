@@ -10,12 +10,15 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
 /**
  * What an experiment asks, kept beside its answers, so that it can be gone on with.
  *
+ * @param substrates as they were described when it began; none in a plan of an older release
  * @param warmUpSeconds of each turn, shared by the phases: a Java process begins slowly
  * @param diskGibibytes of each image
  * @param files that there are before the phases: how a store does when it has grown
@@ -26,6 +29,7 @@ record Plan(
     String id,
     String question,
     List<Turn.Pair> pairs,
+    List<Substrate> substrates,
     int rounds,
     Set<Bench.Phase> phases,
     List<Integer> concurrencies,
@@ -39,6 +43,18 @@ record Plan(
   private static final ObjectMapper JSON =
       new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
   private static final String FILE = "plan.json";
+
+  Plan {
+    substrates = Objects.requireNonNullElse(substrates, List.of());
+  }
+
+  /**
+   * @param shipped where it is looked for if the plan does not have it
+   */
+  Substrate substrate(String name, Path shipped) throws IOException {
+    Optional<Substrate> kept = substrates.stream().filter(s -> s.name().equals(name)).findFirst();
+    return kept.isPresent() ? kept.get() : Substrate.read(shipped, name);
+  }
 
   void write(Path directory) throws IOException {
     put(directory.resolve(FILE), this);
@@ -65,7 +81,7 @@ record Plan(
   }
 
   private static Path directoryOf(Path file) {
-    return java.util.Objects.requireNonNull(file.toAbsolutePath().getParent());
+    return Objects.requireNonNull(file.toAbsolutePath().getParent());
   }
 
   private static Path file(Path directory, int round, Turn.Pair pair) {

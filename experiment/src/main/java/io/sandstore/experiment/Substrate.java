@@ -1,5 +1,6 @@
 package io.sandstore.experiment;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,6 +36,7 @@ record Substrate(
   private static final long MOST_BYTES = 16 << 10;
 
   /** One that needs neither root nor Linux. */
+  @JsonIgnore
   boolean isPlain() {
     return type.isEmpty();
   }

@@ -43,6 +43,7 @@ class FindingsTest {
             "1",
             "is <flash> faster?",
             List.of(pairs),
+            List.of(),
             rounds,
             EnumSet.of(Bench.Phase.CREATE),
             List.of(8),
