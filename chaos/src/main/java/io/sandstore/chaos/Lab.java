@@ -106,7 +106,8 @@ final class Lab implements AutoCloseable {
       Files.createDirectories(data());
       List<String> command = new ArrayList<>(inside());
       // Most nodes live for some seconds here: the thorough compiler would only take their cores.
-      command.addAll(LocalCluster.command("-XX:TieredStopAtLevel=1", "-Dsandstore.test.halt=" + haltOrder()));
+      command.addAll(
+          LocalCluster.command("-XX:TieredStopAtLevel=1", "-Dsandstore.test.halt=" + haltOrder()));
       ProcessBuilder builder = new ProcessBuilder(command);
       var environment = builder.environment();
       environment.keySet().removeIf(key -> key.startsWith("SANDSTORE_"));

@@ -147,7 +147,10 @@ public record NodeConfig(
           new Key("SANDSTORE_NAME", "", "this node's name"),
           new Key("SANDSTORE_LISTEN", "0.0.0.0:9070", "address and port to listen on"),
           new Key("SANDSTORE_DATA_DIR", "", "directory of this node's files"),
-          new Key("SANDSTORE_CERTS", "", "directory of ca.pem, cert.pem, key.pem; needed unless --insecure"),
+          new Key(
+              "SANDSTORE_CERTS",
+              "",
+              "directory of ca.pem, cert.pem, key.pem; needed unless --insecure"),
           new Key(
               "SANDSTORE_PROFILE", STANDARD_PROFILE, "how the node is wired: a name, or a file"),
           new Key("SANDSTORE_PROFILE_PARTS", "", "what a profile is made of that is not here"),
