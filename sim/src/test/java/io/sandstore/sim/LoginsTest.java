@@ -175,6 +175,30 @@ class LoginsTest {
         });
   }
 
+  /** More of them than there are places, and more at a time than strangers may wait. */
+  @Test
+  void aFloodOfWrongLoginsKeepsNobodyOut() {
+    start("raft");
+    Host guest = machine(Role.GUEST, "guest");
+    cluster.inClient(
+        () -> {
+          Token token = book.addToken("ann", Instant.ofEpochMilli(Long.MAX_VALUE));
+          String guessed = new Token(token.name(), "0".repeat(64)).text();
+          RpcClient before = link(guest, "n-0", token.text());
+          call(before, "ping {}");
+          cluster.atOnce(
+              200,
+              () -> {
+                for (int i = 0; i < 6; i++) {
+                  assertThatThrownBy(() -> call(link(guest, "n-0", guessed), "ping {}"))
+                      .isInstanceOf(IOException.class);
+                  call(before, "ping {}");
+                }
+              });
+          call(link(guest, "n-0", token.text()), "ping {}");
+        });
+  }
+
   @Test
   void aUsersOpenFileOutlastsThePrimaryAndItsCapabilities() {
     start("read");
