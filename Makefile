@@ -157,7 +157,7 @@ ON_CLUSTER := $(MVN) verify -pl deploy -am -Dspotless.check.skip -Dsurefire.fail
 e2e: build ## all flows and sad paths on the cluster of KUBE_CONTEXT, which they wipe; needs REGISTRY_URL
 	$(ON_CLUSTER) -Dtest=KubernetesTest
 
-e2e-environments: build ## four profiles and every environment on that cluster, two namespaces at a time; needs REGISTRY_URL
+e2e-environments: build ## every profile and environment on that cluster, two namespaces at a time; needs REGISTRY_URL
 	$(ON_CLUSTER) -Dtest='$(or $(TEST),EnvironmentsOnKubernetesTest)'
 
 # 'make build' leaves Error Prone out: what it compiled is compiled again before it counts as checked.

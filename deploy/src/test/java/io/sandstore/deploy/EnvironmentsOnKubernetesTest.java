@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.replication.Profile;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -56,6 +58,15 @@ class EnvironmentsOnKubernetesTest {
             "ENVIRONMENT=cloud STORAGE_CLASS=sandstore-local-ssd CLIENTS=10.0.0.0/8 CPUS=1 NODE_PORT=30082"));
   }
 
+  @Test
+  void relayOnTheEdgeBesideAProfileFromElsewhere() throws Exception {
+    Path mine = temporary.resolve("mine.conf");
+    Files.writeString(mine, "log = raft\nblocks = segments\nreads = everyone\n");
+    besideEachOther(
+        new Store(here, "relay", "ENVIRONMENT=edge"),
+        new Store(here, mine.toString(), "ENVIRONMENT=laptop"));
+  }
+
   private void besideEachOther(Store first, Store second) throws Exception {
     try (ExecutorService both = Executors.newVirtualThreadPerTaskExecutor()) {
       Future<String> one = both.submit(first::live);
@@ -78,11 +89,12 @@ class EnvironmentsOnKubernetesTest {
 
     Store(Shell from, String profile, String choices) throws Exception {
       this.choices = choices;
-      namespace = "sandstore-e2e-" + profile;
+      String name = Profile.named(profile).name();
+      namespace = "sandstore-e2e-" + name;
       shell =
           from.with("NAMESPACE", namespace)
               .with("PROFILE", profile)
-              .copyTo(temporary.resolve(profile));
+              .copyTo(temporary.resolve(name));
       shell.make("k8s-build").succeeds();
     }
 
