@@ -115,7 +115,7 @@ public final class Chaos implements Callable<Integer> {
         beginNanos = load.beginNanos();
         load.start();
         System.out.printf("seed %d; %s%n", seed, lab.seeds());
-        hurt(lab, load, operator, random);
+        hurt(lab, chosen, load, operator, random);
         load.stop();
         if (load.violations.isEmpty()) {
           System.out.printf("reading all of %d files and trees again%n", load.partitions.get());
@@ -126,7 +126,8 @@ public final class Chaos implements Callable<Integer> {
     }
   }
 
-  private void hurt(Lab lab, ClientLoad load, SandstoreClient operator, Random random)
+  private void hurt(
+      Lab lab, Profile chosen, ClientLoad load, SandstoreClient operator, Random random)
       throws InterruptedException {
     List<Fault> deck = new ArrayList<>();
     while (seconds() < minutes * 60 && happened.size() < faultsMax && load.violations.isEmpty()) {
@@ -140,13 +141,17 @@ public final class Chaos implements Callable<Integer> {
       Fault fault = deck.removeLast();
       double begin = seconds();
       try {
-        Lab.LabNode primary = lab.awaitHealthy(operator, RECOVERY_LIMIT);
+        Lab.LabNode primary =
+            fault.waitsForAllCopies(chosen)
+                ? lab.awaitHealthy(operator, RECOVERY_LIMIT)
+                : lab.awaitReady(operator, RECOVERY_LIMIT);
+        begin = seconds();
         List<Integer> hurt =
             fault.happen(new Fault.Scene(lab, load, primary, random)).stream()
                 .map(m -> m.number)
                 .toList();
         double end = seconds();
-        lab.awaitHealthy(operator, RECOVERY_LIMIT);
+        lab.awaitReady(operator, RECOVERY_LIMIT);
         if (hurt.isEmpty()) {
           System.out.printf(
               Locale.ROOT, "%6.1f s  %-18s not counted: nothing to damage yet%n", begin, fault);
@@ -166,6 +171,13 @@ public final class Chaos implements Callable<Integer> {
             load.unknown.get());
       } catch (IOException e) {
         load.violations.add("after %s at %.1f s: %s".formatted(fault, begin, e.getMessage()));
+      }
+    }
+    if (load.violations.isEmpty()) {
+      try {
+        lab.awaitHealthy(operator, RECOVERY_LIMIT);
+      } catch (IOException e) {
+        load.violations.add("in the end: " + e.getMessage());
       }
     }
   }

@@ -61,6 +61,18 @@ enum Fault {
     return !ofDisks || profile.survivesRestart();
   }
 
+  /**
+   * True if it must wait until every block has all its copies: it destroys some, which would be a
+   * second fault of the same block, or it is judged by a rate. All others meet a cluster that is
+   * still mending what the one before did.
+   */
+  boolean waitsForAllCopies(Profile profile) {
+    return switch (this) {
+      case CORRUPT_LOG, CORRUPT_SNAPSHOT, CORRUPT_BLOCKS, WIPE, SILENT -> true;
+      default -> !profile.survivesRestart();
+    };
+  }
+
   /** Where a fault happens: the primary is one of the machines. */
   record Scene(Lab lab, ClientLoad load, Lab.LabNode primary, Random random) {
 

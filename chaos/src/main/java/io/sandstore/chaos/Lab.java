@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /**
@@ -40,7 +41,7 @@ final class Lab implements AutoCloseable {
   private static final int PORT = 9070;
   private static final long DISK_BYTES = 3L << 30;
 
-  /** Few enough to use them up in a second. */
+  /** Few enough to use them up in seconds. */
   static final int DISK_INODES = 64 << 10;
 
   /** Much happens in little time, and on little room, where the profile lets that be set. */
@@ -331,12 +332,22 @@ final class Lab implements AutoCloseable {
   }
 
   /**
-   * Waits until all nodes are ready and every block is where it should be; starts what ended
-   * itself, as Kubernetes would.
+   * Waits until all nodes are ready; starts what ended itself, as Kubernetes would.
    *
    * @return the primary
    */
+  LabNode awaitReady(SandstoreClient client, Duration limit)
+      throws IOException, InterruptedException {
+    return await(client, limit, NodeStatus::getReady);
+  }
+
+  /** The same, and until every block is where it should be. */
   LabNode awaitHealthy(SandstoreClient client, Duration limit)
+      throws IOException, InterruptedException {
+    return await(client, limit, s -> s.getReady() && s.getUnderReplicatedBlocks() == 0);
+  }
+
+  private LabNode await(SandstoreClient client, Duration limit, Predicate<NodeStatus> well)
       throws IOException, InterruptedException {
     long end = System.nanoTime() + limit.toNanos();
     while (true) {
@@ -345,9 +356,7 @@ final class Lab implements AutoCloseable {
       }
       List<NodeStatus> status = status(client);
       Optional<String> primary = primary(status);
-      if (primary.isPresent()
-          && status.size() == NODES
-          && status.stream().allMatch(s -> s.getReady() && s.getUnderReplicatedBlocks() == 0)) {
+      if (primary.isPresent() && status.size() == NODES && status.stream().allMatch(well)) {
         return named(primary.get());
       }
       if (System.nanoTime() > end) {
