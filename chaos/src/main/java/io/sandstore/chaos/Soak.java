@@ -22,6 +22,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
@@ -133,9 +135,7 @@ public final class Soak implements Callable<Integer> {
       workers.add(new Worker(cluster, i));
     }
     System.out.printf("seed %d: writing the first files%n", seed);
-    for (Worker worker : workers) {
-      worker.steady.prepare();
-    }
+    allAttempt("at first", SteadyWorker::prepare);
     List<Thread> threads = workers.stream().map(w -> Thread.ofVirtual().start(w)).toList();
     watch(cluster);
     running = false;
@@ -143,11 +143,22 @@ public final class Soak implements Callable<Integer> {
       thread.join();
     }
     System.out.println("reading all files again");
+    allAttempt("in the end", SteadyWorker::verify);
     for (Worker worker : workers) {
-      worker.attempt("in the end", worker.steady::verify);
       worker.store.get().close();
     }
     return report(cluster);
+  }
+
+  private interface Chore {
+    void run(SteadyWorker steady) throws IOException;
+  }
+
+  /** Side by side; returns when all have ended. */
+  private void allAttempt(String when, Chore chore) {
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      workers.forEach(w -> threads.execute(() -> w.attempt(when, () -> chore.run(w.steady))));
+    }
   }
 
   private static void remove(LocalCluster cluster) {
