@@ -192,15 +192,14 @@ enum Fault {
         Shell.attempt("fallocate -l " + free + " " + filler);
         Shell.attempt("dd if=/dev/zero of=" + any.mount.resolve("filler2") + " bs=64k count=64");
         scene.hold(1500, 4000);
-        Files.deleteIfExists(filler);
-        Files.deleteIfExists(any.mount.resolve("filler2"));
+        makeRoom(any);
       }
       case INODES_FULL -> {
         Path filler = Files.createDirectories(any.mount.resolve("filler"));
         String names = "cd " + filler + " && seq " + Lab.DISK_INODES;
         Shell.run(List.of("sh", "-c", names + " | xargs touch 2>/dev/null || true"));
         scene.hold(1500, 4000);
-        Shell.run("rm -rf " + filler);
+        makeRoom(any);
       }
       case TORN_LOG -> {
         any.kill();
@@ -247,6 +246,12 @@ enum Fault {
       }
     }
     return List.of(any);
+  }
+
+  /** Durably: a loss of power may be next, and would bring back what filled the disk. */
+  private static void makeRoom(Lab.LabNode machine) throws IOException {
+    Shell.run("rm -rf %1$s/filler %1$s/filler2".formatted(machine.mount));
+    Shell.run("sync " + machine.mount);
   }
 
   /** A machine that gets a quarter of its time. */
