@@ -63,8 +63,9 @@ test: | jdk tools linted ## all tests, or some: MODULE=raft TEST=LogStoreTest, T
 	@bin/test-names '$(MODULE)' '$(TEST)'
 	$(MVN) verify $(if $(MODULE),-pl $(MODULE) -am) $(if $(TEST),-Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false)
 
+# A JVM that tracks all threads keeps those of every simulated process that was killed, and all they hold.
 sim: build ## replay simulations: SEED=42 STEPS=2000, SEEDS=50 of them, PROFILE=raft
-	@$(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED -XX:+UseSerialGC -cp 'sim/target/classes:cli/target/lib/*:extensions/*' io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
+	@$(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'sim/target/classes:cli/target/lib/*:extensions/*' io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
 
 .PHONY: fuzz
 fuzz: | jdk tools ## damaged inputs for all that is read before its sender is known: INPUTS=1000000 each
