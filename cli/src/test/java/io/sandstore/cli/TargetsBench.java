@@ -157,14 +157,45 @@ final class TargetsBench {
           "all killed and started: first write after %.1f s; processor seconds %s%n",
           secondsSince(begin), Arrays.toString(processorSeconds()));
       nodes.awaitPrimary(3, LIMIT);
+      for (String name : nodes.names()) {
+        System.out.printf("  %s: %s%n", name, mostResident(name));
+      }
+      restartOne();
     }
+  }
+
+  /** It has the cores nearly to itself, as on a machine of its own. */
+  private void restartOne() throws Exception {
+    String other = follower();
+    nodes.kill(other);
+    long begin = System.nanoTime();
+    nodes.start(other);
+    nodes.awaitPrimary(3, LIMIT);
+    System.out.printf("one killed and started: ready after %.1f s%n", secondsSince(begin));
+  }
+
+  private String follower() throws Exception {
+    String primary = nodes.awaitPrimary(3, LIMIT);
+    return nodes.names().stream().filter(n -> !n.equals(primary)).findFirst().orElseThrow();
+  }
+
+  private String mostResident(String name) throws IOException {
+    Path status = Path.of("/proc/" + nodes.process(name).orElseThrow().pid() + "/status");
+    if (!Files.exists(status)) {
+      return "resident memory is not known here";
+    }
+    String line =
+        Files.readAllLines(status).stream()
+            .filter(l -> l.startsWith("VmHWM"))
+            .findAny()
+            .orElseThrow();
+    return Long.parseLong(line.replaceAll("\\D", "")) / 1024 + " MiB resident at most";
   }
 
   // --- A node that stands still ---
 
   private void silent() throws Exception {
-    String primary = nodes.awaitPrimary(3, LIMIT);
-    String other = nodes.names().stream().filter(n -> !n.equals(primary)).findFirst().orElseThrow();
+    String other = follower();
     String pid = Long.toString(nodes.process(other).orElseThrow().pid());
     stream("warming up");
     for (int turn = 0; turn < TURNS; turn++) {
