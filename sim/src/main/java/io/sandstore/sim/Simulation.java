@@ -52,7 +52,9 @@ public final class Simulation {
   /** Where clients have leases: these run out first. */
   private static final Duration TRANSFER_TIMEOUT_OF_LEASES = Duration.ofSeconds(1);
 
-  private static final Duration BLOCK_GRACE = Duration.ofSeconds(60);
+  /** The least that a real node takes: with less, an id can be too old before it is held. */
+  private static final Duration BLOCK_GRACE = Duration.ofMinutes(2);
+
   private static final Duration CATCH_UP_LIMIT = Duration.ofMinutes(2);
 
   /** Locks of a client that fell silent are kept for a minute. */
