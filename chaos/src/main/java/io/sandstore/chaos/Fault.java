@@ -250,8 +250,8 @@ enum Fault {
 
   /** Durably: a loss of power may be next, and would bring back what filled the disk. */
   private static void makeRoom(Lab.LabNode machine) throws IOException {
-    Shell.run("rm -rf %1$s/filler %1$s/filler2".formatted(machine.mount));
-    Shell.run("sync " + machine.mount);
+    Shell.run(List.of("rm", "-rf", machine.mount + "/filler", machine.mount + "/filler2"));
+    Shell.run(List.of("sync", machine.mount.toString()));
   }
 
   /** A machine that gets a quarter of its time. */
