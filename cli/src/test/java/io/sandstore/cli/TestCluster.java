@@ -95,7 +95,9 @@ final class TestCluster implements AutoCloseable {
     environment.putIfAbsent("SANDSTORE_BLOCK_GRACE_S", "600");
     environment.putIfAbsent("SANDSTORE_COLLECT_S", "5");
     environment.putIfAbsent("SANDSTORE_SCRUB_MS", "10");
-    LocalCluster plain = new LocalCluster(directory, base, environment);
+    // These nodes live for seconds: the thorough compiler would only take their cores.
+    LocalCluster plain =
+        new LocalCluster(directory, base, environment).withOptions("-XX:TieredStopAtLevel=1");
     nodes = pages ? plain.withPages() : plain;
     certificates = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
     try {

@@ -55,6 +55,7 @@ public final class LocalCluster {
   private final Map<String, String> environment;
   private final boolean pages;
   private final boolean withEtcd;
+  private final List<String> options;
 
   /**
    * @param directory where data, logs and process ids go
@@ -62,7 +63,7 @@ public final class LocalCluster {
    * @param environment variables of the nodes beside those that every node needs
    */
   public LocalCluster(Path directory, int basePort, Map<String, String> environment) {
-    this(directory, basePort, environment, false, false);
+    this(directory, basePort, environment, false, false, List.of());
   }
 
   private LocalCluster(
@@ -70,12 +71,14 @@ public final class LocalCluster {
       int basePort,
       Map<String, String> environment,
       boolean pages,
-      boolean withEtcd) {
+      boolean withEtcd,
+      List<String> options) {
     this.directory = directory;
     this.basePort = basePort;
     this.environment = environment;
     this.pages = pages;
     this.withEtcd = withEtcd;
+    this.options = options;
   }
 
   /**
@@ -89,7 +92,12 @@ public final class LocalCluster {
 
   /** The same, with probes, metrics and the dashboard ten ports above each node's. */
   public LocalCluster withPages() {
-    return new LocalCluster(directory, basePort, environment, true, withEtcd);
+    return new LocalCluster(directory, basePort, environment, true, withEtcd, options);
+  }
+
+  /** The same, with more options for the JVM of each node. */
+  public LocalCluster withOptions(String... more) {
+    return new LocalCluster(directory, basePort, environment, pages, withEtcd, List.of(more));
   }
 
   /**
@@ -100,7 +108,7 @@ public final class LocalCluster {
    */
   public LocalCluster withEtcd(boolean needed) {
     boolean named = !environment.getOrDefault(ETCD, "").isEmpty();
-    return new LocalCluster(directory, basePort, environment, pages, needed && !named);
+    return new LocalCluster(directory, basePort, environment, pages, needed && !named, options);
   }
 
   private LocalEtcd etcd() {
@@ -182,8 +190,9 @@ public final class LocalCluster {
     }
     requireFree(name);
     Files.createDirectories(data(name));
-    ProcessBuilder builder =
-        new ProcessBuilder(command(memory(environment.getOrDefault(MEMORY, ""))));
+    List<String> more = new ArrayList<>(options);
+    more.add(memory(environment.getOrDefault(MEMORY, "")));
+    ProcessBuilder builder = new ProcessBuilder(command(more.toArray(String[]::new)));
     Map<String, String> env = builder.environment();
     env.keySet().removeIf(key -> key.startsWith("SANDSTORE_"));
     env.putAll(environment);
