@@ -187,6 +187,7 @@ class ConnectionsTest {
   private Socket say(byte... bytes) throws IOException {
     Socket socket = new Socket("127.0.0.1", Integer.parseInt(address.split(":")[1]));
     open.add(socket);
+    socket.setSoTimeout(20_000); // who waits to be sent away would wait for ever
     socket.getOutputStream().write(bytes);
     return socket;
   }

@@ -168,8 +168,8 @@ class LeaseTest extends CoreFixture {
     now += ELECTION - MILLI;
     for (int id = 1; id <= 100; id++) {
       leader.read(id, now);
+      leader.tick(now); // as the driver does after each of its turns
     }
-    leader.tick(now);
     assertThat(drain(leader).stream().filter(Message.Heartbeat.class::isInstance)).hasSize(2);
   }
 
