@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import static io.sandstore.sim.Planted.edit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
+import static org.junit.platform.engine.discovery.DiscoverySelectors.selectMethod;
 
 import io.sandstore.sim.Planted.Edit;
 import java.nio.file.Path;
@@ -322,7 +323,95 @@ class PlantedInTestsTest {
             "    for (int i = 0; i < 1; i++) {")),
     NO_ROOM_IS_MADE_FOR_A_NEW_CLIENT(
         "namespace.SessionsTest",
-        edit("node", "namespace/Sessions", "      makeRoom(nowMs);", "      // full is full"));
+        edit("node", "namespace/Sessions", "      makeRoom(nowMs);", "      // full is full")),
+    A_LEARNER_NEVER_HEARD_OF_HAS_CAUGHT_UP(
+        "raft.LeaseTest#aMemberThatNeverAnsweredHasNotCaughtUp",
+        edit(
+            "raft",
+            "raft/Leadership",
+            "return isFollowing(id, at) && log.lastIndex()",
+            "return log.lastIndex()")),
+    UNFINISHED_SNAPSHOTS_STAY(
+        "raft.MemberCrashTest",
+        edit(
+            "raft",
+            "raft/SnapshotStore",
+            "name.startsWith(\"snapshot-\") && name.endsWith(\".tmp\")",
+            "name.isEmpty()")),
+    BARRIERS_TIME_OUT_AFTER_AN_INSTALL(
+        "raft.RaftDriverAloneTest#barriersFailAtOnceWhenASnapshotTakesTheLogsPlace",
+        edit("raft", "raft/Leadership", "rounds.abandoned().forEach(this::fail);", "// they wait")),
+    THE_NEWEST_SNAPSHOT_IS_TAKEN_FOR_THE_INSTALLED_ONE(
+        "raft.ApplierTest#whatANewerSnapshotDoesNotHaveIsAppliedToIt",
+        edit(
+            "raft",
+            "raft/Applier",
+            "applied = meta.getIndex();\n      terms",
+            "applied = installed.getIndex();\n      terms")),
+    EVERY_READ_BEGINS_A_ROUND(
+        "raft.LeaseTest#readsWithoutALeaseShareARound",
+        edit(
+            "raft",
+            "raft/Rounds",
+            "!waiting.isEmpty() && readsByRound.isEmpty();",
+            "!waiting.isEmpty();")),
+    A_REMOVED_MEMBER_IS_NOT_TOLD(
+        "raft.RaftDriverAloneTest#aMemberThatHearsItIsRemovedStopsAndComesBackAsAnother",
+        edit(
+            "raft",
+            "raft/RaftCore",
+            "out.removed |= newest >= 0 && m.index() > newest;",
+            "// it goes on")),
+    ONLY_THE_FIRST_OPEN_FILES_ARE_RETAINED(
+        "sim.OpenFilesTest#nineThousandUnlinkedFilesStayWhileTheyAreOpenAndGoOnceTheyAreNot",
+        edit(
+            "client",
+            "client/SandstoreClient",
+            "from < inodes.size() && !closed.get();",
+            "from == 0;")),
+    A_NEGATIVE_OFFSET_IS_TAKEN(
+        "namespace.CommandCheckTest#aNegativeInlineOffsetIsRefusedAndLeaksNoBlock",
+        edit(
+            "node",
+            "namespace/CommandCheck",
+            "checkRange(op.getInlineOffset(), op.getInlineData().size());",
+            "// as it comes")),
+    A_HOLDER_THAT_TIMED_OUT_IS_FORGOTTEN(
+        "client.SilentNodeTest#aSilentHolderIsAskedForOneBlockAndNotForEach",
+        edit("base", "rpc/RpcHealth", "    suspect = true;\n", "")),
+    A_READ_STARTS_OVER_THOUGH_IT_HAS_BYTES(
+        "client.ReadTest#aReadEndsBehindWhatItCopiedWhenTheRestIsGone",
+        edit(
+            "client",
+            "client/SandFile",
+            "int copied = into.position() - mark;",
+            "int copied = into.position(mark).position() - mark;")),
+    AN_APPENDED_RECORD_IS_TORN(
+        "client.AppendTest",
+        edit("client", "client/SandFile", "ship(!append || !from.hasRemaining());", "ship(true);")),
+    A_GREETING_HAS_NO_DEADLINE(
+        "rpc.ConnectionsTest#whoDoesNotSayWhoItIsIsSentAway",
+        edit(
+            "base",
+            "rpc/RpcServer",
+            "guest.kind == Kind.STRANGER ? GREETING_LIMIT : IDLE_LIMIT;",
+            "Duration.ofDays(1);")),
+    ACCEPT_SPINS_WITHOUT_DESCRIPTORS(
+        "host.jvm.AcceptLoopTest",
+        edit("base", "host/jvm/AcceptLoop", "pause = pause.multipliedBy(2);", "// at once again")),
+    WRITERS_HAVE_NO_BUDGET(
+        "client.WriteBuffersTest#blocksAreHandedOutInTheOrderOfAskingAndNeverTooMany",
+        edit(
+            "client",
+            "client/WriteBuffers",
+            "waiting.isEmpty() && blocks < blocksMax",
+            "waiting.isEmpty()")),
+    AN_IDLE_READER_KEEPS_WHAT_IT_READ_AHEAD(
+        "client.ReadTest#aReaderGivesBackWhatItReadAhead",
+        edit("client", "client/ReadAhead", "(idle ? 0 : share)", "share")),
+    WHO_CANNOT_SERVE_STANDS_FOR_ELECTION(
+        "raft.CatchUpTest",
+        edit("raft", "raft/RaftCore", "    behind = is;", "    behind = false;"));
 
     private final String test;
     private final List<Edit> edits;
@@ -333,16 +422,17 @@ class PlantedInTestsTest {
     }
   }
 
-  /** Runs one test class; ends with 4 at the first test that fails. */
+  /** Runs one test class, or one {@code Class#method}; ends with 4 at the first test that fails. */
   static final class Hunt implements TestExecutionListener {
 
     private Hunt() {}
 
     public static void main(String[] arguments) {
+      String test = arguments[0];
       LauncherFactory.create()
           .execute(
               LauncherDiscoveryRequestBuilder.request()
-                  .selectors(selectClass(arguments[0]))
+                  .selectors(test.contains("#") ? selectMethod(test) : selectClass(test))
                   .build(),
               new Hunt());
       System.exit(0);
@@ -365,7 +455,7 @@ class PlantedInTestsTest {
   @EnumSource
   void isFoundByItsTest(Bug bug) throws Exception {
     List<Path> tests =
-        Stream.of("raft", "node", "client")
+        Stream.of("base", "raft", "node", "client")
             .map(module -> Path.of("..", module, "target/test-classes"))
             .toList();
     Planted.Ended hunt = new Planted(directory, bug.edits).run(tests, Hunt.class, bug.test);
