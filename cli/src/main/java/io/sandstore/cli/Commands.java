@@ -241,13 +241,19 @@ final class Commands {
     CommandLine line = new CommandLine(make(entry.name));
     UsageMessageSpec usage = line.getCommandSpec().usageMessage();
     usage.header(entry.summary);
-    usage.adjustLineBreaksForWideCJKCharacters(false); // tables of all letters, for none of ours
-    usage.description(String.join(" ", usage.description())); // wrapped to the terminal as a whole
+    joinDescriptions(line);
     List<String> footer = new ArrayList<>();
     footer.add(entry.examples.size() == 1 ? "%nExample:" : "%nExamples:");
     entry.examples.forEach(example -> footer.add("  " + example.replace("%", "%%")));
     footer.addAll(List.of(usage.footer()));
     usage.footer(footer.toArray(String[]::new));
     root.addSubcommand(entry.name, line);
+  }
+
+  /** They are wrapped to the terminal as a whole, not where the lines of their source end. */
+  private static void joinDescriptions(CommandLine line) {
+    UsageMessageSpec usage = line.getCommandSpec().usageMessage();
+    usage.description(String.join(" ", usage.description()));
+    line.getSubcommands().values().forEach(Commands::joinDescriptions);
   }
 }

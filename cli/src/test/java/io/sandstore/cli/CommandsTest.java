@@ -50,6 +50,23 @@ class CommandsTest {
 
   @ParameterizedTest
   @MethodSource("names")
+  void helpIsWrappedBetweenWordsAndOnlyThere(String name) {
+    assertWellWrapped(Main.commandLine().getSubcommands().get(name));
+  }
+
+  private static void assertWellWrapped(CommandLine line) {
+    String help = line.getUsageMessage(CommandLine.Help.Ansi.OFF);
+    assertThat(line.getCommandSpec().usageMessage().description()).hasSizeLessThan(2);
+    line.getCommandSpec().args().stream()
+        .filter(argument -> !argument.hidden())
+        .flatMap(argument -> Arrays.stream(argument.description()))
+        .flatMap(text -> Pattern.compile("[A-Za-z_]+").matcher(text).results())
+        .forEach(word -> assertThat(help).contains(word.group()));
+    line.getSubcommands().values().forEach(CommandsTest::assertWellWrapped);
+  }
+
+  @ParameterizedTest
+  @MethodSource("names")
   void everyCommandHasHelpWithAnExampleThatIsUnderstood(String name) {
     Run help = run(name, "--help");
     assertThat(help.code()).isEqualTo(ExitCode.DONE.number());
