@@ -3,7 +3,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 export JAVA_HOME := $(shell bin/find-jdk 2>/dev/null)
 MVN := mvn -B -ntp
-SOURCES := $(shell find . -path ./.git -prune -o \( -path '*/src/main/*' -o -name pom.xml -o -path './profiles/*.conf' \) -type f -print 2>/dev/null)
+SOURCES := $(shell find . \( -path ./.git -o -name target \) -prune -o \( -path '*/src/main/*' -o -name pom.xml -o -path './profiles/*.conf' \) -print 2>/dev/null)
 
 # The cluster and the registry of the k8s targets; see docs/kubernetes.md. The profile is a name in profiles/, or a
 # file: PROFILE=../mine.conf; see docs/profiles.md.
@@ -37,39 +37,35 @@ down: build ## stop the nodes; WIPE=1 removes their data as well
 	@bin/sandstore cluster down $(if $(WIPE),--wipe)
 
 man: build ## man pages, of what --help says, in target/man
-	@$(JAVA_HOME)/bin/java -cp 'cli/target/lib/*' io.sandstore.cli.ManPages target/man
+	@$(JAVA_HOME)/bin/java -cp 'tools/generators/target/classes:tools/cli/target/lib/*' io.sandstore.cli.ManPages target/man
 	@echo "read one: man -l target/man/man1/sandstore-put.1"
 
-build: cli/target/lib/.built ## compile and assemble bin/sandstore's parts
+build: tools/cli/target/lib/.built ## compile and assemble bin/sandstore's parts
 
-cli/target/lib/.built: $(SOURCES) | jdk tools
+tools/cli/target/lib/.built: $(SOURCES) | jdk tools
 	@echo "building (the first time takes a minute)"
-	@mkdir -p target
+	@tools/remove-stale-outputs.sh
 	@touch target/quick
 	@$(MVN) -Dquick -Dmaven.test.skip=true -Dspotless.check.skip package > target/build.log 2>&1 || { grep -E 'ERROR|^.WARNING. .*java' target/build.log | head -40; echo "the build failed; all of it: target/build.log"; exit 1; }
-	@# The archives of loaded classes, of jars whose classes all can be in one. Who writes one, at its end, can crash.
-	@$(JAVA_HOME)/bin/java -cp cli/target/classes io.sandstore.cli.ClassFiles cli/target/lib/picocli-*.jar
-	@rm -f cli/target/*.jsa
-	@for words in 'node --check-profile raft' start-up; do for try in 1 2 3; do \
-	  ARCHIVE_CLASSES=yes bin/sandstore $$words >/dev/null 2>&1 && break; done; done; true
+	@tools/archive-classes.sh
 	@touch $@
 
 check: | jdk tools linted ## before a commit: format, lint, unit tests, 50 seeds of the simulation; some minutes
 	@$(MVN) -q test -Dtest.excluded=cluster,slow -Dsim.seeds=50
 	@echo "formatted, compiled, tested, and 50 seeds of the simulation run. NOT run: what needs a cluster (make e2e), and"
-	@echo "what is slow (make test):" $$(grep -rl --include='*Test.java' '@Tag("slow")' */src/test | xargs -n 1 basename -s .java | sort)
+	@echo "what is slow (make test):" $$(grep -rl --include='*Test.java' '@Tag("slow")' deploy/src */*/src/test | xargs -n 1 basename -s .java | sort)
 
 test: | jdk tools linted ## all tests, or some: MODULE=raft TEST=LogStoreTest, TEST='LogStoreTest#aTorn*'
 	@bin/test-names '$(MODULE)' '$(TEST)'
-	$(MVN) verify $(if $(MODULE),-pl $(MODULE) -am) $(if $(TEST),-Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false)
+	$(MVN) verify $(if $(MODULE),-pl :sandstore-$(MODULE) -am) $(if $(TEST),-Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false)
 
 # A JVM that tracks all threads keeps those of every simulated process that was killed, and all they hold.
 sim: build ## replay simulations: SEED=42 STEPS=2000, SEEDS=50 of them, PROFILE=raft
-	@$(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'sim/target/classes:cli/target/lib/*:extensions/*' io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
+	@$(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'testing/sim/target/classes:tools/cli/target/lib/*:extensions/*' io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
 
 .PHONY: fuzz
 fuzz: | jdk tools ## damaged inputs for all that is read before its sender is known: INPUTS=1000000 each
-	$(MVN) verify -pl sim -am -Dspotless.check.skip -Dtest='*MutantsTest' -Dsurefire.failIfNoSpecifiedTests=false -Dfuzz.inputs=$(or $(INPUTS),1000000)
+	$(MVN) verify -pl testing/sim -am -Dspotless.check.skip -Dtest='*MutantsTest' -Dsurefire.failIfNoSpecifiedTests=false -Dfuzz.inputs=$(or $(INPUTS),1000000)
 
 models: ## search the models of docs/models and their planted faults; needs spin and gcc, two minutes
 	@bin/check-models
@@ -82,22 +78,22 @@ soak: build ## a steady load on three nodes of 512 MiB: what they hold must stay
 
 .PHONY: programs-on-mount exercise
 programs-on-mount: | jdk tools ## git, rsync, SQLite, PostgreSQL and Maven at work on a mount for some minutes; needs root
-	$(MVN) verify -pl cli -am -Dspotless.check.skip -Dtest=ProgramsOnMountTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
+	$(MVN) verify -pl testing/integration -am -Dspotless.check.skip -Dtest=ProgramsOnMountTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
 
 exercise: | jdk tools ## random operations on a file of a mount, and with its process killed: OPERATIONS=1000000; needs root
-	$(MVN) verify -pl cli -am -Dspotless.check.skip -Dtest='MountTest#bytesAre*,MountKeeperTest#bytesAre*' \
+	$(MVN) verify -pl testing/integration -am -Dspotless.check.skip -Dtest='MountTest#bytesAre*,MountKeeperTest#bytesAre*' \
 	  -Dsurefire.failIfNoSpecifiedTests=false -Dexercise.operations=$(or $(OPERATIONS),1000000) -Dexercise.seconds=86400 -Dexercise.pause=10000
 
 .PHONY: hadoop
 hadoop: | jdk tools ## what Hadoop expects of a file system, asked of its S3A on a gateway: its own contract tests
-	$(MVN) verify -Phadoop -pl compare/hadoop -am -Dquick -Dspotless.check.skip -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false
+	$(MVN) verify -Phadoop -pl testing/compare/hadoop -am -Dquick -Dspotless.check.skip -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false
 
 compare: build ## Sand Store against etcd and HDFS on this machine, in turns: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help
-	@$(MVN) -q -Pcompare -pl compare -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
+	@$(MVN) -q -Pcompare -pl testing/compare -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/compare --profiles '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(PEERS),--peers $(PEERS)) $(COMPARE_FLAGS)
 
 programs: build ## Lucene, git, sftp, zip and javac in a cluster and in a directory: ROUNDS=3, DOCUMENTS=20000, ONLY=Lucene
-	@$(MVN) -q -Pprograms -pl compare/programs -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
+	@$(MVN) -q -Pprograms -pl testing/compare/programs -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/programs --profile '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(DOCUMENTS),--documents $(DOCUMENTS)) $(if $(ONLY),--only '$(ONLY)')
 
 experiment: build ## profiles on file systems, in turns, with a report: PROFILES=raft,flash SUBSTRATES=ext4,xfs ROUNDS=3, RESUME=ID; WHERE=k8s with REGISTRY_URL=...
@@ -163,7 +159,8 @@ e2e-environments: build ## every profile and environment on that cluster, two na
 
 # 'make build' leaves Error Prone out: what it compiled is compiled again before it counts as checked.
 linted:
-	@[ ! -e target/quick ] || rm -rf */target/classes target/quick
+	@tools/remove-stale-outputs.sh
+	@[ ! -e target/quick ] || rm -rf */*/target/classes target/quick
 
 jdk:
 	@bin/find-jdk > /dev/null

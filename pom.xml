@@ -3,30 +3,35 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.sandstore</groupId>
   <artifactId>sandstore</artifactId>
-  <version>0.1.0</version>
+  <version>0.3.0</version>
   <packaging>pom</packaging>
   <name>Sand Store</name>
   <description>A distributed file store whose architecture is a choice.</description>
 
   <modules>
-    <module>wire</module>
-    <module>base</module>
-    <module>replication</module>
-    <module>raft</module>
-    <module>blocks</module>
-    <module>chain</module>
-    <module>client</module>
-    <module>mount</module>
-    <module>s3</module>
-    <module>profiles</module>
-    <module>node</module>
-    <module>control</module>
-    <module>bench</module>
-    <module>testkit</module>
-    <module>cli</module>
-    <module>sim</module>
-    <module>chaos</module>
-    <module>experiment</module>
+    <module>core/wire</module>
+    <module>core/base</module>
+    <module>core/replication</module>
+    <module>server/raft</module>
+    <module>server/blocks</module>
+    <module>server/chain</module>
+    <module>server/profiles</module>
+    <module>server/node</module>
+    <module>server/control</module>
+    <module>clients/client</module>
+    <module>clients/mount</module>
+    <module>clients/backup</module>
+    <module>clients/s3</module>
+    <module>tools/bench</module>
+    <module>tools/devcluster</module>
+    <module>tools/cli</module>
+    <module>tools/generators</module>
+    <module>tools/experiment</module>
+    <module>testing/testkit</module>
+    <module>testing/sim</module>
+    <module>testing/integration</module>
+    <module>testing/chaos</module>
+    <module>testing/checks</module>
     <module>deploy</module>
   </modules>
 
@@ -45,7 +50,7 @@
          target of its own each of those that take minutes. -->
     <test.groups/>
     <test.excluded>cluster,long</test.excluded>
-    <argLine>-Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${session.executionRootDirectory}/config/logback-test.xml</argLine>
+    <argLine>-Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
   </properties>
 
   <dependencyManagement>
@@ -93,23 +98,38 @@
     <profile>
       <!-- Brings a whole Hadoop: only for 'make compare'. -->
       <id>compare</id>
-      <modules><module>compare</module></modules>
+      <modules><module>testing/compare</module></modules>
     </profile>
     <profile>
       <!-- Brings programs of others: only for 'make programs'. -->
       <id>programs</id>
-      <modules><module>compare/programs</module></modules>
+      <modules><module>testing/compare/programs</module></modules>
     </profile>
     <profile>
       <!-- Brings a Hadoop and its S3A: only for 'make hadoop'. -->
       <id>hadoop</id>
-      <modules><module>compare/hadoop</module></modules>
+      <modules><module>testing/compare/hadoop</module></modules>
     </profile>
     <profile>
       <!-- The formatter needs to run on the JDK of the sources; an older JDK under Maven still builds. -->
       <id>maven-on-older-jdk</id>
       <activation><jdk>(,25)</jdk></activation>
       <properties><spotless.check.skip>true</spotless.check.skip></properties>
+      <build>
+        <plugins>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-toolchains-plugin</artifactId>
+          <version>3.2.0</version>
+          <executions>
+            <execution>
+              <goals><goal>select-jdk-toolchain</goal></goals>
+              <configuration><version>[25,)</version></configuration>
+            </execution>
+          </executions>
+        </plugin>
+        </plugins>
+      </build>
     </profile>
     <profile>
       <!-- Error Prone and NullAway take half of a build's time: -Dquick leaves them to 'make check' and 'make test'. -->
@@ -160,26 +180,14 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <version>3.2.0</version>
-        <executions>
-          <execution>
-            <goals><goal>select-jdk-toolchain</goal></goals>
-            <configuration><version>[25,)</version></configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.16.0</version>
         <configuration>
-          <fork>true</fork>
           <showWarnings>true</showWarnings>
           <parameters>true</parameters>
           <compilerArgs>
             <arg>-Xlint:all,-processing,-classfile,-options</arg>
-            <!-- It lives for seconds: the thorough compiler would only take a core from it. -->
+            <!-- The -J options count only under an older JDK, where Maven forks the compiler. -->
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:+UseSerialGC</arg>
             <arg>-Werror</arg>

@@ -50,12 +50,13 @@ import software.amazon.awssdk.services.s3.S3Client;
 class KubernetesTest {
 
   /** What the newer build says of itself once the level has risen to all that it knows. */
-  private static final String NEWEST = "0.1.0-newer at " + FeatureLevel.newest().number();
+  private static final String NEWEST = "0.3.0-newer at " + FeatureLevel.newest().number();
 
   private static final Duration MINUTES = Duration.ofMinutes(3);
   private static final List<String> PODS = List.of("sandstore-0", "sandstore-1", "sandstore-2");
-  private static final String NODE = "node/src/main/java/io/sandstore/node/Node.java";
-  private static final String NODE_COMMAND = "cli/src/main/java/io/sandstore/cli/NodeCommand.java";
+  private static final String NODE = "server/node/src/main/java/io/sandstore/node/Node.java";
+  private static final String NODE_COMMAND =
+      "tools/cli/src/main/java/io/sandstore/cli/NodeCommand.java";
 
   private final Shell here = new Shell(ManifestsTest.ROOT, Map.of());
   @TempDir static Path temporary;
@@ -514,10 +515,10 @@ class KubernetesTest {
     // Under load a node has a long log to replay, and this machine may be slow.
     Shell copy = here.with("POD_TIMEOUT", "300").copyTo(temporary.resolve(name));
     copy.edit(
-        "node/src/main/java/io/sandstore/node/Build.java",
+        "server/node/src/main/java/io/sandstore/node/Build.java",
         "GRACE = Duration.ofHours(1)",
         "GRACE = Duration.ofSeconds(90)");
-    copy.edit(NODE, "\"0.1.0\"", "\"0.1.0-" + name + "\"");
+    copy.edit(NODE, "\"0.3.0\"", "\"0.3.0-" + name + "\"");
     return copy;
   }
 
@@ -537,17 +538,17 @@ class KubernetesTest {
       throws Exception {
     Shell older = rolling("older");
     older.edit(
-        "node/src/main/java/io/sandstore/namespace/FeatureLevel.java",
+        "server/node/src/main/java/io/sandstore/namespace/FeatureLevel.java",
         "return values()[values().length - 1];",
         "return BASE;");
     older.make("k8s-build").succeeds();
     older.make("k8s-deploy").succeeds();
-    assertThat(releasesAndLevels()).containsExactly("0.1.0-older at 1");
+    assertThat(releasesAndLevels()).containsExactly("0.3.0-older at 1");
     Shell newer = rolling("newer");
     try (Load load = new Load(endpoint, "/level")) {
       anUpdateUnderLoadLosesNothing(newer, load);
       newer.make("k8s-rollback").succeeds();
-      assertThat(releasesAndLevels()).containsExactly("0.1.0-older at 1");
+      assertThat(releasesAndLevels()).containsExactly("0.3.0-older at 1");
       newer.make("k8s-update").succeeds();
       Shell.await(
           "the level rises",
@@ -570,9 +571,9 @@ class KubernetesTest {
           load.count(), load.longestGapMillis(began), quorum.least());
       assertThat(quorum.least()).as("nodes in the quorum at any time").isGreaterThanOrEqualTo(2);
     }
-    assertThat(releasesAndLevels()).containsExactly("0.1.0-newer at 1");
+    assertThat(releasesAndLevels()).containsExactly("0.3.0-newer at 1");
     try (SandstoreClient client = Load.connect(endpoint)) {
-      String rollout = "release 0.1.0-newer now, before: 0.1.0-older";
+      String rollout = "release 0.3.0-newer now, before: 0.3.0-older";
       assertThat(client.status().getNodesList())
           .as("a rollout is an event")
           .allMatch(

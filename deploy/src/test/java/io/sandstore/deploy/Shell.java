@@ -130,14 +130,15 @@ record Shell(Path checkout, Map<String, String> environment) {
             .toList()) {
       copy(checkout.resolve(file), directory.resolve(file));
     }
-    try (Stream<Path> lib = Files.list(checkout.resolve("cli/target/lib"))) {
+    try (Stream<Path> lib = Files.list(checkout.resolve("tools/cli/target/lib"))) {
       for (Path file : lib.toList()) {
-        copy(file, directory.resolve("cli/target/lib").resolve(file.getFileName().toString()));
+        copy(
+            file, directory.resolve("tools/cli/target/lib").resolve(file.getFileName().toString()));
       }
     }
     // The program on this machine stays the one that is tested: only the image is built anew.
     Files.setLastModifiedTime(
-        directory.resolve("cli/target/lib/.built"),
+        directory.resolve("tools/cli/target/lib/.built"),
         FileTime.from(Instant.now().plus(Duration.ofDays(1))));
     return new Shell(directory, environment);
   }

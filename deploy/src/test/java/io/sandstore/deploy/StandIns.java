@@ -133,8 +133,8 @@ final class StandIns implements AutoCloseable {
     Files.copy(ManifestsTest.ROOT.resolve("Makefile"), repository.resolve("Makefile"));
     Files.createDirectories(repository.resolve("bin"));
     Files.copy(ManifestsTest.ROOT.resolve("bin/find-jdk"), repository.resolve("bin/find-jdk"));
-    Files.createDirectories(repository.resolve("cli/target/lib"));
-    Files.writeString(repository.resolve("cli/target/lib/.built"), "");
+    Files.createDirectories(repository.resolve("tools/cli/target/lib"));
+    Files.writeString(repository.resolve("tools/cli/target/lib/.built"), "");
     Path programs = Files.createDirectory(repository.resolve("programs"));
     for (String name : List.of("kubectl", "docker", "curl", "sleep", "date")) {
       Files.copy(STAND_IN, programs.resolve(name));

@@ -1,0 +1,34 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent><groupId>io.sandstore</groupId><artifactId>sandstore</artifactId><version>0.3.0</version><relativePath>../../pom.xml</relativePath></parent>
+  <artifactId>sandstore-wire</artifactId>
+  <name>Sand Store: wire</name>
+
+  <dependencies>
+    <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId></dependency>
+  </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>io.github.ascopes</groupId>
+        <artifactId>protobuf-maven-plugin</artifactId>
+        <version>3.10.1</version>
+        <configuration><protoc>${protobuf.version}</protoc></configuration>
+        <executions><execution><goals><goal>generate</goal></goals></execution></executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <!-- Generated code only: neither lints nor Error Prone have a say in it. -->
+          <compilerArgs combine.self="override"/>
+          <annotationProcessorPaths combine.self="override"/>
+          <proc>none</proc>
+          <showWarnings>false</showWarnings>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
+</project>

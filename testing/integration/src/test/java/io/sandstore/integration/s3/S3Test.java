@@ -1,0 +1,414 @@
+package io.sandstore.integration.s3;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.backup.Backup;
+import io.sandstore.backup.Backups;
+import io.sandstore.backup.Progress;
+import io.sandstore.backup.Restore;
+import io.sandstore.client.WholeFiles;
+import io.sandstore.integration.TestCluster;
+import io.sandstore.s3.BackupBucket;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.ResponseBytes;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.ChecksumMode;
+import software.amazon.awssdk.services.s3.model.CommonPrefix;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
+import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+import software.amazon.awssdk.services.s3.model.Part;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.S3Object;
+
+/** Objects by AWS's client of today, which sends trailers, against real nodes; a bucket a test. */
+@Tag("slow")
+class S3Test {
+
+  private static final Comparator<String> BYTES =
+      (one, other) -> Arrays.compareUnsigned(one.getBytes(UTF_8), other.getBytes(UTF_8));
+
+  @TempDir private static Path directory;
+  private static S3Door door;
+  private static S3Client s3;
+
+  @BeforeAll
+  static void start() throws Exception {
+    door = new S3Door(directory);
+    s3 = door.s3;
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (door != null) {
+      door.close();
+    }
+  }
+
+  private static void put(String bucket, String key, byte[] bytes) {
+    s3.putObject(b -> b.bucket(bucket).key(key), RequestBody.fromBytes(bytes));
+  }
+
+  private static byte[] get(String bucket, String key) {
+    return s3.getObjectAsBytes(b -> b.bucket(bucket).key(key)).asByteArray();
+  }
+
+  private static int refusal(Runnable request) {
+    try {
+      request.run();
+    } catch (S3Exception e) {
+      return e.statusCode();
+    }
+    throw new AssertionError("it was taken");
+  }
+
+  /** What signs here is what the gateway checks by, as AWS's client does. */
+  @Test
+  void aBackupGoesIntoABucketAndComesBack() throws Exception {
+    s3.createBucket(b -> b.bucket("backups"));
+    door.client.mkdirs("/kept/inside");
+    Map<String, byte[]> files = new TreeMap<>();
+    for (int size : new int[] {0, 1, 100, 40_000, 5 << 20}) {
+      files.put("/inside/a b+" + size, TestCluster.content(size, size));
+    }
+    for (Map.Entry<String, byte[]> file : files.entrySet()) {
+      TestCluster.write(door.client, "/kept" + file.getKey(), file.getValue());
+    }
+    BackupBucket.Access access =
+        BackupBucket.Access.of(
+            Map.of(
+                "AWS_ENDPOINT_URL", door.address(),
+                "AWS_ACCESS_KEY_ID", S3Door.KEY,
+                "AWS_SECRET_ACCESS_KEY", S3Door.SECRET));
+    BackupBucket place = new BackupBucket(access, "backups/of/laptop");
+    Backup.Settings settings =
+        new Backup.Settings(4, 1 << 20, false, false, InstantSource.system(), new Random(1));
+    assertThat(new Backup(door.client, place, settings).run("/kept", Progress.NONE).bytes())
+        .isPositive();
+    assertThat(new Backup(door.client, place, settings).run("/kept", Progress.NONE).bytes())
+        .isZero();
+    assertThat(Backups.check(place, Progress.NONE)).isEmpty();
+    new Restore(door.client, place, 4).run("", "/kept-back", false, Progress.NONE);
+    for (Map.Entry<String, byte[]> file : files.entrySet()) {
+      assertThat(TestCluster.read(door.client, "/kept-back" + file.getKey()))
+          .isEqualTo(file.getValue());
+    }
+    String pack = place.list("packs").firstKey();
+    s3.deleteObject(b -> b.bucket("backups").key("of/laptop/" + pack));
+    assertThat(Backups.check(place, Progress.NONE).toString()).contains(pack + ": is missing");
+  }
+
+  @Test
+  void anObjectIsAFileAndAFileIsAnObject() throws Exception {
+    s3.createBucket(b -> b.bucket("files"));
+    for (int size : new int[] {0, 1, 32 << 10, (32 << 10) + 1, 9 << 20}) {
+      byte[] bytes = TestCluster.content(size, size);
+      s3.putObject(
+          b ->
+              b.bucket("files")
+                  .key("a/" + size)
+                  .contentType("text/x-test")
+                  .metadata(Map.of("colour", "sand")),
+          RequestBody.fromBytes(bytes));
+      ResponseBytes<GetObjectResponse> got =
+          s3.getObjectAsBytes(
+              b -> b.bucket("files").key("a/" + size).checksumMode(ChecksumMode.ENABLED));
+      assertThat(got.asByteArray()).isEqualTo(bytes);
+      assertThat(got.response().contentType()).isEqualTo("text/x-test");
+      assertThat(got.response().metadata()).containsEntry("colour", "sand");
+      assertThat(got.response().checksumCRC32()).as("sum of %d bytes", size).isNotEmpty();
+      assertThat(TestCluster.read(door.client, "/files/a/" + size)).isEqualTo(bytes);
+    }
+    byte[] bytes = TestCluster.content(7, 100_000);
+    TestCluster.write(door.client, "/files/made-here", bytes);
+    assertThat(get("files", "made-here")).isEqualTo(bytes);
+    assertThat(
+            s3.getObjectAsBytes(b -> b.bucket("files").key("made-here").range("bytes=70000-80000"))
+                .asByteArray())
+        .isEqualTo(Arrays.copyOfRange(bytes, 70_000, 80_001));
+    HeadObjectResponse before = s3.headObject(b -> b.bucket("files").key("a/1"));
+    TestCluster.write(door.client, "/files/a/1", new byte[] {1, 2});
+    HeadObjectResponse after = s3.headObject(b -> b.bucket("files").key("a/1"));
+    assertThat(after.eTag()).isNotEqualTo(before.eTag());
+    assertThat(after.contentLength()).isEqualTo(2);
+    assertThatThrownBy(() -> get("files", "missing")).isInstanceOf(NoSuchKeyException.class);
+  }
+
+  private static final List<String> ODD =
+      List.of(
+          "a",
+          "a/",
+          "a/b",
+          "a/b/",
+          "a/b/c",
+          "a-b",
+          "a.b",
+          "a b",
+          "a+b",
+          "a%b",
+          "a%2Fb",
+          "a//b",
+          "a//",
+          "//",
+          "/",
+          "/x",
+          ".",
+          "..",
+          "../up",
+          "./here",
+          "x/../y",
+          "x/./y",
+          "a/.",
+          "a/..",
+          "\u00fc",
+          "\ue000",
+          "\uffee",
+          "\ud83d\ude00",
+          "\ud83d\ude00/\ud83d\ude01",
+          ".s3o-a",
+          ".s3d-",
+          ".s3c-/x",
+          "k".repeat(1024),
+          "k".repeat(255),
+          "k".repeat(250) + "/x",
+          "k".repeat(256),
+          "\u4e2d".repeat(341),
+          "p/" + "q".repeat(600) + "/r",
+          "<&>\"'",
+          "~",
+          "=?#");
+
+  @Test
+  void everyKeyIsKeptAndListsAreInTheOrderOfWholeKeys() {
+    s3.createBucket(b -> b.bucket("odd"));
+    List<String> keys = new ArrayList<>(ODD);
+    java.util.Collections.shuffle(keys, new java.util.Random(3));
+    keys.forEach(key -> put("odd", key, key.getBytes(UTF_8)));
+    for (String key : keys) {
+      assertThat(new String(get("odd", key), UTF_8)).as("content of " + key).isEqualTo(key);
+    }
+    for (String delimiter : new String[] {"", "/", "b", "-"}) {
+      for (String prefix : new String[] {"", "a", "a/", "a//", "k", "x/.", "\ud83d\ude00"}) {
+        for (int page : new int[] {prefix.isEmpty() ? 5 : 2, 1000}) {
+          assertThat(list("odd", prefix, delimiter, page))
+              .as("prefix '%s', delimiter '%s', %d a page", prefix, delimiter, page)
+              .isEqualTo(wanted(keys, prefix, delimiter));
+        }
+      }
+    }
+    for (String after : keys.subList(0, 12)) {
+      List<String> rest = keys.stream().filter(k -> BYTES.compare(k, after) > 0).toList();
+      assertThat(
+              s3.listObjectsV2(b -> b.bucket("odd").startAfter(after)).contents().stream()
+                  .map(S3Object::key))
+          .as("after " + after)
+          .containsExactlyElementsOf(rest.stream().sorted(BYTES).toList());
+    }
+    keys.forEach(key -> s3.deleteObject(b -> b.bucket("odd").key(key)));
+    s3.deleteBucket(b -> b.bucket("odd"));
+  }
+
+  private static List<String> list(String bucket, String prefix, String delimiter, int page) {
+    List<String> found = new ArrayList<>();
+    s3.listObjectsV2Paginator(
+            b ->
+                b.bucket(bucket)
+                    .prefix(prefix)
+                    .delimiter(delimiter.isEmpty() ? null : delimiter)
+                    .maxKeys(page))
+        .forEach(
+            (ListObjectsV2Response answer) -> {
+              List<String> both = new ArrayList<>();
+              answer.contents().stream().map(S3Object::key).forEach(both::add);
+              answer.commonPrefixes().stream().map(CommonPrefix::prefix).forEach(both::add);
+              both.sort(BYTES);
+              found.addAll(both);
+            });
+    return found;
+  }
+
+  private static List<String> wanted(List<String> keys, String prefix, String delimiter) {
+    TreeSet<String> wanted = new TreeSet<>(BYTES);
+    for (String key : keys) {
+      if (key.startsWith(prefix)) {
+        int at = delimiter.isEmpty() ? -1 : key.indexOf(delimiter, prefix.length());
+        wanted.add(at < 0 ? key : key.substring(0, at + delimiter.length()));
+      }
+    }
+    return List.copyOf(wanted);
+  }
+
+  @Test
+  void tenThousandKeysAreListedInPages() throws Exception {
+    s3.createBucket(b -> b.bucket("many"));
+    door.client.mkdir("/many/d", 0755);
+    WholeFiles files = new WholeFiles(door.client);
+    TreeSet<String> keys = new TreeSet<>(BYTES);
+    List<Future<?>> made = new ArrayList<>();
+    try (ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (int i = 0; i < 10_000; i++) {
+        String key = (i % 2 == 0 ? "d/" : "e-") + Integer.toString(i * 7919 % 10_007, 36);
+        keys.add(key);
+        made.add(
+            pool.submit(
+                () ->
+                    files.publish(
+                        "/many/" + key, new byte[0], 0644, Map.of(), WholeFiles.NOTHING)));
+      }
+    }
+    for (Future<?> file : made) {
+      file.get();
+    }
+    assertThat(list("many", "", "", 1000)).containsExactlyElementsOf(keys);
+    assertThat(list("many", "", "/", 900)).hasSize(5001).contains("d/");
+  }
+
+  @Test
+  void ofManyWritersOnConditionNoneIsLost() throws Exception {
+    s3.createBucket(b -> b.bucket("races"));
+    AtomicInteger first = new AtomicInteger();
+    AtomicInteger changed = new AtomicInteger();
+    try (ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor()) {
+      List<Future<?>> writers = new ArrayList<>();
+      for (int i = 0; i < 8; i++) {
+        writers.add(
+            pool.submit(
+                () -> {
+                  try {
+                    s3.putObject(
+                        b -> b.bucket("races").key("n").ifNoneMatch("*"),
+                        RequestBody.fromString("0"));
+                    first.incrementAndGet();
+                  } catch (S3Exception e) {
+                    assertThat(e.statusCode()).isEqualTo(412);
+                  }
+                  for (int done = 0; done < 5; ) {
+                    ResponseBytes<GetObjectResponse> now =
+                        s3.getObjectAsBytes(b -> b.bucket("races").key("n"));
+                    int next = Integer.parseInt(now.asUtf8String()) + 1;
+                    try {
+                      s3.putObject(
+                          b -> b.bucket("races").key("n").ifMatch(now.response().eTag()),
+                          RequestBody.fromString(Integer.toString(next)));
+                      changed.incrementAndGet();
+                      done++;
+                    } catch (S3Exception e) {
+                      assertThat(e.statusCode()).isEqualTo(412);
+                    }
+                  }
+                }));
+      }
+      for (Future<?> writer : writers) {
+        writer.get();
+      }
+    }
+    assertThat(first).hasValue(1);
+    assertThat(get("races", "n")).asString().isEqualTo(Integer.toString(changed.get()));
+  }
+
+  /** Each of these may have the name of the other's directory, again and again. */
+  @Test
+  void anObjectIsThereAllTheTimeWhileItsNameBecomesADirectory() throws Exception {
+    s3.createBucket(b -> b.bucket("beside"));
+    for (int round = 0; round < 20; round++) {
+      String key = "k" + round;
+      put("beside", key, key.getBytes(UTF_8));
+      try (ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor()) {
+        List<Future<?>> both = new ArrayList<>();
+        both.add(pool.submit(() -> put("beside", key + "/below/x", new byte[5])));
+        for (int i = 0; i < 3; i++) {
+          both.add(pool.submit(() -> assertThat(get("beside", key)).asString().isEqualTo(key)));
+        }
+        for (Future<?> each : both) {
+          each.get();
+        }
+      }
+      put("beside", key, "again".getBytes(UTF_8));
+      assertThat(get("beside", key)).asString().isEqualTo("again");
+      assertThat(get("beside", key + "/below/x")).hasSize(5);
+    }
+    assertThat(list("beside", "k1", "", 2)).hasSize(22);
+  }
+
+  @Test
+  void anUploadThatWasCutOffGoesOnAndItsPartsBecomeOneObject() {
+    s3.createBucket(b -> b.bucket("parts"));
+    String id =
+        s3.createMultipartUpload(b -> b.bucket("parts").key("whole").metadata(Map.of("a", "b")))
+            .uploadId();
+    Map<Integer, byte[]> parts = new TreeMap<>();
+    for (int number : new int[] {1, 3, 10_000}) {
+      byte[] bytes = TestCluster.content(number, number == 10_000 ? 77 : 5 << 20);
+      parts.put(number, bytes);
+      if (number != 3) { // the one that was cut off
+        s3.uploadPart(
+            b -> b.bucket("parts").key("whole").uploadId(id).partNumber(number),
+            RequestBody.fromBytes(bytes));
+      }
+    }
+    Map<Integer, String> tags = new HashMap<>();
+    for (Part part : s3.listParts(b -> b.bucket("parts").key("whole").uploadId(id)).parts()) {
+      tags.put(part.partNumber(), part.eTag());
+    }
+    assertThat(tags).containsOnlyKeys(1, 10_000);
+    tags.put(
+        3,
+        s3.uploadPart(
+                b -> b.bucket("parts").key("whole").uploadId(id).partNumber(3),
+                RequestBody.fromBytes(parts.get(3)))
+            .eTag());
+    List<CompletedPart> completed =
+        parts.keySet().stream()
+            .map(n -> CompletedPart.builder().partNumber(n).eTag(tags.get(n)).build())
+            .toList();
+    Runnable complete =
+        () ->
+            s3.completeMultipartUpload(
+                b ->
+                    b.bucket("parts")
+                        .key("whole")
+                        .uploadId(id)
+                        .multipartUpload(u -> u.parts(completed)));
+    complete.run();
+    complete.run(); // the answer was lost
+    byte[] whole = get("parts", "whole");
+    assertThat(whole).hasSize((10 << 20) + 77).startsWith(parts.get(1)).endsWith(parts.get(10_000));
+    assertThat(s3.headObject(b -> b.bucket("parts").key("whole")).metadata())
+        .containsEntry("a", "b");
+    assertThat(s3.listMultipartUploads(b -> b.bucket("parts")).uploads()).isEmpty();
+    String other = s3.createMultipartUpload(b -> b.bucket("parts").key("x")).uploadId();
+    assertThat(s3.listMultipartUploads(b -> b.bucket("parts")).uploads()).hasSize(1);
+    s3.abortMultipartUpload(b -> b.bucket("parts").key("x").uploadId(other));
+    assertThat(
+            refusal(
+                () ->
+                    s3.uploadPart(
+                        b -> b.bucket("parts").key("x").uploadId(other).partNumber(1),
+                        RequestBody.empty())))
+        .isEqualTo(404);
+  }
+}

@@ -1,0 +1,468 @@
+package io.sandstore.sim;
+
+import static io.sandstore.sim.Planted.edit;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
+import static org.junit.platform.engine.discovery.DiscoverySelectors.selectMethod;
+
+import io.sandstore.sim.Planted.Edit;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.launcher.TestExecutionListener;
+import org.junit.platform.launcher.TestIdentifier;
+import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
+import org.junit.platform.launcher.core.LauncherFactory;
+
+/**
+ * Would a test say so if a mended fault came back? Each is planted again, as in {@link
+ * PlantedBugsTest}, and one test class runs with it: it must fail.
+ */
+@Tag("slow")
+class PlantedInTestsTest {
+
+  private enum Bug {
+    A_USED_SEGMENT_IS_EMPTIED_UNDER_ITS_OLD_NAME(
+        "raft.LogCrashTest",
+        edit(
+            "raft",
+            "raft/LogStore",
+            "    if (spares().size() < SPARES_MAX) {\n      disk.rename(",
+            """
+                if (spares().size() < SPARES_MAX) {
+                  try (io.sandstore.host.DiskFile old = disk.open(path(directory, number), false)) {
+                    old.write(java.nio.ByteBuffer.allocate(HEADER_BYTES), 0);
+                    old.force();
+                  }
+                  disk.rename(""")),
+    WHAT_A_START_FINDS_IN_THE_LOG_IS_NOT_FORCED(
+        "raft.LogCrashTest",
+        edit(
+            "raft",
+            "raft/LogStore",
+            "      forceLastFrame(segments.lastEntry().getValue());",
+            "      // as it is found")),
+    WHAT_IS_PINNED_LEAVES_THE_CACHE(
+        "sim.CacheTest",
+        edit(
+            "node",
+            "namespace/CacheFiles",
+            "        return NONE; // pin, off, or a word of a later release",
+            "        return new Mark(true, 0);")),
+    WHAT_IS_NO_CACHE_IS_EVICTED(
+        "sim.CacheTest",
+        edit(
+            "node",
+            "namespace/CacheFiles",
+            "return mark.orElse(Mark.NONE);",
+            "return mark.orElse(new Mark(true, 0));")),
+    WHAT_WAS_USED_LAST_LEAVES_FIRST(
+        "sim.CacheTest",
+        edit(
+            "node",
+            "node/Evictor",
+            "Comparator.comparingLong(Candidate::idleMs).reversed()",
+            "Comparator.comparingLong(Candidate::idleMs)")),
+    NOBODY_TELLS_THE_NEXT_PRIMARY_WHAT_WAS_USED(
+        "sim.CacheTest",
+        edit(
+            "node",
+            "node/Evictor",
+            "if (use.getReadCount() + use.getOpenCount() == 0) {",
+            "if (use.getReadCount() + use.getOpenCount() >= 0) {")),
+    WHAT_CHANGED_SINCE_IT_WAS_CHOSEN_IS_EVICTED(
+        "namespace.CacheFilesTest",
+        edit(
+            "node",
+            "namespace/CacheFiles",
+            "            && inode.ctimeMs() == entry.getCtimeMs();",
+            "            && inode.ctimeMs() >= 0;")),
+    THE_MEMORY_OF_TABLES_DOES_NOT_COUNT(
+        "block.MemoryBlockStoreTest",
+        edit(
+            "blocks",
+            "block/MemoryBlockStore",
+            "    long left = capacityBytes - (long) Integer.BYTES * buckets.length;",
+            "    long left = capacityBytes;")),
+    PAGES_ARE_USED_AGAIN_WHILE_SOMEBODY_READS_THEM(
+        "block.MemoryBlockStoreTest",
+        edit(
+            "blocks",
+            "block/MemoryBlockStore",
+            "    if (reading == null) {\n      memory.free(page);",
+            "    if (reading == null || reading.leases > 0) {\n      memory.free(page);")),
+    A_SEGMENT_IS_NOT_FORCED(
+        "block.BlockCrashTest",
+        edit(
+            "blocks",
+            "block/SegmentWriter",
+            "      if (durable) {\n",
+            "      if (durable && done < 0) {\n")),
+    AN_INDEX_COUNTS_BEFORE_ITS_DATA_IS_THERE(
+        "block.BlockCrashTest",
+        edit(
+            "blocks",
+            "block/SegmentRecovery",
+            "<= doubtful || isWhole(segment, entry.get())",
+            "<= segment.end")),
+    A_SEGMENT_IS_USED_AGAIN_WHILE_BLOCKS_ARE_IN_IT(
+        "block.BlockCrashTest",
+        edit(
+            "blocks",
+            "block/SegmentSpace",
+            "return segment.full && segment.living == 0 && segment.readers == 0;",
+            "return segment.full && segment.readers == 0;")),
+    A_SEGMENT_IS_USED_AGAIN_WHILE_IT_IS_READ(
+        "sim.SegmentRoomTest",
+        edit(
+            "blocks",
+            "block/SegmentSpace",
+            "return segment.full && segment.living == 0 && segment.readers == 0;",
+            "return segment.full && segment.living == 0;")),
+    A_SEGMENT_IS_USED_AGAIN_BEFORE_THE_COPIES_ARE_DURABLE(
+        "block.BlockCrashTest",
+        edit(
+            "blocks",
+            "block/SegmentCleaner",
+            "writer.write(Kind.COLD, blocks, true);",
+            "writer.write(Kind.COLD, blocks, false);")),
+    A_FOOTER_IS_NOT_CHECKED(
+        "block.SegmentFileTest",
+        edit(
+            "blocks",
+            "block/SegmentRecovery",
+            "if (Crc32c.of(footer, Telemetry.NONE) != label.footerCrc()) {",
+            "if (footer == null) {")),
+    A_BLOCK_IS_ACKNOWLEDGED_BY_ONE_HOLDER(
+        "sim.BlockWriteTest",
+        edit(
+            "blocks",
+            "block/BlockWriter",
+            ": having.size() > holders.size() / 2;",
+            ": !having.isEmpty();")),
+    A_LOG_WITHOUT_ITS_SNAPSHOT_PASSES_FOR_AN_EMPTY_ONE(
+        "raft.MemberCrashTest",
+        edit("raft", "raft/Recovery", "    if (missing > 0) {", "    if (missing > 1L << 62) {"),
+        edit(
+            "raft",
+            "raft/Recovery",
+            "if (beginsBehind > base.getIndex()) {",
+            "if (beginsBehind < 0) {")),
+    THE_LEVEL_RISES_OVER_AN_OLDER_MEMBER(
+        "sim.FeatureLevelTest",
+        edit(
+            "node",
+            "node/LevelRaise",
+            "known = Math.min(known, same ? status.getKnownLevel() : 0);",
+            "known = Math.max(known, same ? status.getKnownLevel() : 0);")),
+    A_STREAM_OF_A_SNAPSHOT_BEFORE_THE_LAST_ONE_ENDED(
+        "raft.SnapshotStreamTest",
+        edit(
+            "raft", "raft/Replication", "if (streams.add(id)) {", "if (streams.add(id) || true) {"),
+        edit(
+            "raft",
+            "raft/Replication",
+            "if (peer.state == Progress.State.SNAPSHOT && peer.next >= log.firstIndex()) {",
+            "if (peer.state == Progress.State.SNAPSHOT) {")),
+    A_SNAPSHOT_TAKES_THE_ENTRIES_BEHIND_IT(
+        "raft.SnapshotStreamTest",
+        edit(
+            "raft",
+            "raft/RaftCore",
+            "boolean known = index <= commit || log.matches(index, indexTerm);",
+            "boolean known = index <= commit;")),
+    A_SNAPSHOT_TAKES_BLOCKS_THAT_ONLY_THE_LOG_HAS(
+        "raft.RaftDriverAloneTest",
+        edit(
+            "raft",
+            "raft/RaftCore",
+            "    commitTo(snapshot.sharedWith(log));",
+            "    snapshot.sharedWith(log);")),
+    A_RENEWED_SNAPSHOT_IS_TAKEN_IN_THE_MIDDLE_OF_AN_ENTRY(
+        "raft.SnapshotMomentTest",
+        edit(
+            "raft",
+            "raft/RaftDriver",
+            "inbox.put(new Task(\"a new snapshot\", at -> asked.complete(applier.snapshotNow())));",
+            "asked.complete(applier.snapshotNow());")),
+    TWO_MEMBERS_WRITE_SNAPSHOTS_AT_ONCE(
+        "raft.SnapshotTurnsTest",
+        edit(
+            "raft",
+            "raft/SnapshotTurns",
+            "this.heldUntil = at + leaseNanos;",
+            "this.heldUntil = at;")),
+    A_LEASE_WHILE_AN_OFFER_OF_LEADERSHIP_IS_ON_ITS_WAY(
+        "raft.LeaseTest",
+        edit("raft", "raft/Rounds", "if (!offers.isEmpty()) {", "if (round < 0) {")),
+    AN_INTERRUPTED_INSTALL_IS_NOT_FINISHED(
+        "raft.MemberCrashTest",
+        edit(
+            "raft",
+            "raft/Recovery",
+            "if (joint == Joint.SHORT || joint == Joint.DIVERGES) {",
+            "if (joint == Joint.SHORT) {")),
+    A_REFUSAL_THAT_COMES_LATE_COUNTS(
+        "raft.ReplicationTest",
+        edit(
+            "raft",
+            "raft/Replication",
+            "if (aboutAnAppend && !peer.isStale(m)) {",
+            "if (aboutAnAppend) {")),
+    THE_LEADERS_DAMAGED_SNAPSHOT_IS_SENT_AGAIN(
+        "raft.SnapshotTransferTest",
+        edit(
+            "raft",
+            "raft/SnapshotSender",
+            "renewal.renew(String.valueOf(damaged.getMessage()));",
+            "log.info(\"damaged\");")),
+    LEADERSHIP_IS_OFFERED_TO_THE_DEAD(
+        "raft.LeaseTest",
+        edit(
+            "raft",
+            "raft/Leadership",
+            ".filter(id -> id != self && isFollowing(id, at))",
+            ".filter(id -> id != self)"),
+        edit(
+            "raft",
+            "raft/Leadership",
+            "membership.isVoter(id) && isFollowing(id, at)",
+            "membership.isVoter(id)")),
+    A_FOLLOWER_IS_TOLD_WHAT_IS_COMMITTED_WITHOUT_CONFIRMATION(
+        "raft.FollowerReadsTest",
+        edit(
+            "raft",
+            "raft/Leadership",
+            "    } else if (leaseUntil() > at) {",
+            "    } else if (leaseUntil() > at || reader.member() != self) {")),
+    AN_ANSWER_OF_BEFORE_IS_BELIEVED(
+        "raft.FollowerReadsTest",
+        edit(
+            "raft",
+            "raft/FollowerReads",
+            "if (asked.isEmpty() || m.question() != question) {",
+            "if (asked.isEmpty()) {"),
+        edit(
+            "raft",
+            "raft/RaftCore",
+            "if (leading == null && m.term() == term && m.from() == leader) {",
+            "if (leading == null) {")),
+    A_COPY_TOO_MANY_STAYS(
+        "sim.RepairTest",
+        edit(
+            "blocks",
+            "block/Repair",
+            "if (block < floor && (catalog.blockLength(block) == 0 || isSurplus(block))) {",
+            "if (block < floor && catalog.blockLength(block) == 0) {")),
+    WHO_WAITS_FOR_A_LOCK_IS_OVERTAKEN(
+        "namespace.LocksTest",
+        edit(
+            "node",
+            "namespace/Locks",
+            "if (now.isHeldAgainst(wanted) || ahead.stream().anyMatch(wanted::conflicts)) {",
+            "if (now.isHeldAgainst(wanted)) {")),
+    SMALL_PIECES_ARE_NEVER_MERGED(
+        "sim.MergeTest",
+        edit("node", "node/MergePlan", "if (window.size() < FEW) {", "if (window.size() > 0) {")),
+    A_CLOCK_IS_BELIEVED_AT_ONCE(
+        "sim.ClockJumpTest",
+        edit(
+            "node",
+            "namespace/ClusterTime",
+            "    if (isSmall(ahead)) {",
+            "    if (ahead > -STEP_MAX_MS) {")),
+    A_START_OF_A_PROFILE_IN_MEMORY_IS_WHO_IT_WAS(
+        "sim.ProfilesTest",
+        edit(
+            "node",
+            "node/Identities",
+            "return profile.survivesRestart()",
+            "return profile != null")),
+    A_SEARCH_FOR_GARBAGE_TAKES_MINUTES(
+        "contract.BlockPlaneContractTest",
+        edit(
+            "blocks",
+            "block/Repair",
+            "while (running && clock.nanos() >= nextShard) {",
+            "if (running && clock.nanos() >= nextShard) {")),
+    A_CHANGE_WAITS_FOR_NO_LEASE(
+        "sim.LeasesTest",
+        edit(
+            "node",
+            "node/LeaseTable",
+            "change.awaited.merge(one.keeper, callBack(one.keeper, one.about), Math::max);",
+            "callBack(one.keeper, one.about);")),
+    A_CLIENT_RELIES_ON_A_LEASE_THAT_RAN_OUT(
+        "sim.LeasesTest",
+        edit(
+            "client",
+            "client/KeptFiles",
+            "files.get(inode) != kept || untilNanos - now <= 0",
+            "files.get(inode) != kept")),
+    A_CLIENTS_LEASE_OUTLASTS_THAT_OF_THE_PRIMARY(
+        "sim.LeasesTest",
+        edit(
+            "raft",
+            "raft/RaftDriver",
+            "Math.min(now.untilNanos, at + timing.leaseNanos(0));",
+            "at + timing.leaseNanos(0);")),
+    A_CHAIN_TAKES_MORE_THAN_IT_HAS_ROOM_FOR(
+        "sim.StateRoomTest",
+        edit("chain", "chain/Room", "    if (!suffices(all)) {", "    if (all < 0) {")),
+    SESSION_BEGUN_AGAIN(
+        "client.SessionTest",
+        edit(
+            "client",
+            "client/Session",
+            "    while (nonce == 0) {",
+            "    for (int i = 0; i < 1; i++) {")),
+    NO_ROOM_IS_MADE_FOR_A_NEW_CLIENT(
+        "namespace.SessionsTest",
+        edit("node", "namespace/Sessions", "      makeRoom(nowMs);", "      // full is full")),
+    A_LEARNER_NEVER_HEARD_OF_HAS_CAUGHT_UP(
+        "raft.LeaseTest#aMemberThatNeverAnsweredHasNotCaughtUp",
+        edit(
+            "raft",
+            "raft/Leadership",
+            "return isFollowing(id, at) && log.lastIndex()",
+            "return log.lastIndex()")),
+    UNFINISHED_SNAPSHOTS_STAY(
+        "raft.MemberCrashTest",
+        edit(
+            "raft",
+            "raft/SnapshotStore",
+            "name.startsWith(\"snapshot-\") && name.endsWith(\".tmp\")",
+            "name.isEmpty()")),
+    BARRIERS_TIME_OUT_AFTER_AN_INSTALL(
+        "raft.RaftDriverAloneTest#barriersFailAtOnceWhenASnapshotTakesTheLogsPlace",
+        edit("raft", "raft/Leadership", "rounds.abandoned().forEach(this::fail);", "// they wait")),
+    THE_NEWEST_SNAPSHOT_IS_TAKEN_FOR_THE_INSTALLED_ONE(
+        "raft.ApplierTest#whatANewerSnapshotDoesNotHaveIsAppliedToIt",
+        edit(
+            "raft",
+            "raft/Applier",
+            "applied = meta.getIndex();\n      terms",
+            "applied = installed.getIndex();\n      terms")),
+    EVERY_READ_BEGINS_A_ROUND(
+        "raft.LeaseTest#readsWithoutALeaseShareARound",
+        edit(
+            "raft",
+            "raft/Rounds",
+            "!waiting.isEmpty() && readsByRound.isEmpty();",
+            "!waiting.isEmpty();")),
+    A_REMOVED_MEMBER_IS_NOT_TOLD(
+        "raft.RaftDriverAloneTest#aMemberThatHearsItIsRemovedStopsAndComesBackAsAnother",
+        edit(
+            "raft",
+            "raft/RaftCore",
+            "out.removed |= newest >= 0 && m.index() > newest;",
+            "// it goes on")),
+    ONLY_THE_FIRST_OPEN_FILES_ARE_RETAINED(
+        "sim.OpenFilesTest#nineThousandUnlinkedFilesStayWhileTheyAreOpenAndGoOnceTheyAreNot",
+        edit(
+            "client",
+            "client/SandstoreClient",
+            "from < inodes.size() && !closed.get();",
+            "from == 0;")),
+    A_NEGATIVE_OFFSET_IS_TAKEN(
+        "namespace.CommandCheckTest#aNegativeInlineOffsetIsRefusedAndLeaksNoBlock",
+        edit(
+            "node",
+            "namespace/CommandCheck",
+            "checkRange(op.getInlineOffset(), op.getInlineData().size());",
+            "// as it comes")),
+    A_HOLDER_THAT_TIMED_OUT_IS_FORGOTTEN(
+        "client.SilentNodeTest#aSilentHolderIsAskedForOneBlockAndNotForEach",
+        edit("base", "rpc/RpcHealth", "    suspect = true;\n", "")),
+    A_READ_STARTS_OVER_THOUGH_IT_HAS_BYTES(
+        "client.ReadTest#aReadEndsBehindWhatItCopiedWhenTheRestIsGone",
+        edit(
+            "client",
+            "client/SandFile",
+            "int copied = into.position() - mark;",
+            "int copied = into.position(mark).position() - mark;")),
+    AN_APPENDED_RECORD_IS_TORN(
+        "client.AppendTest",
+        edit("client", "client/SandFile", "ship(!append || !from.hasRemaining());", "ship(true);")),
+    A_GREETING_HAS_NO_DEADLINE(
+        "rpc.ConnectionsTest#whoDoesNotSayWhoItIsIsSentAway",
+        edit(
+            "base",
+            "rpc/RpcServer",
+            "guest.kind == Kind.STRANGER ? GREETING_LIMIT : IDLE_LIMIT;",
+            "Duration.ofDays(1);")),
+    ACCEPT_SPINS_WITHOUT_DESCRIPTORS(
+        "host.jvm.AcceptLoopTest",
+        edit("base", "host/jvm/AcceptLoop", "pause = pause.multipliedBy(2);", "// at once again")),
+    WRITERS_HAVE_NO_BUDGET(
+        "client.WriteBuffersTest#blocksAreHandedOutInTheOrderOfAskingAndNeverTooMany",
+        edit(
+            "client",
+            "client/WriteBuffers",
+            "waiting.isEmpty() && blocks < blocksMax",
+            "waiting.isEmpty()")),
+    AN_IDLE_READER_KEEPS_WHAT_IT_READ_AHEAD(
+        "client.ReadTest#aReaderGivesBackWhatItReadAhead",
+        edit("client", "client/ReadAhead", "(idle ? 0 : share)", "share")),
+    WHO_CANNOT_SERVE_STANDS_FOR_ELECTION(
+        "raft.CatchUpTest",
+        edit("raft", "raft/RaftCore", "    behind = is;", "    behind = false;"));
+
+    private final String test;
+    private final List<Edit> edits;
+
+    Bug(String test, Edit... edits) {
+      this.test = "io.sandstore." + test;
+      this.edits = List.of(edits);
+    }
+  }
+
+  /** Runs one test class, or one {@code Class#method}; ends with 4 at the first test that fails. */
+  static final class Hunt implements TestExecutionListener {
+
+    private Hunt() {}
+
+    public static void main(String[] arguments) {
+      String test = arguments[0];
+      LauncherFactory.create()
+          .execute(
+              LauncherDiscoveryRequestBuilder.request()
+                  .selectors(test.contains("#") ? selectMethod(test) : selectClass(test))
+                  .build(),
+              new Hunt());
+      System.exit(0);
+    }
+
+    @Override
+    public void executionFinished(TestIdentifier test, TestExecutionResult result) {
+      if (result.getStatus() == TestExecutionResult.Status.FAILED) {
+        String why = result.getThrowable().map(Throwable::getMessage).orElse("");
+        System.out.printf(
+            "FAILED: %s: %s%n", test.getDisplayName(), why.strip().lines().findFirst().orElse(""));
+        System.exit(4);
+      }
+    }
+  }
+
+  @TempDir Path directory;
+
+  @ParameterizedTest
+  @EnumSource
+  void isFoundByItsTest(Bug bug) throws Exception {
+    List<Path> tests =
+        Stream.of("base", "raft", "node", "client")
+            .map(module -> Planted.module(module).resolve("target/test-classes"))
+            .toList();
+    Planted.Ended hunt = new Planted(directory, bug.edits).run(tests, Hunt.class, bug.test);
+    hunt.output()
+        .lines()
+        .filter(line -> line.startsWith("FAILED: "))
+        .forEach(line -> System.out.println(bug + ": " + line));
+    assertThat(hunt.status()).as(hunt.output()).isEqualTo(4);
+  }
+}

@@ -1,0 +1,31 @@
+package io.sandstore.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LocalClusterTest {
+
+  @TempDir Path directory;
+
+  private Path file(String name) throws Exception {
+    Path file = directory.resolve(name);
+    Files.createDirectories(file.resolveSibling("."));
+    return Files.writeString(file, "");
+  }
+
+  @Test
+  void aWipedClusterLeavesWhatElseIsInItsDirectory() throws Exception {
+    Path notes = file("notes.txt");
+    Path other = file("etcd/member/wal");
+    Path block = file("sandstore-0/data/blocks/00/1");
+    new LocalCluster(directory, 9470, Map.of()).wipe();
+    assertThat(notes).exists();
+    assertThat(other).as("of somebody else's etcd").exists();
+    assertThat(block).doesNotExist();
+  }
+}

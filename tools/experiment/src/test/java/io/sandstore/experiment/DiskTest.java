@@ -1,0 +1,40 @@
+package io.sandstore.experiment;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DiskTest {
+
+  @TempDir Path directory;
+
+  @Test
+  void aNodeMustHaveWrittenToTheSubstrateItself() throws Exception {
+    Disk disk = new Disk(Shell.HERE, directory, Substrate.parse("plain", List.of()));
+    Path own = Files.createDirectories(disk.directory().resolve("node"));
+    Path volume = Files.createSymbolicLink(directory.resolve("volume"), own);
+    assertThatThrownBy(() -> disk.requireHolds("node", volume))
+        .hasMessageContaining("not on the substrate");
+    Files.createFile(own.resolve("log"));
+    disk.requireHolds("node", volume);
+    assertThatThrownBy(() -> disk.requireHolds("node", directory))
+        .hasMessageContaining("not on the substrate");
+  }
+
+  @Test
+  void nothingButASubstrateIsRemoved() throws Exception {
+    Shell remove = Shell.HERE.through("../../substrates/remove.sh");
+    Path home = Files.createDirectory(directory.resolve("sandstore-experiment-default"));
+    Path neighbour = Files.createDirectory(directory.resolve("pvc-1"));
+    assertThatThrownBy(() -> remove.run(directory.toString()))
+        .hasMessageContaining("not the directory of a substrate");
+    remove.run(home.toString());
+    assertThat(home).doesNotExist();
+    assertThat(neighbour).exists();
+  }
+}

@@ -1,0 +1,44 @@
+package io.sandstore.experiment;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class SubstrateTest {
+
+  private static final Path SHIPPED = Path.of("../../substrates");
+
+  @Test
+  void allThatAreShippedAreUnderstood() throws Exception {
+    List<String> names = Substrate.names(SHIPPED);
+    assertThat(names).contains("plain", "ext4", "xfs", "btrfs", "btrfs-nodatacow", "f2fs");
+    for (String name : names) {
+      Substrate substrate = Substrate.read(SHIPPED, name);
+      assertThat(substrate.name()).isEqualTo(name);
+      assertThat(substrate.description()).isNotEqualTo(name);
+    }
+    assertThat(Substrate.read(SHIPPED, "plain").isPlain()).isTrue();
+    assertThat(Substrate.read(SHIPPED, "xfs").mkfsOn("/dev/loop7"))
+        .containsExactly("mkfs.xfs", "-q", "-f", "/dev/loop7");
+  }
+
+  @Test
+  void aLineThatSaysNothingIsRefusedWithItsPlace() {
+    assertThatThrownBy(() -> Substrate.parse("mine", List.of("type = ext4", "mkfs ext4")))
+        .hasMessageContaining("mine, line 2: 'mkfs ext4'");
+    assertThatThrownBy(() -> Substrate.parse("mine", List.of("type = ext4", "type = xfs")))
+        .hasMessageContaining("line 2");
+    assertThatThrownBy(() -> Substrate.parse("mine", List.of("type = ext4")))
+        .hasMessageContaining("both or not at all");
+    assertThatThrownBy(() -> Substrate.parse("../etc", List.of())).hasMessageContaining("named by");
+  }
+
+  @Test
+  void aNameThatIsNoneIsAnsweredWithThoseThatAre() {
+    assertThatThrownBy(() -> Substrate.read(SHIPPED, "zfs"))
+        .hasMessageContaining("no substrate 'zfs'; there are btrfs, btrfs-nodatacow, ext4");
+  }
+}
