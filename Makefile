@@ -21,26 +21,26 @@ endif
 .PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim linted jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
 	k8s-rollback k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 
-help: ## this list
+help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
 
-demo: build ## three nodes, real files in and out, a killed primary, nothing left behind: PROFILE=raft
+demo: build ## start three nodes, copy files in and out, kill the primary, then clean up: PROFILE=raft
 	@bin/sandstore demo --profile '$(PROFILE)'
 
-up: build ## start three nodes on this machine and keep them: PROFILE=raft, or ../mine.conf; S3=1: a gateway, too; INSECURE=1: no TLS
+up: build ## start a local three-node cluster: PROFILE=raft or a .conf file; S3=1 adds a gateway; INSECURE=1 disables TLS
 	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(filter 1,$(INSECURE)),--insecure)
 
-status: build ## what the nodes say of themselves
+status: build ## show the status of the local cluster
 	@bin/sandstore status
 
-down: build ## stop the nodes; WIPE=1 removes their data as well
+down: build ## stop the local cluster; WIPE=1 also deletes its data
 	@bin/sandstore cluster down $(if $(WIPE),--wipe)
 
-man: build ## man pages, of what --help says, in target/man
+man: build ## generate man pages in target/man
 	@$(JAVA_HOME)/bin/java -cp 'tools/generators/target/classes:tools/cli/target/lib/*' io.sandstore.cli.ManPages target/man
 	@echo "read one: man -l target/man/man1/sandstore-put.1"
 
-build: tools/cli/target/lib/.built ## compile and assemble bin/sandstore's parts
+build: tools/cli/target/lib/.built ## compile and package the jars that bin/sandstore runs
 
 tools/cli/target/lib/.built: $(SOURCES) | jdk tools
 	@echo "building (the first time takes a minute)"
@@ -60,101 +60,101 @@ test: | jdk tools linted ## all tests, or some: MODULE=raft TEST=LogStoreTest, T
 	$(MVN) verify $(if $(MODULE),-pl :sandstore-$(MODULE) -am) $(if $(TEST),-Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false)
 
 # A JVM that tracks all threads keeps those of every simulated process that was killed, and all they hold.
-sim: build ## replay simulations: SEED=42 STEPS=2000, SEEDS=50 of them, PROFILE=raft
+sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (count), STEPS=2000, PROFILE=raft
 	@$(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'testing/sim/target/classes:tools/cli/target/lib/*:extensions/*' io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
 
 .PHONY: fuzz
-fuzz: | jdk tools ## damaged inputs for all that is read before its sender is known: INPUTS=1000000 each
+fuzz: | jdk tools ## fuzz the parsers that read unauthenticated input: INPUTS=1000000 per parser
 	$(MVN) verify -pl testing/sim -am -Dspotless.check.skip -Dtest='*MutantsTest' -Dsurefire.failIfNoSpecifiedTests=false -Dfuzz.inputs=$(or $(INPUTS),1000000)
 
-models: ## search the models of docs/models and their planted faults; needs spin and gcc, two minutes
+models: ## model-check the protocol models and their mutations; needs spin and gcc
 	@bin/check-models
 
-chaos: build ## hurt three real nodes under load, judge the histories: MINUTES=3, PROFILE=raft, INSECURE=1; needs root
+chaos: build ## inject faults into three nodes under load and check linearizability: MINUTES=3, PROFILE=raft, INSECURE=1; needs root
 	@bin/chaos --profile '$(PROFILE)' --minutes $(or $(MINUTES),3) $(if $(FAULTS),--faults $(FAULTS)) $(if $(filter 1,$(INSECURE)),--insecure) $(if $(SEED),--seed $(SEED))
 
-soak: build ## a steady load on three nodes of 512 MiB: what they hold must stay flat: MINUTES=100, PROFILE=raft
+soak: build ## run a steady load on three 512 MiB nodes and check for resource leaks: MINUTES=100, PROFILE=raft
 	@bin/soak --profile '$(PROFILE)' --minutes $(or $(MINUTES),100) $(if $(SEED),--seed $(SEED))
 
 .PHONY: programs-on-mount exercise
-programs-on-mount: | jdk tools ## git, rsync, SQLite, PostgreSQL and Maven at work on a mount for some minutes; needs root
+programs-on-mount: | jdk tools ## test git, rsync, SQLite, PostgreSQL and Maven on a mount; needs root
 	$(MVN) verify -pl testing/integration -am -Dspotless.check.skip -Dtest=ProgramsOnMountTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
 
-exercise: | jdk tools ## random operations on a file of a mount, and with its process killed: OPERATIONS=1000000; needs root
+exercise: | jdk tools ## run random file operations on a mount, also while killing its process: OPERATIONS=1000000; needs root
 	$(MVN) verify -pl testing/integration -am -Dspotless.check.skip -Dtest='MountTest#bytesAre*,MountKeeperTest#bytesAre*' \
 	  -Dsurefire.failIfNoSpecifiedTests=false -Dexercise.operations=$(or $(OPERATIONS),1000000) -Dexercise.seconds=86400 -Dexercise.pause=10000
 
 .PHONY: hadoop
-hadoop: | jdk tools ## what Hadoop expects of a file system, asked of its S3A on a gateway: its own contract tests
+hadoop: | jdk tools ## run Hadoop's S3A contract tests against the S3 gateway
 	$(MVN) verify -Phadoop -pl testing/compare/hadoop -am -Dquick -Dspotless.check.skip -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false
 
-compare: build ## Sand Store against etcd and HDFS on this machine, in turns: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help
+compare: build ## benchmark against etcd and HDFS in alternating runs: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help
 	@$(MVN) -q -Pcompare -pl testing/compare -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/compare --profiles '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(PEERS),--peers $(PEERS)) $(COMPARE_FLAGS)
 
-programs: build ## Lucene, git, sftp, zip and javac in a cluster and in a directory: ROUNDS=3, DOCUMENTS=20000, ONLY=Lucene
+programs: build ## benchmark Lucene, git, sftp, zip and javac on a cluster and on a local directory: ROUNDS=3, DOCUMENTS=20000, ONLY=Lucene
 	@$(MVN) -q -Pprograms -pl testing/compare/programs -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/programs --profile '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(DOCUMENTS),--documents $(DOCUMENTS)) $(if $(ONLY),--only '$(ONLY)')
 
-experiment: build ## profiles on file systems, in turns, with a report: PROFILES=raft,flash SUBSTRATES=ext4,xfs ROUNDS=3, RESUME=ID; WHERE=k8s with REGISTRY_URL=...
+experiment: build ## benchmark profiles on local file systems and write a report: PROFILES=raft,flash SUBSTRATES=ext4,xfs ROUNDS=3, RESUME=ID; WHERE=k8s with REGISTRY_URL=...
 	@bin/experiment run $(if $(RESUME),--resume $(RESUME),--profiles '$(or $(PROFILES),raft)' --substrates '$(or $(SUBSTRATES),plain)') \
 	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(WHERE),--where $(WHERE)) $(EXPERIMENT_FLAGS)
 
 format: | jdk tools ## format all sources
 	@$(MVN) -q spotless:apply
 
-clean: ## remove everything that was built
+clean: ## delete all build output
 	@$(MVN) -q clean
 
 # What a file of somewhere else says is understood here; what lies in profiles/, where the image is built.
 k8s-build: $(if $(filter %.conf,$(PROFILE)),build) ## build a profile's image and push it: REGISTRY_URL=..., PROFILE=raft
 	@deploy/flows/build.sh
 
-k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, data and an experiment's substrate included
+k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, including its data and any experiment substrate
 	@deploy/flows/destroy.sh
 
-k8s-deploy: build ## destroy, then a new cluster of the pushed image, tried from outside: ENVIRONMENT=laptop|edge|cloud, NAMESPACE=default; S3=1: gateways, too
+k8s-deploy: build ## destroy any existing deployment and its data, deploy the pushed image and verify it: ENVIRONMENT=laptop|edge|cloud, NAMESPACE=default; S3=1 adds gateways
 	@deploy/flows/deploy.sh
 
 k8s-update: build ## build, push and roll out code and configuration under load, one pod at a time
 	@deploy/flows/update.sh
 
-k8s-rollback: ## bring back the image and configuration from before the last update
+k8s-rollback: ## roll back to the image and configuration from before the last update
 	@deploy/flows/rollback.sh
 
-k8s-certs: build ## fetch the clients' certificates; DO=rotate, DO='create --client ann --role user', DO='revoke ann'
+k8s-certs: build ## fetch the client certificates, or manage them: DO=rotate, DO='create --client ann --role user', DO='revoke ann'
 	@deploy/flows/certs.sh
 
-k8s-logs: ## all pods' logs in one stream
+k8s-logs: ## show the logs of all pods in one stream
 	@deploy/flows/logs.sh
 
-k8s-logs-crash: ## the last words of a pod's dead container: POD=sandstore-0
+k8s-logs-crash: ## show the log of a pod's crashed container: POD=sandstore-0
 	@deploy/flows/logs-crash.sh
 
-k8s-status: build ## members, primary, term, lag, disk use, pods and claims
+k8s-status: build ## show members, primary, term, lag, disk usage, pods and volume claims
 	@deploy/flows/status.sh
 
-k8s-smoke: build ## the smoke test from outside, through the NodePort
+k8s-smoke: build ## run the smoke test from outside Kubernetes, through the NodePort
 	@deploy/flows/smoke.sh
 
-compose-up: build ## the pushed image under Docker Compose on this computer: REGISTRY_URL=..., PROFILE=raft
+compose-up: build ## run the pushed image locally with Docker Compose: REGISTRY_URL=..., PROFILE=raft
 	@deploy/flows/compose-up.sh
 
-compose-smoke: build ## the smoke test through Compose's published port
+compose-smoke: build ## run the smoke test through the port that Compose publishes
 	@deploy/flows/compose-smoke.sh
 
-compose-down: build ## stop what compose-up started, volumes included
+compose-down: build ## stop the Compose cluster and delete its volumes
 	@deploy/flows/compose-down.sh
 
-parity: build ## Kubernetes against Docker Compose on this computer, in turns; wipes both
+parity: build ## benchmark Kubernetes against Docker Compose in alternating runs; deletes the data of both
 	@deploy/flows/parity.sh
 
 ON_CLUSTER := $(MVN) verify -pl deploy -am -Dspotless.check.skip -Dsurefire.failIfNoSpecifiedTests=false -Dtest.groups=cluster -Dtest.excluded=none
 
-e2e: build ## all flows and sad paths on the cluster of KUBE_CONTEXT, which they wipe; needs REGISTRY_URL
+e2e: build ## test all flows and failure cases on the cluster of KUBE_CONTEXT; deletes its Sand Store data; needs REGISTRY_URL
 	$(ON_CLUSTER) -Dtest=KubernetesTest
 
-e2e-environments: build ## every profile and environment on that cluster, two namespaces at a time; needs REGISTRY_URL
+e2e-environments: build ## test every profile and environment on the cluster of KUBE_CONTEXT, two namespaces at a time; needs REGISTRY_URL
 	$(ON_CLUSTER) -Dtest='$(or $(TEST),EnvironmentsOnKubernetesTest)'
 
 # 'make build' leaves Error Prone out: what it compiled is compiled again before it counts as checked.
