@@ -50,14 +50,20 @@ tools/cli/target/lib/.built: $(SOURCES) | jdk tools
 	@tools/archive-classes.sh
 	@touch $@
 
-check: | jdk tools linted ## before a commit: format, lint, unit tests, 50 seeds of the simulation; some minutes
-	@$(MVN) -q test -Dtest.excluded=cluster,slow -Dsim.seeds=50
-	@echo "formatted, compiled, tested, and 50 seeds of the simulation run. NOT run: what needs a cluster (make e2e), and"
-	@echo "what is slow (make test):" $$(grep -rl --include='*Test.java' '@Tag("slow")' deploy/src */*/src/test | xargs -n 1 basename -s .java | sort)
+check: | jdk tools linted ## the quick part of 'make test': it leaves out the tests tagged slow
+	@testing/gate.sh -q -Dtest.excluded=long,slow
+	@echo "Not run: the tests tagged slow (make test) and the long suites (make test-long)."
 
-test: | jdk tools linted ## all tests, or some: MODULE=raft TEST=LogStoreTest, TEST='LogStoreTest#aTorn*'
+# A test that is named runs even if it is in a long suite, unless it would wipe a Kubernetes cluster.
+NAMED_TESTS = -Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=kubernetes,environments
+
+test: | jdk tools linted ## lint and the tests of the gate, or some tests: MODULE=raft TEST=LogStoreTest, TEST='LogStoreTest#aTorn*'
 	@bin/test-names '$(MODULE)' '$(TEST)'
-	$(MVN) verify $(if $(MODULE),-pl :sandstore-$(MODULE) -am) $(if $(TEST),-Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false)
+	testing/gate.sh $(if $(MODULE),-pl :sandstore-$(MODULE) -am) $(if $(TEST),$(NAMED_TESTS))
+
+.PHONY: test-long
+test-long: | jdk tools ## the long suites: all, SUITE=mutation,soak for some, SUITE=list for their names
+	@testing/long.sh $(SUITE)
 
 # A JVM that tracks all threads keeps those of every simulated process that was killed, and all they hold.
 sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (count), STEPS=2000, PROFILE=raft
@@ -86,7 +92,7 @@ exercise: | jdk tools ## run random file operations on a mount, also while killi
 
 .PHONY: hadoop
 hadoop: | jdk tools ## run Hadoop's S3A contract tests against the S3 gateway
-	$(MVN) verify -Phadoop -pl testing/compare/hadoop -am -Dquick -Dspotless.check.skip -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false
+	$(MVN) verify -Phadoop -pl testing/compare/hadoop -am -Dquick -Dspotless.check.skip -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
 
 compare: build ## benchmark against etcd and HDFS in alternating runs: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help
 	@$(MVN) -q -Pcompare -pl testing/compare -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
@@ -160,7 +166,7 @@ e2e-environments: build ## test every profile and environment on the cluster of 
 # 'make build' leaves Error Prone out: what it compiled is compiled again before it counts as checked.
 linted:
 	@tools/remove-stale-outputs.sh
-	@[ ! -e target/quick ] || rm -rf */*/target/classes target/quick
+	@[ ! -e target/quick ] || rm -rf */*/target/*classes deploy/target/*classes target/quick
 
 jdk:
 	@bin/find-jdk > /dev/null

@@ -41,15 +41,17 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <protobuf.version>4.36.2</protobuf.version>
     <errorprone.version>2.52.0</errorprone.version>
+    <errorprone.checks>-XepDisableWarningsInGeneratedCode -Xep:MissingSummary:OFF -Xep:EmptyBlockTag:OFF -Xep:StringSplitter:OFF -Xep:ReferenceEquality:OFF -Xep:BadImport:OFF -Xep:SystemConsoleNull:OFF -Xep:EnumOrdinal:OFF -Xep:ClosingStandardOutputStreams:OFF -Xep:AnnotateFormatMethod:OFF -Xep:AssignmentExpression:OFF -Xep:NonApiType:OFF -Xep:JavaUtilDate:OFF -Xep:UnusedMethod:WARN -Xep:InlineMeSuggester:OFF -Xep:LongDoubleConversion:OFF -Xep:UnusedVariable:WARN -Xep:AddressSelection:OFF -Xep:ThreadPriorityCheck:OFF -Xep:InvalidBlockTag:OFF -Xep:FutureReturnValueIgnored:OFF</errorprone.checks>
+    <!-- Test sources that Error Prone leaves out. The gate narrows this to those that predate the check. -->
+    <errorprone.exempt>.*</errorprone.exempt>
     <nullaway.version>0.14.3</nullaway.version>
     <grpc.version>1.85.1</grpc.version>
     <prometheus.version>1.10.0</prometheus.version>
     <slf4j.version>2.0.20</slf4j.version>
     <awssdk.version>2.57.8</awssdk.version>
-    <!-- Tags of tests. 'make check' leaves out those that are slow; 'make e2e' runs those that need a cluster, and a
-         target of its own each of those that take minutes. -->
+    <!-- Tags of tests: see docs/internals/testing.md. -->
     <test.groups/>
-    <test.excluded>cluster,long</test.excluded>
+    <test.excluded>long</test.excluded>
     <argLine>-Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
   </properties>
 
@@ -145,7 +147,6 @@
                 <arg>-XDcompilePolicy=simple</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
                 <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:MissingSummary:OFF -Xep:EmptyBlockTag:OFF -Xep:StringSplitter:OFF -Xep:ReferenceEquality:OFF -Xep:BadImport:OFF -Xep:SystemConsoleNull:OFF -Xep:EnumOrdinal:OFF -Xep:ClosingStandardOutputStreams:OFF -Xep:AnnotateFormatMethod:OFF -Xep:AssignmentExpression:OFF -Xep:NonApiType:OFF -Xep:JavaUtilDate:OFF -Xep:UnusedMethod:WARN -Xep:InlineMeSuggester:OFF -Xep:LongDoubleConversion:OFF -Xep:UnusedVariable:WARN -Xep:AddressSelection:OFF -Xep:ThreadPriorityCheck:OFF -Xep:InvalidBlockTag:OFF -Xep:FutureReturnValueIgnored:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=false -XepOpt:NullAway:HandleTestAssertionLibraries=true</arg>
                 <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
                 <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
                 <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
@@ -162,6 +163,25 @@
                 <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
               </annotationProcessorPaths>
             </configuration>
+            <executions>
+              <execution>
+                <id>default-compile</id>
+                <configuration>
+                  <compilerArgs combine.children="append">
+                    <arg>-Xplugin:ErrorProne ${errorprone.checks} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=false -XepOpt:NullAway:HandleTestAssertionLibraries=true</arg>
+                  </compilerArgs>
+                </configuration>
+              </execution>
+              <execution>
+                <id>default-testCompile</id>
+                <configuration>
+                  <!-- No NullAway: tests pass nulls on purpose. -->
+                  <compilerArgs combine.children="append">
+                    <arg>-Xplugin:ErrorProne ${errorprone.checks} -Xep:NullAway:OFF -XepOpt:NullAway:OnlyNullMarked=true -XepExcludedPaths:${errorprone.exempt}</arg>
+                  </compilerArgs>
+                </configuration>
+              </execution>
+            </executions>
           </plugin>
         </plugins>
       </build>
@@ -197,15 +217,7 @@
           <execution>
             <id>default-testCompile</id>
             <configuration>
-              <!-- Tests are linted, but nulls and odd constructions are part of what they try. -->
-              <compilerArgs combine.self="override">
-                <arg>-Xlint:all,-processing,-classfile,-options,-try,-path</arg>
-                <arg>-J-XX:TieredStopAtLevel=1</arg>
-                <arg>-J-XX:+UseSerialGC</arg>
-                <arg>-Werror</arg>
-              </compilerArgs>
-              <annotationProcessorPaths combine.self="override"/>
-              <proc>none</proc>
+              <compilerArgs combine.children="append"><arg>-Xlint:-try,-path</arg></compilerArgs>
             </configuration>
           </execution>
         </executions>

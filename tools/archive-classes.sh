@@ -21,6 +21,6 @@ done
 # StartUp is not shipped, so it only lists the classes. The archive is made from the shipped class path.
 set -- -XX:+UseSerialGC -XX:+UseCompactObjectHeaders --enable-native-access=ALL-UNNAMED -Xmx512m -Xlog:disable
 {
-  "$java" "$@" -XX:TieredStopAtLevel=1 "-XX:DumpLoadedClassList=$out/commands.classes" -cp "$jar:$generators" io.sandstore.cli.StartUp &&
-    "$java" "$@" -Xshare:dump "-XX:SharedClassListFile=$out/commands.classes" "-XX:SharedArchiveFile=$out/commands.jsa" -cp "$jar"
+  "$java" "$@" -XX:TieredStopAtLevel=1 "-XX:DumpLoadedClassList=$out/commands.classlist" -cp "$jar:$generators" io.sandstore.cli.StartUp &&
+    "$java" "$@" -Xshare:dump "-XX:SharedClassListFile=$out/commands.classlist" "-XX:SharedArchiveFile=$out/commands.jsa" -cp "$jar"
 } >/dev/null 2>&1 || true

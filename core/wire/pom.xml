@@ -28,6 +28,12 @@
           <proc>none</proc>
           <showWarnings>false</showWarnings>
         </configuration>
+        <executions>
+          <execution>
+            <id>default-compile</id>
+            <configuration><compilerArgs combine.self="override"/></configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

@@ -35,7 +35,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * The flows when the cluster, the people around it or the code have a bad day; one fault a test.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("flows")
 class BadDayTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(30);

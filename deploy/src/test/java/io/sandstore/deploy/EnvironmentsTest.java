@@ -23,7 +23,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Environments and their variables, on the simulated cluster and with the real Kustomize. */
-@Tag("slow")
+@Tag("long")
+@Tag("flows")
 class EnvironmentsTest {
 
   private static final String CLOUD =

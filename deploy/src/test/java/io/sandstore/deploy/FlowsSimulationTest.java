@@ -32,7 +32,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  *
  * Run more with {@code -Dflows.seeds=100}, one with {@code -Dflows.seed=42}.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("flows")
 class FlowsSimulationTest {
 
   private static final List<String> GOOD_ENDS =

@@ -30,7 +30,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The control plane against a real etcd, which is killed, paused and wiped. */
-@Tag("slow")
+@Tag("long")
+@Tag("etcd")
 class ControlPlaneTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(60);

@@ -13,10 +13,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A real etcd with certificates, and with the users that the flows give it. */
+@Tag("long")
+@Tag("etcd")
 class EtcdTlsTest {
 
   @TempDir Path home;

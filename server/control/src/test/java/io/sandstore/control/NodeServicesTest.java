@@ -140,6 +140,8 @@ class NodeServicesTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("etcd")
   void etcdIsNeededToFoundAClusterAndForNothingElse() throws Exception {
     try (Etcd etcd = new Etcd(directory.resolve("etcd"))) {
       Map<String, String> environment = Map.of("SANDSTORE_ETCD", etcd.endpoint());

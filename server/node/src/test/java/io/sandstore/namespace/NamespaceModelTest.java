@@ -59,6 +59,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -67,6 +68,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Random sequences of operations on the namespace and on a plain tree in memory must agree in every
  * outcome and in the end. A sequence that does not is shrunk to a short one before it is reported.
  */
+@Tag("seeds")
 class NamespaceModelTest {
 
   private static final int SEEDS = Integer.getInteger("model.seeds", 1500);

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 
 /** Thousands of seeds. {@code -Draft.seeds=N} runs more. */
 @Tag("slow")
+@Tag("seeds")
 class RaftSimulationTest {
 
   private static final int FIRST = Integer.getInteger("raft.first", 1);

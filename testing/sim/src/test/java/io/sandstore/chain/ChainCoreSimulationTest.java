@@ -2,9 +2,11 @@ package io.sandstore.chain;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Hundreds of seeds. {@code -Dchain.seeds=N} runs more. */
+@Tag("seeds")
 class ChainCoreSimulationTest {
 
   private static final int FIRST = Integer.getInteger("chain.first", 1);

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The shipped wiring under faults. {@code -Dsim.seeds=N} runs more. */
+@Tag("seeds")
 class SimulationTest {
 
   private static final int SEEDS = Integer.getInteger("sim.seeds", 300);
@@ -143,6 +144,11 @@ class SimulationTest {
     return results;
   }
 
+  /** Returns the seed count for a profile other than raft: a fraction of raft's, but 50 or more. */
+  private static int share(int divisor) {
+    return Math.max(Math.min(SEEDS, 50), SEEDS / divisor);
+  }
+
   private List<Run> all(String profile, int seeds) throws Exception {
     Map<Long, String> results =
         run(profile, FIRST, seeds, Runtime.getRuntime().availableProcessors());
@@ -155,7 +161,7 @@ class SimulationTest {
   /** One that somebody else wrote, of other parts, under the faults that it promises to survive. */
   @Test
   void aProfileInMemoryKeepsWhatItPromisesUnderAnySeed() throws Exception {
-    int seeds = Math.max(1, SEEDS / 10);
+    int seeds = share(10);
     List<Run> runs = all("toy", seeds);
     assertThat(runs.stream().mapToLong(Run::acknowledged).sum()).isGreaterThan(seeds * 20L);
     assertThat(runs.stream().flatMap(run -> run.faults.stream()).map(f -> f.split("=")[0]))
@@ -195,7 +201,7 @@ class SimulationTest {
   /** Clients of one member each, which read there, are told nothing old. */
   @Test
   void everyMemberAnswersReadsLinearizablyUnderAnySeed() throws Exception {
-    int seeds = Math.max(1, SEEDS / 2);
+    int seeds = share(2);
     List<Run> runs = all("read", seeds);
     assertThat(runs.stream().mapToLong(Run::acknowledged).sum()).isGreaterThan(seeds * 20L);
   }
@@ -203,7 +209,7 @@ class SimulationTest {
   /** The same promise, kept in another way. */
   @Test
   void blocksInSegmentsAreKeptUnderAnySeed() throws Exception {
-    int seeds = Math.max(1, SEEDS / 5);
+    int seeds = share(5);
     List<Run> runs = all("flash", seeds);
     assertThat(runs.stream().mapToLong(Run::acknowledged).sum()).isGreaterThan(seeds * 20L);
   }
@@ -214,7 +220,7 @@ class SimulationTest {
    */
   @Test
   void aChainKeepsWhatItAcknowledgedUnderAnySeed() throws Exception {
-    int seeds = Math.max(1, SEEDS / 5);
+    int seeds = share(5);
     List<Run> runs = all("chain", seeds);
     assertThat(runs.stream().mapToLong(Run::acknowledged).sum()).isGreaterThan(seeds * 20L);
   }
@@ -222,7 +228,7 @@ class SimulationTest {
   /** A block's copies go from holder to holder there: some have it when one in between ends. */
   @Test
   void blocksThatGoDownAChainAreKeptUnderAnySeed() throws Exception {
-    int seeds = Math.max(1, SEEDS / 20);
+    int seeds = share(20);
     List<Run> runs = all("relay", seeds);
     assertThat(runs.stream().mapToLong(Run::acknowledged).sum()).isGreaterThan(seeds * 20L);
   }

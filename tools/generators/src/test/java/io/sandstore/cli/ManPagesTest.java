@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,6 +44,8 @@ class ManPagesTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("clients")
   void thePagesAreRoffWithoutAComplaint() throws Exception {
     assumeTrue(runs("groff", "--version"), "no groff here");
     ManPages.write(directory);
@@ -82,6 +85,8 @@ class ManPagesTest {
 
   /** zsh reads the same script. */
   @Test
+  @Tag("long")
+  @Tag("clients")
   void zshReadsTheScript() throws Exception {
     assumeTrue(runs("zsh", "--version"), "no zsh here");
     assertThat(output("zsh", "-f", "-c", ". '" + completion("zsh") + "'; echo read"))

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Disabled;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -39,6 +40,8 @@ import org.junit.jupiter.api.io.TempDir;
  * What Hadoop expects of a file system, asked of its S3A on a gateway before three nodes. Hadoop
  * publishes the tests, but not how S3A takes part in them: that is here.
  */
+@Tag("long")
+@Tag("hadoop")
 class S3aContractTest {
 
   private static final String BUCKET = "contract";

@@ -21,7 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** More names than the nodes' heaps can hold: refused, and nobody dies of it. */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class MemoryFullTest {
 
   private static final int WRITERS = 32;

@@ -22,7 +22,8 @@ import org.junit.jupiter.api.io.TempDir;
  * -Dpieces.overwrites=10000 -Dpieces.merged=false} prints the figures of a release that does not
  * merge.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class SmallPiecesTest {
 
   private static final int APPENDS = Integer.getInteger("pieces.appends", 2000);

@@ -277,6 +277,8 @@ class MountTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("programs")
   void aDatabaseOfSqliteIsWhole() throws Exception {
     needs("sqlite3");
     for (String journal : List.of("delete", "wal")) {

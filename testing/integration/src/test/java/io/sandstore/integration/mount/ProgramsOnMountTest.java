@@ -15,9 +15,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Programs that nobody here wrote, at work on a mount for minutes: 'make programs-on-mount'. */
-@Tag("slow")
-@Tag("long")
 @Timeout(value = 600, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("long")
+@Tag("programs")
 class ProgramsOnMountTest {
 
   private static final Path PROJECT = Path.of("../..").toAbsolutePath().normalize();

@@ -55,7 +55,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Channels of a local file and of one in a cluster keep the same contract. */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class NioChannelTest extends BothFileSystems {
 
   private static ByteBuffer bytes(String text) {

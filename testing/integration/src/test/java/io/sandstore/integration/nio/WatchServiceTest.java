@@ -25,7 +25,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The same watchers on a local file system and on a cluster are told the same. */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class WatchServiceTest extends BothFileSystems {
 
   private static final long LIMIT_S = 60;

@@ -166,6 +166,8 @@ class ObservabilityTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("browser")
   void theAlarmsRingWhenTheyShould() throws Exception {
     Process promtool =
         new ProcessBuilder("promtool", "test", "rules", "alerts_test.yml")
@@ -210,6 +212,8 @@ class ObservabilityTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("browser")
   void thePageShowsThePrimaryDieAndAnotherTakeOver() throws Exception {
     String primary = cluster.awaitAll();
     String witness =

@@ -17,7 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Debian's clients copy a tree into a bucket and back; those that are missing are left out. */
-@Tag("slow")
+@Tag("long")
+@Tag("clients")
 class S3ClientsTest {
 
   private static final int MULTIPART = 20_000_000;

@@ -27,8 +27,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A node in a process of its own, and those who have no certificate. */
-@Tag("slow")
 @Timeout(600)
+@Tag("long")
+@Tag("integration")
 class StrangersTest {
 
   private static final String NAME = "sandstore-0";

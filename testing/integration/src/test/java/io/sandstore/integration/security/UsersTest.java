@@ -33,6 +33,7 @@ import java.util.Optional;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -219,6 +220,8 @@ class UsersTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("browser")
   void theDashboardAsksForATokenAndAgainWhenThatIsRevoked(@TempDir Path apart) throws Exception {
     run("user add vera --role reader");
     Token token = token("vera");

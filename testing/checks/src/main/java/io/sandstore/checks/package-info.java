@@ -1,0 +1,5 @@
+/** Checks and reports that cover the whole repository. */
+@NullMarked
+package io.sandstore.checks;
+
+import org.jspecify.annotations.NullMarked;

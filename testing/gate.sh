@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# gate.sh [MAVEN_ARGUMENT...]: formatting, lint and every test that is not tagged 'long', with the gate's seed counts.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# Error Prone covers the tests that were added after 0.2.0. Without git history it covers none of them.
+exempt='.*'
+if released=$(git ls-tree -r --name-only eb4f7c37 2>/dev/null); then
+  exempt=".*/($(sed -n 's|.*/src/test/.*/\(.*\)\.java$|\1|p' <<<"$released" | paste -s -d '|' -))\\.java"
+fi
+
+exec testing/maven-tests.sh "-Derrorprone.exempt=$exempt" \
+  -Dsim.seeds=50 -Draft.seeds=500 -Dmodel.seeds=300 -Dchain.seeds=50 "$@"

@@ -1,0 +1,6 @@
+#!/usr/bin/env bash
+# The dashboard in Chromium, and the alert rules in promtool.
+# Needs: chromium chromedriver promtool
+. testing/suites/lib.sh
+
+run_tagged browser

@@ -1,0 +1,8 @@
+#!/usr/bin/env bash
+# One minute of real faults on each of the profiles flash, chain and read.
+# Needs: root ip iptables losetup mkfs.ext4 strace gcc perl etcd
+. testing/suites/lib.sh
+
+for profile in flash chain read; do
+  make chaos PROFILE=$profile MINUTES=1 FAULTS=8
+done
