@@ -31,14 +31,17 @@ case $PROFILE in */* | *.conf) read_profile && parts=$(setting SANDSTORE_PROFILE
 find_tag
 mkdir -p target/k8s
 # The last commit that changed what goes in: one of documents would make another image, and an update of all pods.
-inputs="Dockerfile $(sed -n 's/^!//p' .dockerignore 2>/dev/null || true)"
-# shellcheck disable=SC2086 # they are words
-revision=$(git log -1 --format=%H -- $inputs 2>/dev/null)$(git diff --quiet HEAD -- $inputs >/dev/null 2>&1 || echo -dirty)
+inputs=(Dockerfile .dockerignore ':(exclude)*/src/test/*')
+while read -r input; do inputs+=("$input"); done < <(sed -n 's/^!//p' .dockerignore 2>/dev/null)
+revision=$(git log -1 --format=%H -- "${inputs[@]}" 2>/dev/null || true)
+[ -z "$revision" ] || git diff --quiet HEAD -- "${inputs[@]}" || revision=$revision-dirty
+version=$(sed -n 's|^  <version>\(.*\)</version>$|\1|p' pom.xml)
 step "building $tag"
 # shellcheck disable=SC2086 # the flags are words
 DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \
   --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
-  --label "org.opencontainers.image.revision=$revision" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
+  --build-arg COMMIT="$revision" --label "org.opencontainers.image.revision=$revision" \
+  --label "org.opencontainers.image.version=$version" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
   die "the image was not built; the cluster was not touched (all of it: target/k8s/build.log)"
 
 step "pushing $tag"

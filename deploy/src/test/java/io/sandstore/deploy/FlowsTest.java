@@ -174,6 +174,7 @@ class FlowsTest {
             call ->
                 call.startsWith("docker build --platform linux/amd64 ")
                     && call.contains("--build-arg PROFILE=raft ")
+                    && call.matches(".* org.opencontainers.image.version=\\d+\\.\\d+.*")
                     && call.contains("--build-arg TARGETOS=linux --build-arg TARGETARCH=amd64")
                     && call.contains("--tag registry.invalid/me/sandstore-node:raft-latest"))
         .contains("docker push registry.invalid/me/sandstore-node:raft-latest");

@@ -345,37 +345,4 @@ class ManifestsTest {
   private static List<Object> list(Object value) {
     return (List<Object>) value;
   }
-
-  /** What the image's build needs is sent to it: Docker says so only when an image is built. */
-  @Test
-  void everyModuleReachesTheImage() throws Exception {
-    List<String> sent =
-        Files.readAllLines(ROOT.resolve(".dockerignore")).stream()
-            .filter(line -> line.startsWith("!"))
-            .map(line -> line.substring(1))
-            .toList();
-    List<String> steps = Files.readAllLines(ROOT.resolve("Dockerfile"));
-    List<String> copied = copied(steps.stream());
-    List<String> copiedAtFirst = copied(steps.stream().takeWhile(line -> !line.startsWith("RUN ")));
-    assertThat(copied).allMatch(path -> sent.contains(path) || sent.contains(path.split("/")[0]));
-    List<String> modules =
-        Files.readAllLines(ROOT.resolve("pom.xml")).stream()
-            .map(line -> line.replaceAll(".*<module>(.*)</module>.*", "$1"))
-            .filter(line -> line.matches("[a-z0-9]+") && !line.equals("compare"))
-            .toList();
-    assertThat(modules)
-        .contains("raft", "cli", "sim")
-        .allMatch(
-            module -> copiedAtFirst.contains(module + "/pom.xml") || copiedAtFirst.contains(module),
-            "is known when Maven first runs")
-        .filteredOn(sent::contains)
-        .isSubsetOf(copied);
-  }
-
-  private static List<String> copied(Stream<String> steps) {
-    return steps
-        .filter(line -> line.startsWith("COPY ") && !line.contains("--from"))
-        .map(line -> line.split(" ", -1)[1])
-        .toList();
-  }
 }

@@ -131,6 +131,7 @@ final class StandIns implements AutoCloseable {
       edit.apply(repository.resolve("deploy/flows"));
     }
     Files.copy(ManifestsTest.ROOT.resolve("Makefile"), repository.resolve("Makefile"));
+    Files.copy(ManifestsTest.ROOT.resolve("pom.xml"), repository.resolve("pom.xml"));
     Files.createDirectories(repository.resolve("bin"));
     Files.copy(ManifestsTest.ROOT.resolve("bin/find-jdk"), repository.resolve("bin/find-jdk"));
     Files.createDirectories(repository.resolve("tools/cli/target/lib"));
