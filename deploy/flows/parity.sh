@@ -23,19 +23,22 @@ measure() { # label address phases [command that runs it]
     --warm-up "$WARM_UP" --csv "$csv" --label "$label"
 }
 
-# The process of a pod's container, where this computer's Docker runs it and root may look inside.
+# Prints the id of a process in the pod's container. Fails unless the pod runs on this computer and the caller is root.
+# Docker, containerd and CRI-O all put the container's id in the name of its cgroup.
 pod_process() { # pod
   local id
   [ "$(id -u)" = 0 ] && command -v nsenter >/dev/null || return 1
-  id=$(docker ps --quiet --filter "name=k8s_sandstore_$1_" 2>/dev/null | head -1)
-  [ -n "$id" ] && docker inspect --format '{{.State.Pid}}' "$id"
+  id=$(kube get pod "$1" -o 'jsonpath={.status.containerStatuses[0].containerID}') && [ -n "$id" ] || return 1
+  # grep fails when a process exits during the scan.
+  { grep -ls "${id#*://}" /proc/[0-9]*/cgroup || true; } | awk -F/ 'NR == 1 { print $3 } END { exit NR == 0 }'
 }
 
 # What a container's own volume does, from within.
 measure_volume() { # name command...
   local name=$1
   shift
-  "$@" /opt/jre/bin/java -Xmx32m -jar /opt/sandstore/sandstore-cli-0.1.0.jar machine --dir /data/sandstore | sed "s|^|$name: |" | grep -E 'force|disk' | tee -a "$out/volumes.txt"
+  "$@" /opt/jre/bin/java -Xmx32m --enable-native-access=ALL-UNNAMED -cp '/opt/sandstore/*' io.sandstore.cli.Main machine --dir /data/sandstore |
+    sed "s|^|$name: |" | grep -E 'force|disk' | tee -a "$out/volumes.txt"
 }
 
 # A NodePort goes to the primary. One published port goes to one container: let that be the primary, so
@@ -97,7 +100,7 @@ if [ "$LAYERS" != none ]; then
   step "what kube-proxy's NodePort costs"
   bin/sandstore ratios "$csv" --of kubernetes --over pod-address 2>/dev/null | tee "$out/nodeport.txt" || say "the pod's address is not reachable from here"
   step "what the pod network (CNI) costs"
-  bin/sandstore ratios "$csv" --of pod-address --over inside 2>/dev/null | tee "$out/cni.txt" || say "this computer's Docker does not run the pods: not measured"
+  bin/sandstore ratios "$csv" --of pod-address --over inside 2>/dev/null | tee "$out/cni.txt" || say "not measured: it needs root and pods that run on this computer"
 fi
 step "what the volumes do"
 sort "$out/volumes.txt"
