@@ -22,7 +22,8 @@ import org.junit.jupiter.api.io.TempDir;
  * deploy, smoke test, an update of image and configuration under load, the primary's pod killed,
  * destroy. Two namespaces go through that at once. Only the deploy is told the environment.
  */
-@Tag("cluster")
+@Tag("long")
+@Tag("environments")
 class EnvironmentsOnKubernetesTest {
 
   private static final Duration MINUTES = Duration.ofMinutes(3);

@@ -43,7 +43,8 @@ import software.amazon.awssdk.services.s3.S3Client;
  * The flows on a real cluster, as {@code make e2e} runs them: one after the other, as a person
  * would in an afternoon. Needs KUBE_CONTEXT and REGISTRY_URL, and leaves nothing behind.
  */
-@Tag("cluster")
+@Tag("long")
+@Tag("kubernetes")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @ExtendWith(PodsOnFailure.class)
