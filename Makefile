@@ -155,7 +155,7 @@ compose-down: build ## stop the Compose cluster and delete its volumes
 parity: build ## benchmark Kubernetes against Docker Compose in alternating runs; deletes the data of both
 	@deploy/flows/parity.sh
 
-ON_CLUSTER := $(MVN) verify -pl deploy -am -Dspotless.check.skip -Dsurefire.failIfNoSpecifiedTests=false -Dtest.groups=cluster -Dtest.excluded=none
+ON_CLUSTER := $(MVN) verify -pl deploy -am -Dspotless.check.skip -Dsurefire.failIfNoSpecifiedTests=false -Dtest.groups=kubernetes,environments -Dtest.excluded=none
 
 e2e: build ## test all flows and failure cases on the cluster of KUBE_CONTEXT; deletes its Sand Store data; needs REGISTRY_URL
 	$(ON_CLUSTER) -Dtest=KubernetesTest
