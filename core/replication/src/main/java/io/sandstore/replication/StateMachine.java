@@ -26,6 +26,14 @@ public interface StateMachine {
     return 0;
   }
 
+  /**
+   * Returns the cluster's feature level as of the last applied entry, which limits the {@link
+   * Format formats} that the log may write. The default allows all of them. Thread-safe.
+   */
+  default int featureLevel() {
+    return Integer.MAX_VALUE;
+  }
+
   /** The members from here on. */
   void configure(Configuration configuration);
 

@@ -18,11 +18,16 @@ public enum FeatureLevel {
   /**
    * Of a cluster that only releases without levels have run. They asked each other for {@code
    * Merge}, so that its log may hold some: those are carried out, but none is proposed any more.
+   * The same holds for {@code CloseSession}. Nodes write only what release 0.1.0 reads.
    */
   BEFORE_LEVELS("0.1"),
 
-  /** What every release knows. No release ends here: it is the older build of tests that roll. */
-  BASE("0.1"),
+  /**
+   * Known to every release that has levels: {@code CloseSession} and the formats of level 1 in
+   * {@link io.sandstore.replication.Format}. No release ends here: it is the older build of tests
+   * that roll.
+   */
+  BASE("0.2"),
 
   /** The command {@code Merge}. */
   MERGE("0.2"),
@@ -32,28 +37,28 @@ public enum FeatureLevel {
    * extended attributes, exchange, holes, nanoseconds, paths and set-id bits as on Linux, names in
    * the order of their bytes, and who asks.
    */
-  POSIX("0.3"),
+  POSIX("0.2"),
 
   /** Advisory locks. */
-  LOCKS("0.3"),
+  LOCKS("0.2"),
 
   /** Files that leave a cache. */
-  CACHE("0.3"),
+  CACHE("0.2"),
 
   /**
    * Files that get their name whole, and names that are changed only if something has them. And the
    * log between two snapshots counts commands, which only members that all do so can agree on.
    */
-  OBJECTS("0.3"),
+  OBJECTS("0.2"),
 
   /** Programs that wait for each other's locks of several files are told so. */
-  DEADLOCKS("0.3"),
+  DEADLOCKS("0.2"),
 
   /** A tree is copied as it is at one moment. */
-  TREE_COPIES("0.3"),
+  TREE_COPIES("0.2"),
 
   /** Users, groups, tokens and keys. */
-  ACCOUNTS("0.3");
+  ACCOUNTS("0.2");
 
   private final String since;
 
@@ -85,7 +90,7 @@ public enum FeatureLevel {
 
   /** True if a log may hold what came with the other one while the cluster is at this one. */
   boolean carriesOut(FeatureLevel other) {
-    return includes(other) || (this == BEFORE_LEVELS && other == MERGE);
+    return includes(other) || (this == BEFORE_LEVELS && MERGE.includes(other));
   }
 
   /**
@@ -114,8 +119,8 @@ public enum FeatureLevel {
       case LOCK_FILE, CANCEL_LOCK, KEEP_SESSION, EXPIRE_LOCKS -> LOCKS;
       case LINK, MAKE_NODE, SET_XATTR, EXCHANGE, ALLOCATE, CREATE_UNNAMED, COPY_RANGE -> POSIX;
       case MERGE -> MERGE;
+      case CLOSE_SESSION -> BASE;
       case OPEN_SESSION,
-          CLOSE_SESSION,
           CREATE,
           MKDIR,
           SYMLINK,

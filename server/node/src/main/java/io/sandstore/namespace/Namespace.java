@@ -518,6 +518,11 @@ public final class Namespace implements StateMachine, Catalog {
     return reading(n -> n.time.ageMs());
   }
 
+  @Override
+  public int featureLevel() {
+    return level.number();
+  }
+
   /** What all members are sure to know. */
   public FeatureLevel level() {
     return level;

@@ -2,6 +2,7 @@ package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.replication.BlockSink;
+import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.wire.LinkedRecord;
 import io.sandstore.wire.NamespaceHeader;
@@ -34,6 +35,9 @@ import java.util.zip.CheckedOutputStream;
  * of records and nothing else; to them this one begins with an empty record, which they refuse.
  * Version 4 is what version 3 is, with what came with {@link FeatureLevel#POSIX}: parts of
  * milliseconds and devices in inodes, names in another order, extended attributes.
+ *
+ * <p>The version written is the newest that the state's feature level allows: see {@link Format}.
+ * {@link RecordStream} encodes version 2.
  */
 final class NamespaceSnapshot implements StateMachine.Frozen {
 
@@ -84,15 +88,23 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
         new Part<>(
             NamespaceFrame.INODES,
             namespace.tree.inodes,
-            () -> new Packing.Inodes(new Packing.Index(), posix)::pack),
+            () -> new Packing.Inodes(new Packing.Index(), posix)::pack,
+            RecordStream::inode),
         new Part<>(
             NamespaceFrame.DENTRIES,
             namespace.tree.dentries,
-            () -> new Packing.Dentries(new Packing.Index())::pack),
+            () -> new Packing.Dentries(new Packing.Index())::pack,
+            RecordStream::dentry),
         new Part<>(
-            NamespaceFrame.EXTENTS, namespace.extents.runs, () -> new Packing.Extents()::pack),
+            NamespaceFrame.EXTENTS,
+            namespace.extents.runs,
+            () -> new Packing.Extents()::pack,
+            RecordStream::extent),
         new Part<>(
-            NamespaceFrame.BLOCKS, namespace.blocks.blocks, () -> new Packing.Blocks()::pack),
+            NamespaceFrame.BLOCKS,
+            namespace.blocks.blocks,
+            () -> new Packing.Blocks()::pack,
+            RecordStream::block),
         records(namespace.sessions.sessions, NamespaceSnapshot::record),
         records(namespace.sessions.outcomes, NamespaceSnapshot::record),
         records(namespace.orphans, NamespaceSnapshot::orphan),
@@ -107,9 +119,12 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
             (key, account) -> SnapshotRecord.newBuilder().setAccount(account).build()));
   }
 
-  /** A map, and how its entries are packed. */
+  /** A map, and how its entries are encoded: packed into frames, or as records of version 2. */
   private record Part<K extends Comparable<K>, V>(
-      int kind, FrozenMap<K, V> map, Supplier<Packer<K, V>> packer) {
+      int kind,
+      FrozenMap<K, V> map,
+      Supplier<Packer<K, V>> packer,
+      BiFunction<K, V, SnapshotRecord> record) {
 
     void writeLive(OutputStream out) throws IOException {
       FrameWriter<K, V> frames = new FrameWriter<>(out, this);
@@ -129,7 +144,8 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
     return new Part<>(
         NamespaceFrame.RECORDS,
         map,
-        () -> (out, key, value) -> pack(out, record.apply(key, value)));
+        () -> (out, key, value) -> pack(out, record.apply(key, value)),
+        record);
   }
 
   private static void pack(Packed.Out out, SnapshotRecord record) {
@@ -171,7 +187,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   }
 
   private static void writeHeader(OutputStream out, NamespaceHeader header) throws IOException {
-    boolean posix = header.getLevel() >= FeatureLevel.POSIX.number();
+    boolean posix = Format.NAMESPACE_V4.isAllowedAt(header.getLevel());
     out.write(new byte[] {0, (byte) (posix ? VERSION : VERSION_BEFORE_POSIX)});
     Packed.Out frame = new Packed.Out();
     pack(frame, SnapshotRecord.newBuilder().setHeader(header).build());
@@ -180,9 +196,17 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
 
   @Override
   public void writeTo(OutputStream out) throws IOException {
-    writeHeader(out, header);
-    for (Part<?, ?> part : parts) {
-      writeFrozen(part, out);
+    if (Format.NAMESPACE_V3.isAllowedAt(header.getLevel())) {
+      writeHeader(out, header);
+      for (Part<?, ?> part : parts) {
+        writeFrozen(part, out);
+      }
+    } else {
+      RecordStream records = new RecordStream(out, header);
+      for (Part<?, ?> part : parts) {
+        writeRecords(part, records);
+      }
+      records.flush();
     }
     sink.force();
   }
@@ -190,22 +214,31 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   private <K extends Comparable<K>, V> void writeFrozen(Part<K, V> part, OutputStream out)
       throws IOException {
     FrameWriter<K, V> frames = new FrameWriter<>(out, part);
-    while (true) {
-      List<Map.Entry<K, V>> slice;
-      lock.writeLock().lock();
-      try {
-        if (closed) {
-          throw new IOException("the state was let go of before it was written");
-        }
-        slice = part.map.nextSlice(SLICE);
-      } finally {
-        lock.writeLock().unlock();
-      }
-      if (slice.isEmpty()) {
-        frames.flush();
-        return;
-      }
+    for (var slice = nextSlice(part); !slice.isEmpty(); slice = nextSlice(part)) {
       frames.write(slice);
+    }
+    frames.flush();
+  }
+
+  private <K extends Comparable<K>, V> void writeRecords(Part<K, V> part, RecordStream records)
+      throws IOException {
+    for (var slice = nextSlice(part); !slice.isEmpty(); slice = nextSlice(part)) {
+      for (Map.Entry<K, V> entry : slice) {
+        records.write(part.record.apply(entry.getKey(), entry.getValue()));
+      }
+    }
+  }
+
+  private <K extends Comparable<K>, V> List<Map.Entry<K, V>> nextSlice(Part<K, V> part)
+      throws IOException {
+    lock.writeLock().lock();
+    try {
+      if (closed) {
+        throw new IOException("the state was let go of before it was written");
+      }
+      return part.map.nextSlice(SLICE);
+    } finally {
+      lock.writeLock().unlock();
     }
   }
 

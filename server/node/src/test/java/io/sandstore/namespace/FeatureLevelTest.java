@@ -8,6 +8,7 @@ import com.google.protobuf.UnknownFieldSet;
 import io.sandstore.block.HolderMask;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Batch;
+import io.sandstore.wire.CloseSession;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Create;
@@ -117,6 +118,18 @@ class FeatureLevelTest {
     Namespace namespace = namespace(FeatureLevel.MERGE, FeatureLevel.BEFORE_LEVELS);
     assertThat(namespace.tooEarly(MERGE)).isPresent();
     assertThat(errno(namespace, MERGE)).isEqualTo(Errno.OK);
+  }
+
+  /** Release 0.1.0 does not know the command, but release 0.2.0 proposed it at level 0. */
+  @Test
+  void atLevelZeroCloseSessionIsAppliedButNotProposed() {
+    Command close =
+        Command.newBuilder().setCloseSession(CloseSession.newBuilder().setSession(1)).build();
+    Namespace namespace = namespace(FeatureLevel.MERGE, FeatureLevel.BEFORE_LEVELS);
+    assertThat(namespace.tooEarly(close)).isPresent();
+    assertThat(errno(namespace, close)).isEqualTo(Errno.OK);
+    apply(namespace, raise(1, 7L, 8L));
+    assertThat(namespace.tooEarly(close)).isEmpty();
   }
 
   @Test

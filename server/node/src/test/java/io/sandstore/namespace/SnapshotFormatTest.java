@@ -27,6 +27,7 @@ import java.util.Arrays;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The namespace in a snapshot: every version is read, by one thread and by two. */
@@ -125,9 +126,18 @@ class SnapshotFormatTest {
   }
 
   @Test
-  void whatIsReadOfAnEarlierVersionIsWrittenAsThisOne() throws IOException {
-    assertThat(written(read(fixture(2), false))).isEqualTo(fixture(3));
+  void atLevelZeroEveryVersionIsWrittenAsRelease010WroteIt() throws IOException {
+    assertThat(written(read(fixture(2), false))).isEqualTo(fixture(2));
+    // Release 0.2.0 wrote version 3 at level 0.
+    assertThat(written(read(fixture(3), false))).isEqualTo(fixture(2));
     assertThat(read(fixture(2), false).digest()).isEqualTo(read(fixture(3), true).digest());
+  }
+
+  @Test
+  void anEarlierVersionIsWrittenAsVersionThreeOnceTheLevelHasRisen() throws IOException {
+    Namespace namespace = read(fixture(2), false);
+    namespace.level = FeatureLevel.MERGE;
+    assertThat(written(namespace)).isEqualTo(fixture("namespace-v3-level"));
   }
 
   /** Written at level 2; else as version 3. */
@@ -279,9 +289,11 @@ class SnapshotFormatTest {
   }
 
   /** Many frames, a name in them that shares its inode's key, and the same weight as before. */
-  @Test
-  void aLargeNamespaceComesBackAsItWas() throws IOException {
+  @ParameterizedTest
+  @EnumSource(names = {"BEFORE_LEVELS", "BASE"})
+  void aLargeNamespaceComesBackAsItWas(FeatureLevel level) throws IOException {
     Namespace namespace = empty(false);
+    namespace.level = level;
     namespace.apply(1, creates(10_000));
     byte[] bytes = written(namespace);
     for (boolean two : new boolean[] {false, true}) {
@@ -298,6 +310,7 @@ class SnapshotFormatTest {
   @ValueSource(booleans = {false, true})
   void whatIsCutShortIsRefused(boolean two) throws IOException {
     Namespace namespace = empty(false);
+    namespace.level = FeatureLevel.BASE; // the first with frames
     namespace.apply(1, creates(10));
     byte[] whole = written(namespace); // there are no records behind the names
     for (int length = 1; length < whole.length; length++) {

@@ -5,6 +5,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
 import io.sandstore.host.NoRoomException;
 import io.sandstore.replication.CorruptLogException;
+import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.rpc.LostException;
 import io.sandstore.wire.Batch;
@@ -205,7 +206,11 @@ final class Applier {
 
   /** True if a snapshot is due or being written. */
   boolean wantsTurn() {
-    return snapshotWaits || !written.isDone();
+    return usesTurns() && (snapshotWaits || !written.isDone());
+  }
+
+  private boolean usesTurns() {
+    return Format.SNAPSHOT_TURNS.isAllowedAt(machine.featureLevel());
   }
 
   /** Tells until when this member may write one. Called by the log's thread. */
@@ -396,13 +401,14 @@ final class Applier {
             .setConfiguration(configuration)
             .build();
     StateMachine.Frozen frozen = machine.freeze();
+    int featureLevel = machine.featureLevel();
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     written = done;
     host.threads()
         .start(
             "snapshot",
             () -> {
-              write(meta, frozen);
+              write(meta, frozen, featureLevel);
               done.complete(true);
             });
   }
@@ -424,7 +430,7 @@ final class Applier {
    * asks for no turn.
    */
   private boolean mayWrite() {
-    return hasTurn() || roomIsScarce.getAsBoolean();
+    return hasTurn() || roomIsScarce.getAsBoolean() || !usesTurns();
   }
 
   /**
@@ -448,11 +454,11 @@ final class Applier {
     return running && !replacing;
   }
 
-  private void write(SnapshotMeta meta, StateMachine.Frozen frozen) {
+  private void write(SnapshotMeta meta, StateMachine.Frozen frozen, int featureLevel) {
     String temporary = SnapshotStore.temporary("own");
     try {
       try (frozen;
-          SnapshotStore.Writer writer = snapshots.write(temporary, meta)) {
+          SnapshotStore.Writer writer = snapshots.write(temporary, meta, featureLevel)) {
         frozen.writeTo(new Paced(writer, host.clock(), this::awaitTurn));
         writer.finish();
         snapshots.publish(temporary, meta.getIndex());

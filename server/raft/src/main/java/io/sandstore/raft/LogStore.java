@@ -4,6 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.replication.CorruptLogException;
+import io.sandstore.replication.Format;
 import io.sandstore.wire.HardState;
 import java.io.Closeable;
 import java.io.IOException;
@@ -382,6 +383,16 @@ final class LogStore implements Closeable {
       giveUpOldest();
     }
     disk.forceDirectory(directory);
+  }
+
+  /**
+   * Appends the hard state without the marker of a {@link #reset}, unless the feature level allows
+   * the log to end in that marker.
+   */
+  void coverResetMarker(int featureLevel) throws IOException {
+    if (!Format.TRAILING_RESET_MARKER.isAllowedAt(featureLevel)) {
+      append(Optional.of(hardState), List.of());
+    }
   }
 
   private void giveUpOldest() throws IOException {

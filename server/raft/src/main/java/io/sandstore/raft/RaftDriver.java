@@ -13,6 +13,7 @@ import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Configurations;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.Elapsed;
+import io.sandstore.replication.Format;
 import io.sandstore.replication.Route;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.rpc.LostException;
@@ -305,6 +306,7 @@ public final class RaftDriver implements CommandLog {
     this.reserve = new LogReserve(host, disk, sizes);
     Recovery recovery = new Recovery(base, (from, to, max) -> store().read(from, to, max));
     this.store = recovery.open(reserve, host.random(), sizes.segmentBytes());
+    store.coverResetMarker(machine.featureLevel());
     this.core =
         new RaftCore(
             self,
@@ -442,7 +444,10 @@ public final class RaftDriver implements CommandLog {
   private void propose(
       Batch.Builder batch, List<CompletableFuture<Outcome>> outcomes, long askedNanos, long at) {
     long sinceLast = elapsed.millis(core.term(), applier.appliedBatchNanos(), at);
-    byte[] data = batch.setTimeMs(clock.millis()).setElapsedMs(sinceLast).build().toByteArray();
+    if (Format.ELAPSED_TIME.isAllowedAt(machine.featureLevel())) {
+      batch.setElapsedMs(sinceLast);
+    }
+    byte[] data = batch.setTimeMs(clock.millis()).build().toByteArray();
     long index = core.propose(List.of(data), at);
     if (index == 0) {
       outcomes.forEach(outcome -> outcome.completeExceptionally(notLeader()));
@@ -767,6 +772,7 @@ public final class RaftDriver implements CommandLog {
     log.info("installing the primary's snapshot at {}", meta.getIndex());
     receiver.publish(meta.getIndex());
     store.reset(core.hardState(), meta.getIndex());
+    store.coverResetMarker(machine.featureLevel());
     LostException lost = new LostException("another primary's snapshot took the place");
     pending.values().forEach(p -> p.outcomes().forEach(o -> o.completeExceptionally(lost)));
     pending.clear();

@@ -4,6 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.replication.CorruptLogException;
+import io.sandstore.replication.Format;
 import io.sandstore.wire.SnapshotMeta;
 import java.io.IOException;
 import java.io.InputStream;
@@ -28,6 +29,10 @@ import java.util.zip.CRC32C;
 final class SnapshotStore {
 
   static final int VERSION = 3;
+
+  /** Written below the feature level of {@link Format#SNAPSHOT_FILE_V3}. */
+  private static final int VERSION_OF_RECORDS = 2;
+
   private static final long MAGIC = 0x53414E44534E5031L; // SANDSNP1
   private static final int HEADER_BYTES = 20;
   private static final int CHUNK_BYTES = 256 << 10;
@@ -106,10 +111,15 @@ final class SnapshotStore {
     disk.delete(temporary);
   }
 
-  /** Writes a file: the meta now, the content as it comes, durable when closed. */
-  Writer write(String path, SnapshotMeta meta) throws IOException {
+  /**
+   * Writes a file: the meta now, the content as it comes, durable when closed.
+   *
+   * @param featureLevel of the state that the file will hold; selects the version
+   */
+  Writer write(String path, SnapshotMeta meta, int featureLevel) throws IOException {
+    int version = Format.SNAPSHOT_FILE_V3.isAllowedAt(featureLevel) ? VERSION : VERSION_OF_RECORDS;
     disk.delete(path);
-    return new Writer(disk.open(path, true), meta);
+    return new Writer(disk.open(path, true), meta, version);
   }
 
   /** The content of a snapshot, checked as it is read. */
@@ -118,12 +128,12 @@ final class SnapshotStore {
     private final ByteBuffer chunk = ByteBuffer.allocate(8 + CHUNK_BYTES).position(8);
     private long position;
 
-    private Writer(DiskFile file, SnapshotMeta meta) throws IOException {
+    private Writer(DiskFile file, SnapshotMeta meta, int version) throws IOException {
       this.file = file;
       byte[] bytes = meta.toByteArray();
       ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES + bytes.length);
-      header.putLong(MAGIC).putInt(VERSION).putInt(bytes.length);
-      header.putInt(headerCrc(VERSION, ByteBuffer.wrap(bytes))).put(bytes).flip();
+      header.putLong(MAGIC).putInt(version).putInt(bytes.length);
+      header.putInt(headerCrc(version, ByteBuffer.wrap(bytes))).put(bytes).flip();
       put(header);
     }
 

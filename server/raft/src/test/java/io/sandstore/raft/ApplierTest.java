@@ -13,6 +13,8 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -22,6 +24,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Entries and snapshots in every order in which the log's thread can give them. */
 class ApplierTest {
@@ -68,7 +72,7 @@ class ApplierTest {
   private SnapshotMeta publish(long index) throws IOException {
     SnapshotMeta meta = SnapshotMeta.newBuilder().setIndex(index).setTerm(1).build();
     String temporary = SnapshotStore.temporary("test");
-    try (SnapshotStore.Writer writer = snapshots.write(temporary, meta)) {
+    try (SnapshotStore.Writer writer = snapshots.write(temporary, meta, counter.featureLevel())) {
       DataOutputStream data = new DataOutputStream(writer);
       data.writeLong(index);
       data.writeLong(index);
@@ -165,6 +169,39 @@ class ApplierTest {
     assertThat(member.wantsTurn()).isTrue();
     assertThat(machine.snapshotBegun.getCount()).isOne();
     member.apply(List.of(entry(6)));
+    assertThat(machine.snapshotBegun.getCount()).isZero();
+    member.close();
+  }
+
+  /** Release 0.1.0, at level 0, reads snapshot files up to version 2. */
+  @ParameterizedTest
+  @CsvSource({"0, 2", "1, 3", "9, 3"})
+  void snapshotFileHasTheVersionThatTheFeatureLevelAllows(int level, int version) throws Exception {
+    counter.featureLevel = level;
+    applier.start();
+    applier.apply(List.of(entry(1)));
+    applier.snapshotNow().get(20, TimeUnit.SECONDS);
+    applier.close();
+
+    String path = snapshots.newest().orElseThrow().path();
+    ByteBuffer file = ByteBuffer.wrap(Files.readAllBytes(directory.resolve(path)));
+    assertThat(file.getInt(Long.BYTES)).isEqualTo(version);
+    Counter restored = new Counter();
+    try (SnapshotStore.Reader reader = snapshots.read(path)) {
+      restored.restore(reader);
+    }
+    assertThat(restored.sum()).isOne();
+  }
+
+  /** A leader of release 0.1.0 rejects the request for a turn as malformed. */
+  @Test
+  void atLevelZeroADueSnapshotNeitherRequestsNorWaitsForATurn() {
+    Laborious machine = new Laborious();
+    machine.featureLevel = 0;
+    Applier member = applier(machine, Laborious.EFFORT, SnapshotMeta.getDefaultInstance());
+    member.start();
+    member.apply(List.of(entry(1)));
+    assertThat(member.wantsTurn()).isFalse();
     assertThat(machine.snapshotBegun.getCount()).isZero();
     member.close();
   }

@@ -18,6 +18,12 @@ import java.util.List;
 class Counter implements StateMachine {
   long sum;
   long commands;
+  volatile int featureLevel = Integer.MAX_VALUE;
+
+  @Override
+  public int featureLevel() {
+    return featureLevel;
+  }
 
   @Override
   public synchronized List<Outcome> apply(long index, Batch batch) {

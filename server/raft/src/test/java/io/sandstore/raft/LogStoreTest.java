@@ -382,7 +382,10 @@ class LogStoreTest {
   private Path snapshot() throws IOException {
     SnapshotStore snapshots = new SnapshotStore(disk);
     try (SnapshotStore.Writer writer =
-        snapshots.write("raft/s.tmp", SnapshotMeta.newBuilder().setIndex(42).setTerm(3).build())) {
+        snapshots.write(
+            "raft/s.tmp",
+            SnapshotMeta.newBuilder().setIndex(42).setTerm(3).build(),
+            Integer.MAX_VALUE)) {
       writer.write(content());
       writer.finish();
     }

@@ -17,6 +17,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.HardState;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SnapshotChunk;
@@ -26,6 +27,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -235,6 +237,77 @@ class RaftDriverAloneTest {
     assertThat(outcome.get(20, TimeUnit.SECONDS)).isInstanceOf(LostException.class);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void batchesCarryTheElapsedTimeOnlyAboveLevelZero(int level) throws Exception {
+    machine.featureLevel = level;
+    lead();
+    CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+    host.threads()
+        .start(
+            "writer",
+            () -> {
+              try {
+                outcome.complete(
+                    driver.propose(Counter.add(1), clock.deadline(Duration.ofSeconds(20))));
+              } catch (IOException | InterruptedException e) {
+                outcome.completeExceptionally(e);
+              }
+            });
+    List<Entry> entries = List.of();
+    while (entries.isEmpty() || entries.getLast().kind() != Entry.Kind.COMMANDS) {
+      entries = next(Message.Append.class).entries();
+    }
+    assertThat(Batch.parseFrom(entries.getLast().data()).hasElapsedMs()).isEqualTo(level > 0);
+  }
+
+  /** Release 0.1.0 would copy the marker into every segment that it starts. */
+  @Test
+  void atLevelZeroTheLogDoesNotEndInAResetMarkerAfterAnInstall() throws Exception {
+    machine.featureLevel = 0;
+    installWithinATermAndStop();
+    assertThat(hardStatesOnDisk()).anyMatch(state -> state.getLogBeginsBehind() == 50);
+    assertThat(hardStatesOnDisk().getLast().getLogBeginsBehind()).isZero();
+  }
+
+  @Test
+  void atLevelZeroTheLogDoesNotEndInAResetMarkerAfterAStart() throws Exception {
+    installWithinATermAndStop();
+    assertThat(hardStatesOnDisk().getLast().getLogBeginsBehind()).isEqualTo(50);
+    machine.featureLevel = 0;
+    driver = open();
+    driver.start();
+    assertThat(hardStatesOnDisk().getLast().getLogBeginsBehind()).isZero();
+  }
+
+  /** A new term would cause another hard state to be written after the marker anyway. */
+  private void installWithinATermAndStop() throws Exception {
+    append(1, 1);
+    next(Message.AppendReply.class);
+    install(1, 50);
+    awaitAsked("restore");
+    driver.close();
+  }
+
+  /** Reads the newest segment, which must have one hard state in each frame and no entries. */
+  private List<HardState> hardStatesOnDisk() throws IOException {
+    String newest = disk.list("raft").stream().filter(n -> n.endsWith(".seg")).toList().getLast();
+    ByteBuffer segment = ByteBuffer.wrap(Files.readAllBytes(directory.resolve("raft/" + newest)));
+    List<HardState> states = new ArrayList<>();
+    int segmentHeader = 40;
+    int frameHeader = 16;
+    int recordHeader = 5;
+    int at = segmentHeader;
+    while (segment.getInt(at) > 0) {
+      int length = segment.getInt(at);
+      states.add(
+          HardState.parseFrom(
+              segment.slice(at + frameHeader + recordHeader, length - recordHeader)));
+      at += (frameHeader + length + 7) & ~7;
+    }
+    return states;
+  }
+
   private void install(long term, long index, TermStart... terms)
       throws IOException, InterruptedException {
     SnapshotMeta meta =
@@ -249,7 +322,7 @@ class RaftDriverAloneTest {
     String path = SnapshotStore.temporary("own");
     ByteArrayOutputStream content = new ByteArrayOutputStream();
     new Counter().freeze().writeTo(content);
-    try (SnapshotStore.Writer writer = store.write(path, meta)) {
+    try (SnapshotStore.Writer writer = store.write(path, meta, machine.featureLevel())) {
       writer.write(content.toByteArray());
       writer.finish();
     }

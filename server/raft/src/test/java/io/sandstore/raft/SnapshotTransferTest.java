@@ -54,7 +54,7 @@ class SnapshotTransferTest {
     String temporary = SnapshotStore.temporary("own");
     byte[] content = new byte[MEGABYTES << 20];
     new Random(seed).nextBytes(content);
-    try (SnapshotStore.Writer writer = source.write(temporary, meta)) {
+    try (SnapshotStore.Writer writer = source.write(temporary, meta, Integer.MAX_VALUE)) {
       writer.write(content);
       writer.finish();
     }

@@ -137,7 +137,7 @@ class MemberCrashTest {
   private static void takeSnapshot(Disk disk, SnapshotMeta meta) throws IOException {
     SnapshotStore snapshots = new SnapshotStore(disk);
     String temporary = SnapshotStore.temporary("own");
-    try (SnapshotStore.Writer writer = snapshots.write(temporary, meta)) {
+    try (SnapshotStore.Writer writer = snapshots.write(temporary, meta, Integer.MAX_VALUE)) {
       writer.write((int) meta.getIndex());
       writer.finish();
     }
