@@ -25,13 +25,14 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
  * the present scripts, and the one test of {@link BadDayTest} that is there for it runs against
  * that copy: it must fail, and for this reason, which its message says.
  *
- * <p>The first fault of each kind is planted in every build, all with {@code -Dflows.planted=.*},
- * and some by a regular expression of their names. The kinds are those of docs/kubernetes.md.
+ * <p>The first fault of each kind is planted by default, all with {@code -Dflows.planted=.*}, and
+ * some by a regular expression of their names. The kinds are those of docs/kubernetes.md.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("mutation")
 class PlantedInFlowsTest {
 
-  private enum Fault {
+  enum Fault {
     A_COUNT_OF_NONE_FOR_VOLUMES_THAT_NOBODY_LISTED(
         1,
         "volumesThatNobodyCouldListAreNotNone",
@@ -654,9 +655,9 @@ class PlantedInFlowsTest {
         edit("compose-up", "require_free_port\n", ""));
 
     private final int kind;
-    private final String test;
+    final String test;
     private final String says;
-    private final List<Edit> edits;
+    final List<Edit> edits;
 
     Fault(int kind, String test, String says, Edit... edits) {
       this.kind = kind;

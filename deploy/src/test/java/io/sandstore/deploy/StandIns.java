@@ -63,10 +63,11 @@ final class StandIns implements AutoCloseable {
   /** A fault in a flow: this text, which its file has once, becomes the other. */
   record Edit(String file, String find, String replacement) {
 
-    private void apply(Path flows) throws IOException {
+    void apply(Path flows) throws IOException {
       Path path = flows.resolve(file);
       String before = Files.readString(path);
-      assertThat(before.split(Pattern.quote(find), -1)).as("places in " + file).hasSize(2);
+      int matches = before.split(Pattern.quote(find), -1).length - 1;
+      assertThat(matches).as("matches in %s of:%n%s%n", file, find).isOne();
       Files.writeString(path, before.replace(find, replacement));
     }
   }

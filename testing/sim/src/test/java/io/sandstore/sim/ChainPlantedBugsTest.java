@@ -14,13 +14,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Bugs of a chain, each of which the simulation of its core must find. */
-@Tag("slow")
+@Tag("long")
+@Tag("mutation")
 class ChainPlantedBugsTest {
 
   private static final int SEEDS = 3000;
   private static final int STEPS = 4000;
 
-  private enum Bug {
+  enum Bug {
     NO_EPOCH_CHECK("    if (message.epoch() < view.epoch()) {", "    if (message.epoch() < 0) {"),
     NO_LEASE("    return readableUntil() > now;", "    return inStep;"),
     COMMITTED_BEFORE_THE_TAIL_HAS_IT(
@@ -49,7 +50,7 @@ class ChainPlantedBugsTest {
     LEASE_USED_FOR_LONGER_THAN_GIVEN(
         "chain/Leases", "timing.usableNanos(beat.leaseMs())", "timing.usableNanos()");
 
-    private final Edit edit;
+    final Edit edit;
 
     Bug(String find, String replacement) {
       this("chain/ChainCore", find, replacement);

@@ -19,10 +19,12 @@ final class Planted {
   /** One place of a bug: this text, which the source has once, becomes the other. */
   record Edit(Path source, String find, String replacement) {
 
-    private void apply(Path directory) throws IOException {
+    /** Applies this edit to the copy of its source in a directory, creating the copy if needed. */
+    void apply(Path directory) throws IOException {
       Path planted = directory.resolve(source.getFileName());
       String before = Files.readString(Files.exists(planted) ? planted : source);
-      assertThat(before.split(Pattern.quote(find), -1)).as("places in " + source).hasSize(2);
+      int matches = before.split(Pattern.quote(find), -1).length - 1;
+      assertThat(matches).as("matches in %s of:%n%s%n", source, find).isOne();
       Files.writeString(planted, before.replace(find, replacement));
     }
   }

@@ -17,13 +17,14 @@ import org.junit.jupiter.params.provider.EnumSource;
  * compiled, and put before the shipped classes of a process of its own: the simulation must find
  * it.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("mutation")
 class PlantedBugsTest {
 
   private static final int SEEDS = 1000;
   private static final int STEPS = 10_000;
 
-  private enum Bug {
+  enum Bug {
     LOG_NOT_FORCED(
         edit(
             "raft",
@@ -171,7 +172,7 @@ class PlantedBugsTest {
 
     private final String profile;
     private final int divisor;
-    private final List<Edit> edits;
+    final List<Edit> edits;
 
     Bug(Edit... edits) {
       this("raft", 1, edits);

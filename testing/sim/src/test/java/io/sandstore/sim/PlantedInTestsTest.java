@@ -23,10 +23,11 @@ import org.junit.platform.launcher.core.LauncherFactory;
  * Would a test say so if a mended fault came back? Each is planted again, as in {@link
  * PlantedBugsTest}, and one test class runs with it: it must fail.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("mutation")
 class PlantedInTestsTest {
 
-  private enum Bug {
+  enum Bug {
     A_USED_SEGMENT_IS_EMPTIED_UNDER_ITS_OLD_NAME(
         "raft.LogCrashTest",
         edit(
@@ -413,8 +414,8 @@ class PlantedInTestsTest {
         "raft.CatchUpTest",
         edit("raft", "raft/RaftCore", "    behind = is;", "    behind = false;"));
 
-    private final String test;
-    private final List<Edit> edits;
+    final String test;
+    final List<Edit> edits;
 
     Bug(String test, Edit... edits) {
       this.test = "io.sandstore." + test;
@@ -449,16 +450,19 @@ class PlantedInTestsTest {
     }
   }
 
+  /** Returns the directories with the test classes of other modules that a mutation may name. */
+  static List<Path> testClasses() {
+    return Stream.of("base", "raft", "node", "client")
+        .map(module -> Planted.module(module).resolve("target/test-classes"))
+        .toList();
+  }
+
   @TempDir Path directory;
 
   @ParameterizedTest
   @EnumSource
   void isFoundByItsTest(Bug bug) throws Exception {
-    List<Path> tests =
-        Stream.of("base", "raft", "node", "client")
-            .map(module -> Planted.module(module).resolve("target/test-classes"))
-            .toList();
-    Planted.Ended hunt = new Planted(directory, bug.edits).run(tests, Hunt.class, bug.test);
+    Planted.Ended hunt = new Planted(directory, bug.edits).run(testClasses(), Hunt.class, bug.test);
     hunt.output()
         .lines()
         .filter(line -> line.startsWith("FAILED: "))
