@@ -84,7 +84,9 @@ public final class AccountBook {
   }
 
   private void add(Account.Builder account) throws IOException {
-    client.mutate(Command.newBuilder().setSetAccount(SetAccount.newBuilder().setAccount(account)));
+    client
+        .metadata()
+        .mutate(Command.newBuilder().setSetAccount(SetAccount.newBuilder().setAccount(account)));
   }
 
   /**
@@ -94,7 +96,7 @@ public final class AccountBook {
    */
   public void revoke(KindCase kind, String name) throws IOException {
     SetAccount.Builder op = SetAccount.newBuilder().setAccount(like(kind, name)).setRevoke(true);
-    client.mutate(Command.newBuilder().setSetAccount(op));
+    client.metadata().mutate(Command.newBuilder().setSetAccount(op));
   }
 
   public Optional<Account> find(KindCase kind, String name) throws IOException {
@@ -124,7 +126,7 @@ public final class AccountBook {
 
   private Answer ask(KindCase kind, String name, boolean following) throws IOException {
     GetAccounts.Builder op = GetAccounts.newBuilder().setLike(like(kind, name));
-    return client.ask(Query.newBuilder().setGetAccounts(op.setFollowing(following)));
+    return client.metadata().query(Query.newBuilder().setGetAccounts(op.setFollowing(following)));
   }
 
   private static Account.Builder like(KindCase kind, String name) {

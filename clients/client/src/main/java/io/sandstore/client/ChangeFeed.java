@@ -29,15 +29,15 @@ public final class ChangeFeed {
   private static final Pattern POSITION = Pattern.compile("(\\d{1,19})\\.(\\d{1,9})");
   private static final Duration ASK_LIMIT = Duration.ofMillis(1500);
 
-  private final SandstoreClient client;
+  private final MetadataClient metadata;
   private final long directory;
   private final boolean recursive;
   private LogPosition after;
 
   /** From now on, or from a position. */
-  ChangeFeed(SandstoreClient client, long directory, boolean recursive, Optional<String> from)
+  ChangeFeed(MetadataClient metadata, long directory, boolean recursive, Optional<String> from)
       throws IOException {
-    this.client = client;
+    this.metadata = metadata;
     this.directory = directory;
     this.recursive = recursive;
     this.after = from.isPresent() ? parse(from.get()) : now();
@@ -74,9 +74,9 @@ public final class ChangeFeed {
    *     from now. ENOTDIR or ESTALE as well if the directory is gone: then {@link #isGone}
    */
   public List<FileChange> next(Duration wait) throws IOException {
-    long end = client.clock().nanos() + wait.toNanos();
+    long end = metadata.context().clock().nanos() + wait.toNanos();
     while (true) {
-      long leftMs = Math.max(0, (end - client.clock().nanos()) / 1_000_000);
+      long leftMs = Math.max(0, (end - metadata.context().clock().nanos()) / 1_000_000);
       Answer answer;
       try {
         answer =
@@ -100,7 +100,7 @@ public final class ChangeFeed {
   /** True if the directory was removed: nothing will change in it any more. */
   public boolean isGone() throws IOException {
     try {
-      client.lookup(io.sandstore.wire.Lookup.newBuilder().setInode(directory));
+      metadata.lookup(io.sandstore.wire.Lookup.newBuilder().setInode(directory));
       return false;
     } catch (PosixException e) {
       if (e.errno() == Errno.ESTALE) {
@@ -117,7 +117,8 @@ public final class ChangeFeed {
 
   private Answer ask(Watch.Builder watch) throws IOException {
     Location root = Location.newBuilder().setBase(directory).build();
-    return client.ask(Query.newBuilder().setWatch(watch.setLocation(root).setRecursive(recursive)));
+    return metadata.query(
+        Query.newBuilder().setWatch(watch.setLocation(root).setRecursive(recursive)));
   }
 
   private static FileChange change(Change change) {

@@ -11,27 +11,27 @@ final class DoorSign {
 
   private static final Duration EVERY = Duration.ofSeconds(10);
 
-  private final SandstoreClient client;
+  private final ClientContext context;
   private final String kind;
   private final String name;
   private final IntSupplier users;
 
-  DoorSign(SandstoreClient client, String kind, String name, IntSupplier users) {
-    this.client = client;
+  DoorSign(ClientContext context, String kind, String name, IntSupplier users) {
+    this.context = context;
     this.kind = kind;
     this.name = name;
     this.users = users;
   }
 
   void start() {
-    client.host().threads().start("door " + kind, this::loop);
+    context.host().threads().start("door " + kind, this::loop);
   }
 
   private void loop() {
     try {
-      while (!client.isClosed()) {
+      while (!context.isClosed()) {
         say();
-        client.clock().sleep(EVERY);
+        context.clock().sleep(EVERY);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -41,9 +41,9 @@ final class DoorSign {
   private void say() throws InterruptedException {
     Door door = Door.newBuilder().setKind(kind).setName(name).setClients(users.getAsInt()).build();
     try {
-      client
+      context
           .clusterClient()
-          .call(Header.newBuilder().setDoor(door), client.clock().deadline(EVERY));
+          .call(Header.newBuilder().setDoor(door), context.clock().deadline(EVERY));
     } catch (IOException e) {
       // It is said again; a release before this does not want to hear it.
     }

@@ -20,25 +20,25 @@ import java.util.List;
  */
 public final class ExtendedAttributes {
 
-  private final SandstoreClient client;
+  private final MetadataClient metadata;
   private final long inode;
   private final Location location;
   private final boolean noFollow;
 
   private ExtendedAttributes(
-      SandstoreClient client, long inode, Location location, boolean noFollow) {
-    this.client = client;
+      MetadataClient metadata, long inode, Location location, boolean noFollow) {
+    this.metadata = metadata;
     this.inode = inode;
     this.location = location;
     this.noFollow = noFollow;
   }
 
-  static ExtendedAttributes of(SandstoreClient client, long inode) {
-    return new ExtendedAttributes(client, inode, Location.getDefaultInstance(), false);
+  static ExtendedAttributes of(MetadataClient metadata, long inode) {
+    return new ExtendedAttributes(metadata, inode, Location.getDefaultInstance(), false);
   }
 
-  static ExtendedAttributes of(SandstoreClient client, Location location, boolean noFollow) {
-    return new ExtendedAttributes(client, 0, location, noFollow);
+  static ExtendedAttributes of(MetadataClient metadata, Location location, boolean noFollow) {
+    return new ExtendedAttributes(metadata, 0, location, noFollow);
   }
 
   /**
@@ -54,14 +54,14 @@ public final class ExtendedAttributes {
             .setNoFollow(noFollow)
             .setName(name)
             .build();
-    return client.ask(Query.newBuilder().setGetXattr(op)).getValue().toByteArray();
+    return metadata.query(Query.newBuilder().setGetXattr(op)).getValue().toByteArray();
   }
 
   /** All names, in the order of their bytes. */
   public List<String> list() throws IOException {
     ListXattrs op =
         ListXattrs.newBuilder().setInode(inode).setLocation(location).setNoFollow(noFollow).build();
-    return List.copyOf(client.ask(Query.newBuilder().setListXattrs(op)).getNamesList());
+    return List.copyOf(metadata.query(Query.newBuilder().setListXattrs(op)).getNamesList());
   }
 
   /**
@@ -110,6 +110,6 @@ public final class ExtendedAttributes {
   }
 
   private void change(SetXattr.Builder op) throws IOException {
-    client.mutate(Command.newBuilder().setSetXattr(op));
+    metadata.mutate(Command.newBuilder().setSetXattr(op));
   }
 }

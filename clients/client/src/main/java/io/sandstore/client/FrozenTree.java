@@ -6,6 +6,8 @@ import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
@@ -14,6 +16,7 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadDirectory;
+import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.Xattr;
 import java.io.Closeable;
 import java.io.IOException;
@@ -31,7 +34,16 @@ public final class FrozenTree implements Closeable {
 
   private static final Duration RETRY = Duration.ofMillis(100);
 
-  private final SandstoreClient client;
+  // Limits on the cluster heap that the copy may use: first attempt, default, and for a large tree.
+  private static final long HEAP_BYTES_MIN = 4 << 20;
+  private static final long HEAP_BYTES_DEFAULT = 32 << 20;
+  private static final long HEAP_BYTES_MAX = 256 << 20;
+
+  private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
+
+  private final ClientContext context;
+  private final MetadataClient metadata;
+  private final OpenFileKeeper keeper;
   private final Attributes attributes;
 
   /**
@@ -41,24 +53,46 @@ public final class FrozenTree implements Closeable {
    */
   public record Page(List<DirectoryEntry> entries, boolean more) {}
 
-  FrozenTree(SandstoreClient client, Attributes attributes) {
-    this.client = client;
+  private FrozenTree(MetadataClient metadata, OpenFileKeeper keeper, Attributes attributes) {
+    this.context = metadata.context();
+    this.metadata = metadata;
+    this.keeper = keeper;
     this.attributes = attributes;
   }
 
-  long inode() {
+  /** Implements {@link SandstoreClient#freeze}. */
+  static FrozenTree freeze(
+      MetadataClient metadata, OpenFileKeeper keeper, Location directory, boolean large)
+      throws IOException {
+    CopyTree.Builder op = CopyTree.newBuilder().setLocation(directory);
+    // The cluster must have the whole limit free, so start small and raise it on demand.
+    for (long bytes = HEAP_BYTES_MIN; ; bytes *= 8) {
+      try {
+        op.setBytesMax(bytes);
+        Attributes root = metadata.mutate(Command.newBuilder().setCopyTree(op)).getAttributes();
+        keeper.pin(root.getInode());
+        return new FrozenTree(metadata, keeper, root);
+      } catch (PosixException e) {
+        if (e.errno() != Errno.E2BIG || bytes >= (large ? HEAP_BYTES_MAX : HEAP_BYTES_DEFAULT)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private long inode() {
     return attributes.getInode();
   }
 
   /** The cluster that it is in: numbers of blocks mean something there, and for ever the same. */
   public String clusterId() {
-    return client.clusterClient().clusterId();
+    return context.clusterClient().clusterId();
   }
 
   /** The directory itself, with its extended attributes. */
   public DirectoryEntry root() throws IOException {
     DirectoryEntry.Builder root = DirectoryEntry.newBuilder().setAttributes(attributes);
-    ExtendedAttributes xattrs = client.inode(inode()).xattrs();
+    ExtendedAttributes xattrs = ExtendedAttributes.of(metadata, inode());
     for (String name : xattrs.list()) {
       root.addXattrs(
           Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(xattrs.get(name))));
@@ -79,7 +113,7 @@ public final class FrozenTree implements Closeable {
             .setLocation(Location.newBuilder().setBase(directory))
             .setAfter(after)
             .setContents(true);
-    Answer answer = client.ask(Query.newBuilder().setReadDirectory(op));
+    Answer answer = metadata.query(Query.newBuilder().setReadDirectory(op));
     List<DirectoryEntry> entries = new ArrayList<>();
     for (DirectoryEntry entry : answer.getEntriesList()) {
       entries.add(entry.getMoreExtents() ? withAllExtents(entry) : entry);
@@ -97,7 +131,7 @@ public final class FrozenTree implements Closeable {
               .setInode(entry.getAttributes().getInode())
               .setOffset(last.getOffset() + last.getLength())
               .setLength(Long.MAX_VALUE);
-      Answer answer = client.ask(Query.newBuilder().setLayout(rest));
+      Answer answer = metadata.query(Query.newBuilder().setLayout(rest));
       whole.addAllExtents(answer.getExtentsList());
       more = answer.getMore();
     }
@@ -109,7 +143,7 @@ public final class FrozenTree implements Closeable {
    * since those that have it are away, is asked for until the client's time for a call is up.
    */
   public byte[] block(Extent extent) throws IOException {
-    Deadline deadline = client.deadline();
+    Deadline deadline = context.deadline();
     try {
       while (true) {
         try {
@@ -118,15 +152,15 @@ public final class FrozenTree implements Closeable {
           if (e.errno() != Errno.ENOENT) {
             throw e;
           }
-          client.directory(inode()).readdir("", 1); // ESTALE if all of it is gone
+          metadata.readdirCached(inode(), "", 1); // ESTALE if all of it is gone
           if (deadline.passed()) {
             throw new PosixException(Errno.EIO, "no node that answers has " + e.getMessage());
           }
-          client.clock().sleep(RETRY);
+          context.clock().sleep(RETRY);
         }
       }
     } catch (InterruptedException e) {
-      throw SandstoreClient.interrupted(e);
+      throw ClientContext.interrupted(e);
     }
   }
 
@@ -136,17 +170,27 @@ public final class FrozenTree implements Closeable {
         ReadBlock.newBuilder()
             .setBlock(extent.getBlock())
             .setLength(bytes.length)
-            .setUnchecked(bytes.length >= SandFile.UNCHECKED_BYTES)
+            .setUnchecked(bytes.length >= HandleReader.CLIENT_VERIFIED_BYTES)
             .build();
-    try (Frame answer = client.clusterClient().fetch(whole, extent.getHoldersList(), deadline)) {
+    try (Frame answer = context.clusterClient().fetch(whole, extent.getHoldersList(), deadline)) {
       ClusterClient.asked(answer, whole).get(bytes);
       return bytes;
     }
   }
 
-  /** The cluster forgets it. */
+  /** Deletes the copy immediately, or after half a minute if the cluster is unreachable. */
   @Override
   public void close() {
-    client.forget(this);
+    if (keeper.unpin(inode())) {
+      Rmdir.Builder op = Rmdir.newBuilder().setLocation(MetadataClient.location(inode()));
+      try {
+        metadata.mutate(
+            Command.newBuilder().setRmdir(op),
+            Session.ANY,
+            context.clock().deadline(RELEASE_TIMEOUT));
+      } catch (IOException e) {
+        // The inode is no longer retained, so the cluster collects it.
+      }
+    }
   }
 }

@@ -36,7 +36,8 @@ final class HandleLocks {
 
   private static final Duration RELEASE_LIMIT = Duration.ofSeconds(2);
 
-  private final SandstoreClient client;
+  private final ClientContext context;
+  private final MetadataClient metadata;
   private final LockKeeper keeper;
   private final long inode;
   private final long owner;
@@ -64,12 +65,13 @@ final class HandleLocks {
   private final Handover.@Nullable Open noted;
 
   HandleLocks(
-      SandstoreClient client,
+      MetadataClient metadata,
       LockKeeper keeper,
       long inode,
       long owner,
       Handover.@Nullable Open noted) {
-    this.client = client;
+    this.context = metadata.context();
+    this.metadata = metadata;
     this.keeper = keeper;
     this.inode = inode;
     this.owner = owner;
@@ -80,7 +82,7 @@ final class HandleLocks {
   void inherit() {
     if (noted != null && noted.isLocked()) {
       inherited = true;
-      session = client.session().inherited();
+      session = context.session().inherited();
       keeper.add(this);
     }
   }
@@ -102,7 +104,7 @@ final class HandleLocks {
    */
   void check() throws IOException {
     long holds = session;
-    if (holds != 0 && !client.session().isConfirmed(holds)) {
+    if (holds != 0 && !context.session().isConfirmed(holds)) {
       keeper.keep(holds);
     }
   }
@@ -113,7 +115,7 @@ final class HandleLocks {
    *     lock is held is known after the next call
    */
   boolean acquire(LockFile.Builder op, Duration limit) throws IOException {
-    Deadline until = client.clock().deadline(limit);
+    Deadline until = context.clock().deadline(limit);
     try {
       if (limit.isZero()) {
         return attempt(op);
@@ -125,12 +127,12 @@ final class HandleLocks {
         if (until.passed()) {
           return false;
         }
-        client.clock().sleep(until.leftAtMost(RETRY));
+        context.clock().sleep(until.leftAtMost(RETRY));
       }
       try {
-        long ticket = client.nextTicket();
+        long ticket = keeper.nextTicket();
         LockState state =
-            command(op.setHow(LockFile.How.WAIT).setTicket(ticket), client.deadline()).getLock();
+            command(op.setHow(LockFile.How.WAIT).setTicket(ticket), context.deadline()).getLock();
         boolean granted = state == LockState.LOCK_GRANTED || await(ticket, until);
         checkOpen(); // a wait ends with the handle, too
         return granted;
@@ -138,24 +140,24 @@ final class HandleLocks {
         waiting.release();
       }
     } catch (InterruptedException e) {
-      throw SandstoreClient.interrupted(e);
+      throw ClientContext.interrupted(e);
     }
   }
 
   private boolean attempt(LockFile.Builder op) throws IOException {
-    return command(op.setHow(LockFile.How.TRY), client.deadline()).getLock()
+    return command(op.setHow(LockFile.How.TRY), context.deadline()).getLock()
         == LockState.LOCK_GRANTED;
   }
 
   private boolean await(long ticket, Deadline until) throws IOException, InterruptedException {
     try {
       while (!until.passed()) {
-        long begin = client.clock().nanos();
+        long begin = context.clock().nanos();
         if (poll(ticket, until.leftAtMost(POLL))) {
           return true;
         }
-        if (client.clock().nanos() - begin < POLL_MIN.toNanos()) {
-          client.clock().sleep(until.leftAtMost(POLL_MIN));
+        if (context.clock().nanos() - begin < POLL_MIN.toNanos()) {
+          context.clock().sleep(until.leftAtMost(POLL_MIN));
         }
       }
       return cancel(ticket);
@@ -179,14 +181,14 @@ final class HandleLocks {
             .build();
     keeper.polls().acquire();
     try {
-      Answer answer = client.askInterruptibly(Query.newBuilder().setGetLock(op));
+      Answer answer = metadata.queryInterruptibly(Query.newBuilder().setGetLock(op));
       return answer.getLock() == LockState.LOCK_GRANTED;
     } catch (PosixException e) {
       if (e.errno() == Errno.ETIMEDOUT) {
         return false; // the wait goes on where it is; whether it still is there is asked again
       }
       if (e.errno() == Errno.SESSION_EXPIRED) {
-        client.session().forget(session);
+        context.session().forget(session);
         throw Session.lost();
       }
       throw e;
@@ -209,7 +211,7 @@ final class HandleLocks {
   private boolean cancelAbandoned() throws IOException {
     CancelLock op =
         CancelLock.newBuilder().setInode(inode).setTicket(abandoned).setOwner(owner).build();
-    Outcome outcome = finish(Command.newBuilder().setCancelLock(op), client.deadline());
+    Outcome outcome = finish(Command.newBuilder().setCancelLock(op), context.deadline());
     abandoned = 0;
     note(outcome);
     return outcome.getLock() == LockState.LOCK_GRANTED;
@@ -217,7 +219,7 @@ final class HandleLocks {
 
   void unlock(LockFile.Builder op) throws IOException {
     if (session != 0) {
-      command(op.setHow(LockFile.How.UNLOCK), client.deadline());
+      command(op.setHow(LockFile.How.UNLOCK), context.deadline());
     }
   }
 
@@ -258,7 +260,7 @@ final class HandleLocks {
   /** The ticket of a wait of which only a client before this one knew; 0: there is none. */
   private long inheritedWait() throws IOException {
     GetLock op = GetLock.newBuilder().setInode(inode).build();
-    return client.ask(Query.newBuilder().setGetLock(op)).getLocksList().stream()
+    return metadata.query(Query.newBuilder().setGetLock(op)).getLocksList().stream()
         .filter(FileLock::getWaiting)
         .filter(lock -> lock.getSession() == session && lock.getOwner() == owner)
         .mapToLong(FileLock::getTicket)
@@ -268,7 +270,7 @@ final class HandleLocks {
 
   private Outcome bound(Command.Builder command, Deadline deadline) throws IOException {
     if (session == 0) {
-      session = client.openSession(deadline);
+      session = context.openSession(deadline);
     }
     noteLocked(true);
     keeper.add(this);
@@ -277,7 +279,7 @@ final class HandleLocks {
 
   /** An interrupt would leave open whether there is a lock. */
   private Outcome finish(Command.Builder command, Deadline deadline) throws IOException {
-    return Uninterrupted.run(client.host(), () -> client.mutate(command, session, deadline));
+    return Uninterrupted.run(context.host(), () -> metadata.mutate(command, session, deadline));
   }
 
   private void checkOpen() throws PosixException {
@@ -307,7 +309,7 @@ final class HandleLocks {
   List<LockHolder> holders(long start, long length) throws IOException {
     GetLock op = GetLock.newBuilder().setInode(inode).setStart(start).setLength(length).build();
     long own = session;
-    return client.ask(Query.newBuilder().setGetLock(op)).getLocksList().stream()
+    return metadata.query(Query.newBuilder().setGetLock(op)).getLocksList().stream()
         .map(lock -> LockHolder.of(lock, lock.getSession() == own && lock.getOwner() == owner))
         .toList();
   }

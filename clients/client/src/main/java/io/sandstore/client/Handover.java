@@ -56,7 +56,7 @@ public final class Handover {
   private static final int FILES = REQUESTS + 2 * REQUESTS_MAX * REQUEST_SIZE;
 
   /** So much memory it takes, which begins at a multiple of 8. */
-  public static final int BYTES = 8 * (FILES + SandstoreClient.OPEN_MAX * FILE_SIZE);
+  public static final int BYTES = 8 * (FILES + OpenFileTable.OPEN_MAX * FILE_SIZE);
 
   private static final int READABLE = 1;
   private static final int WRITABLE = 2;
@@ -72,7 +72,7 @@ public final class Handover {
 
   private final ByteBuffer memory;
   private final Places requestPlaces = new Places(2 * REQUESTS_MAX);
-  private final Places filePlaces = new Places(SandstoreClient.OPEN_MAX);
+  private final Places filePlaces = new Places(OpenFileTable.OPEN_MAX);
   private final List<Request> requests = new ArrayList<>();
   private final List<Open> files = new ArrayList<>();
 
@@ -104,7 +104,7 @@ public final class Handover {
                 load(at + BYTES_WRITTEN)));
       }
     }
-    for (int place = SandstoreClient.OPEN_MAX - 1; place >= 0; place--) {
+    for (int place = OpenFileTable.OPEN_MAX - 1; place >= 0; place--) {
       if (load(FILES + place * FILE_SIZE + ID) == 0) {
         filePlaces.give(place);
       } else {

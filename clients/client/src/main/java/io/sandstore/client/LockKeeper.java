@@ -14,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Says for a client that has locks that it is there, though it may do nothing: the cluster keeps
@@ -27,7 +28,8 @@ final class LockKeeper {
   /** Questions of waiting threads under way at a time; the others take turns. */
   private static final int POLLS_MAX = 64;
 
-  private final SandstoreClient client;
+  private final ClientContext context;
+  private final MetadataClient metadata;
   private final Set<HandleLocks> handles = ConcurrentHashMap.newKeySet();
 
   /** Locks to be given up, by their handle, and whose session they are. */
@@ -35,6 +37,7 @@ final class LockKeeper {
 
   private final Semaphore polls = new Semaphore(POLLS_MAX, true);
   private final AtomicBoolean keeping = new AtomicBoolean();
+  private final AtomicLong tickets;
 
   private record Release(long owner, long inode) implements Comparable<Release> {
     @Override
@@ -44,8 +47,18 @@ final class LockKeeper {
     }
   }
 
-  LockKeeper(SandstoreClient client) {
-    this.client = client;
+  /**
+   * @param lastTicket no earlier lock wait of this session has a higher ticket
+   */
+  LockKeeper(MetadataClient metadata, long lastTicket) {
+    this.context = metadata.context();
+    this.metadata = metadata;
+    this.tickets = new AtomicLong(lastTicket);
+  }
+
+  /** Returns a new ID for a lock wait, unique within this client. */
+  long nextTicket() {
+    return tickets.incrementAndGet();
   }
 
   Semaphore polls() {
@@ -63,18 +76,18 @@ final class LockKeeper {
 
   private void start() {
     if (keeping.compareAndSet(false, true)) {
-      client.host().threads().start("keep locks", this::loop);
+      context.host().threads().start("keep locks", this::loop);
     }
   }
 
   private boolean isNeeded() {
-    return !client.isClosed() && !(handles.isEmpty() && releases.isEmpty());
+    return !context.isClosed() && !(handles.isEmpty() && releases.isEmpty());
   }
 
   private void loop() {
     try {
       while (isNeeded()) {
-        client.clock().sleep(EVERY);
+        context.clock().sleep(EVERY);
         round();
       }
     } catch (InterruptedException e) {
@@ -101,7 +114,7 @@ final class LockKeeper {
       } catch (IOException e) {
         // The next round tries again, well before the time is up.
       }
-      if (!client.session().isCurrent(session)) {
+      if (!context.session().isCurrent(session)) {
         handles.removeIf(handle -> handle.session() == session); // they find out when used
       }
     }
@@ -123,24 +136,24 @@ final class LockKeeper {
    * @throws PosixException ESTALE if it is gone
    */
   void keep(long session) throws IOException {
-    client.mutate(
+    metadata.mutate(
         Command.newBuilder().setKeepSession(KeepSession.getDefaultInstance()),
         session,
-        client.clock().deadline(EVERY));
+        context.clock().deadline(EVERY));
   }
 
   /** Gives up what a handle has; later, if it cannot be said within this time. */
   void release(LockFile op, long session, Duration limit) {
     Release release = new Release(op.getOwner(), op.getInode());
-    if (client.isClosed()) {
+    if (context.isClosed()) {
       return; // all goes with the session
     }
     try {
       Uninterrupted.run(
-          client.host(),
+          context.host(),
           () ->
-              client.mutate(
-                  Command.newBuilder().setLockFile(op), session, client.clock().deadline(limit)));
+              metadata.mutate(
+                  Command.newBuilder().setLockFile(op), session, context.clock().deadline(limit)));
       releases.remove(release);
     } catch (PosixException e) {
       boolean gone = e.errno() == Errno.ESTALE;

@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  * change, so bytes that were fetched early are as good as bytes fetched late; which blocks a file
  * consists of is asked anew at every read, so that no acknowledged write is missed.
  *
- * <p>Looks {@link #WINDOW_BYTES} ahead, if the client's {@link SandstoreClient#aheads} allow: what
- * has arrived waits in a buffer of the link's, and others need some too. Not thread-safe: the
- * file's lock guards it.
+ * <p>Looks {@link #WINDOW_BYTES} ahead, if the client's {@link ClientContext#readAheadPermits}
+ * allow: what has arrived waits in a buffer of the link's, and others need some too. Not
+ * thread-safe: the file's lock guards it.
  */
 final class ReadAhead {
 
@@ -48,8 +48,9 @@ final class ReadAhead {
   /** A reader that was not heard of for so long gives everything back when others want it. */
   static final Duration IDLE_AFTER = Duration.ofMillis(500);
 
-  private final SandstoreClient client;
-  private final SandFile file;
+  private final ClientContext context;
+  private final BufferReclaimer reclaimer;
+  private final long handleId;
   private final LinkedHashMap<Chunk, Part> parts = new LinkedHashMap<>();
 
   /** Chunks for which a permit is held; others look at it. */
@@ -57,9 +58,10 @@ final class ReadAhead {
 
   private long usedNanos;
 
-  ReadAhead(SandstoreClient client, SandFile file) {
-    this.client = client;
-    this.file = file;
+  ReadAhead(ClientContext context, BufferReclaimer reclaimer, long handleId) {
+    this.context = context;
+    this.reclaimer = reclaimer;
+    this.handleId = handleId;
   }
 
   int held() {
@@ -68,7 +70,7 @@ final class ReadAhead {
 
   /** Gives back what is furthest ahead, down to a share, or all if the reader is idle. */
   void share(int share) {
-    boolean idle = client.clock().nanos() - usedNanos >= IDLE_AFTER.toNanos();
+    boolean idle = context.clock().nanos() - usedNanos >= IDLE_AFTER.toNanos();
     while (held.get() > (idle ? 0 : share)) {
       drop(parts.lastEntry().getKey());
     }
@@ -82,7 +84,7 @@ final class ReadAhead {
    */
   void read(ByteBuffer into, Extent extent, int from, int to, List<Extent> following)
       throws IOException {
-    usedNanos = client.clock().nanos();
+    usedNanos = context.clock().nanos();
     for (int at = from; at < to; ) {
       lookAhead(extent, at, following);
       Chunk chunk = chunk(extent, at);
@@ -121,7 +123,7 @@ final class ReadAhead {
   }
 
   private void lookAhead(Extent extent, int at, List<Extent> following) throws IOException {
-    if (client.clusterClient().downloads().isCongested()) {
+    if (context.clusterClient().downloads().isCongested()) {
       return;
     }
     int left = ask(extent, at, WINDOW_BYTES);
@@ -151,7 +153,7 @@ final class ReadAhead {
     if (parts.size() > WINDOW_BYTES / CHUNK_BYTES) {
       drop(parts.keySet().iterator().next());
     }
-    if (!client.mayReadAhead(file)) {
+    if (!reclaimer.tryAcquireReadAhead(handleId)) {
       return false;
     }
     held.incrementAndGet();
@@ -159,7 +161,7 @@ final class ReadAhead {
       parts.put(
           chunk,
           new Part(
-              chunk, client.clusterClient().begin(chunk.request(), holders, client.deadline())));
+              chunk, context.clusterClient().begin(chunk.request(), holders, context.deadline())));
       return true;
     } catch (RuntimeException e) {
       giveBack();
@@ -169,7 +171,7 @@ final class ReadAhead {
 
   private void giveBack() {
     held.decrementAndGet();
-    client.aheads().release();
+    context.readAheadPermits().release();
   }
 
   /** A chunk that was asked for ahead, and its bytes when somebody has waited for them. */
@@ -198,7 +200,7 @@ final class ReadAhead {
         bytes = fetched;
         return fetched;
       } catch (InterruptedException e) {
-        throw SandstoreClient.interrupted(e);
+        throw ClientContext.interrupted(e);
       }
     }
 
@@ -210,7 +212,7 @@ final class ReadAhead {
         return null;
       }
       try {
-        Frame came = client.clusterClient().await(begun, holders);
+        Frame came = context.clusterClient().await(begun, holders);
         call = null;
         answer = came;
         ByteBuffer asked = ClusterClient.asked(came, chunk.request());
@@ -229,7 +231,7 @@ final class ReadAhead {
     private ByteBuffer fetched(List<String> holders) throws IOException, InterruptedException {
       close();
       ReadBlock request = chunk.request();
-      try (Frame came = client.clusterClient().fetch(request, holders, client.deadline())) {
+      try (Frame came = context.clusterClient().fetch(request, holders, context.deadline())) {
         return ByteBuffer.allocate(request.getLength())
             .put(ClusterClient.asked(came, request))
             .flip();

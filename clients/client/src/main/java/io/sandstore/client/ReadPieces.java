@@ -34,7 +34,7 @@ final class ReadPieces {
 
   private static final long BYTES_MAX = 64 << 20;
 
-  private final SandstoreClient client;
+  private final ClientContext context;
   private final long bytesMax;
   private final LinkedHashMap<Piece, byte[]> pieces = new LinkedHashMap<>(16, 0.75f, true);
 
@@ -43,15 +43,15 @@ final class ReadPieces {
 
   private long bytes;
 
-  ReadPieces(SandstoreClient client) {
-    this(client, Math.clamp(Runtime.getRuntime().maxMemory() / 16, BYTES_MIN, BYTES_MAX));
+  ReadPieces(ClientContext context) {
+    this(context, Math.clamp(Runtime.getRuntime().maxMemory() / 16, BYTES_MIN, BYTES_MAX));
   }
 
   /**
    * @param bytesMax memory for it, of the heap
    */
-  ReadPieces(SandstoreClient client, long bytesMax) {
-    this.client = client;
+  ReadPieces(ClientContext context, long bytesMax) {
+    this.context = context;
     this.bytesMax = bytesMax;
   }
 
@@ -94,10 +94,10 @@ final class ReadPieces {
             .setUnchecked(length == PIECE_BYTES)
             .build();
     try (Frame answer =
-        client.clusterClient().fetch(part, extent.getHoldersList(), client.deadline())) {
+        context.clusterClient().fetch(part, extent.getHoldersList(), context.deadline())) {
       into.put(ClusterClient.asked(answer, part));
     } catch (InterruptedException e) {
-      throw SandstoreClient.interrupted(e);
+      throw ClientContext.interrupted(e);
     }
   }
 

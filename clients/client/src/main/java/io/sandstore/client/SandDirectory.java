@@ -19,10 +19,12 @@ import java.util.Set;
 public final class SandDirectory {
 
   private final SandstoreClient client;
+  private final MetadataClient metadata;
   private final long inode;
 
   SandDirectory(SandstoreClient client, long inode) {
     this.client = client;
+    this.metadata = client.metadata();
     this.inode = inode;
   }
 
@@ -45,23 +47,23 @@ public final class SandDirectory {
   }
 
   public SandFile open(String path, Set<OpenFlag> flags, int mode) throws IOException {
-    return client.open(location(path), flags, mode);
+    return client.opener().open(metadata, location(path), flags, mode);
   }
 
   public FileStat stat(String path) throws IOException {
-    return client.lookup(Lookup.newBuilder().setLocation(location(path)));
+    return metadata.lookup(Lookup.newBuilder().setLocation(location(path)));
   }
 
   public FileStat lstat(String path) throws IOException {
-    return client.lookup(Lookup.newBuilder().setLocation(location(path)).setNoFollow(true));
+    return metadata.lookup(Lookup.newBuilder().setLocation(location(path)).setNoFollow(true));
   }
 
   public FileStat setattr(String path, AttributeChange change) throws IOException {
-    return client.setattr(SetAttributes.newBuilder().setLocation(location(path)), change);
+    return metadata.setattr(SetAttributes.newBuilder().setLocation(location(path)), change);
   }
 
   public FileStat lsetattr(String path, AttributeChange change) throws IOException {
-    return client.setattr(
+    return metadata.setattr(
         SetAttributes.newBuilder().setLocation(location(path)).setNoFollow(true), change);
   }
 
@@ -70,33 +72,33 @@ public final class SandDirectory {
    * lets clients keep that, who asks again and again asks nobody while nothing changes.
    */
   public DirectoryPage readdir(String after, int limit) throws IOException {
-    return client.readdir(this, after, limit);
+    return metadata.readdirCached(inode, after, limit);
   }
 
   public FileStat mkdir(String path, int mode) throws IOException {
-    return client.mkdir(location(path), mode);
+    return metadata.mkdir(location(path), mode);
   }
 
   public void rmdir(String path) throws IOException {
-    client.rmdir(location(path));
+    metadata.rmdir(location(path));
   }
 
   public void unlink(String path) throws IOException {
-    client.unlink(location(path));
+    metadata.unlink(location(path));
   }
 
   public void rename(String from, SandDirectory toDirectory, String to, boolean noReplace)
       throws IOException {
-    client.rename(location(from), toDirectory.location(to), noReplace);
+    metadata.rename(location(from), toDirectory.location(to), noReplace);
   }
 
   public void exchange(String first, SandDirectory secondDirectory, String second)
       throws IOException {
-    client.exchange(location(first), secondDirectory.location(second));
+    metadata.exchange(location(first), secondDirectory.location(second));
   }
 
   public void link(String existing, SandDirectory nameDirectory, String name) throws IOException {
-    client.link(location(existing), nameDirectory.location(name), false);
+    metadata.link(location(existing), nameDirectory.location(name), false);
   }
 
   /** Names an open file; see {@link SandstoreClient#link(SandFile, String)}. */
@@ -105,16 +107,16 @@ public final class SandDirectory {
   }
 
   public FileStat symlink(String target, String path) throws IOException {
-    return client.symlink(target, location(path));
+    return metadata.symlink(target, location(path));
   }
 
   public String readlink(String path) throws IOException {
-    return client.readlink(location(path));
+    return metadata.readlink(location(path));
   }
 
   public FileStat makeNode(String path, FileStat.Type type, int mode, long device)
       throws IOException {
-    return client.makeNode(location(path), type, mode, device);
+    return metadata.makeNode(location(path), type, mode, device);
   }
 
   /**
@@ -134,16 +136,16 @@ public final class SandDirectory {
 
   /** A file without a name; see {@link SandstoreClient#createUnnamed}. */
   public SandFile createUnnamed(int mode) throws IOException {
-    return client.createUnnamed(location(""), mode);
+    return client.opener().createUnnamed(metadata, location(""), mode);
   }
 
   /** Of what a path names; a symbolic link at its end is followed. */
   public ExtendedAttributes xattrs(String path) {
-    return ExtendedAttributes.of(client, location(path), false);
+    return ExtendedAttributes.of(metadata, location(path), false);
   }
 
   /** Like {@link #xattrs}, but of a symbolic link itself. */
   public ExtendedAttributes lxattrs(String path) {
-    return ExtendedAttributes.of(client, location(path), true);
+    return ExtendedAttributes.of(metadata, location(path), true);
   }
 }

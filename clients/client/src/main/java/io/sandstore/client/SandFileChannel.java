@@ -72,7 +72,7 @@ final class SandFileChannel extends FileChannel {
     this.sync = sync;
     file.finishDespiteInterrupts();
     file.waitForLocksAs(PROGRAM);
-    file.readBy(fileSystem.pieces());
+    file.useSmallReadCache(fileSystem.pieces());
     fileSystem.opened(this);
   }
 

@@ -30,7 +30,7 @@ final class SandFileSystem extends FileSystem {
     this.provider = provider;
     this.authority = authority;
     this.client = client;
-    this.pieces = new ReadPieces(client);
+    this.pieces = new ReadPieces(client.context());
   }
 
   String authority() {
@@ -51,8 +51,9 @@ final class SandFileSystem extends FileSystem {
    * True if both are of one cluster, as far as its nodes have said so, whatever their addresses.
    */
   boolean sameCluster(SandFileSystem other) {
-    String id = client.clusterClient().clusterId();
-    return this == other || (!id.isEmpty() && id.equals(other.client.clusterClient().clusterId()));
+    String id = client.context().clusterClient().clusterId();
+    return this == other
+        || (!id.isEmpty() && id.equals(other.client.context().clusterClient().clusterId()));
   }
 
   /** What channels read in small parts, kept for all of them. */

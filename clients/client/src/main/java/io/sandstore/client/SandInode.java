@@ -17,16 +17,16 @@ import java.io.IOException;
  */
 public final class SandInode {
 
-  private final SandstoreClient client;
+  private final MetadataClient metadata;
   private final long inode;
 
-  SandInode(SandstoreClient client, long inode) {
-    this.client = client;
+  SandInode(MetadataClient metadata, long inode) {
+    this.metadata = metadata;
     this.inode = inode;
   }
 
   public FileStat stat() throws IOException {
-    return client.lookup(Lookup.newBuilder().setInode(inode));
+    return metadata.lookup(Lookup.newBuilder().setInode(inode));
   }
 
   /**
@@ -36,16 +36,16 @@ public final class SandInode {
    */
   public FileStat access(int mask) throws IOException {
     Access op = Access.newBuilder().setInode(inode).setMask(mask).build();
-    return FileStat.of(client.ask(Query.newBuilder().setAccess(op)).getAttributes());
+    return FileStat.of(metadata.query(Query.newBuilder().setAccess(op)).getAttributes());
   }
 
   public FileStat setattr(AttributeChange change) throws IOException {
-    return client.setattr(SetAttributes.newBuilder().setInode(inode), change);
+    return metadata.setattr(SetAttributes.newBuilder().setInode(inode), change);
   }
 
   /** Cuts the file or extends it by zeros; whoever calls this has made sure that it may. */
   public FileStat setattr(AttributeChange change, long size) throws IOException {
-    return client.setattr(SetAttributes.newBuilder().setInode(inode).setSize(size), change);
+    return metadata.setattr(SetAttributes.newBuilder().setInode(inode).setSize(size), change);
   }
 
   /**
@@ -54,16 +54,16 @@ public final class SandInode {
    * @throws io.sandstore.rpc.PosixException EINVAL if it is none
    */
   public String readlink() throws IOException {
-    return client.readlink(ReadLink.newBuilder().setInode(inode));
+    return metadata.readlink(ReadLink.newBuilder().setInode(inode));
   }
 
   /** One more name; see {@link SandstoreClient#link(String, String)}. */
   public FileStat link(SandDirectory directory, String name) throws IOException {
     Link op = Link.newBuilder().setInode(inode).setTo(directory.location(name)).build();
-    return FileStat.of(client.mutate(Command.newBuilder().setLink(op)).getAttributes());
+    return FileStat.of(metadata.mutate(Command.newBuilder().setLink(op)).getAttributes());
   }
 
   public ExtendedAttributes xattrs() {
-    return ExtendedAttributes.of(client, inode);
+    return ExtendedAttributes.of(metadata, inode);
   }
 }

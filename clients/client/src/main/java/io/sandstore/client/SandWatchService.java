@@ -83,7 +83,11 @@ final class SandWatchService implements WatchService {
       }
       Key key = new Key(directory, stat.inode(), Set.copyOf(wanted));
       keys.put(stat.inode(), key);
-      client.host().threads().start("watch " + directory, () -> follow(key, feed, client));
+      client
+          .context()
+          .host()
+          .threads()
+          .start("watch " + directory, () -> follow(key, feed, client));
       return key;
     }
   }
@@ -113,7 +117,7 @@ final class SandWatchService implements WatchService {
           }
           switch (e.errno()) {
             case ESTALE -> key.overflow();
-            case ETIMEDOUT, EAGAIN -> client.clock().sleep(PAUSE); // the feed goes on
+            case ETIMEDOUT, EAGAIN -> client.context().clock().sleep(PAUSE); // the feed goes on
             default -> throw e;
           }
         }

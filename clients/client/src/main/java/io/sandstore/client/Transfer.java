@@ -169,7 +169,7 @@ final class Transfer {
   /** A name in the same directory that nobody uses. */
   private static SandPath beside(SandPath path) throws FileSystemException {
     checkHasName(path);
-    long random = path.client().host().random().nextLong();
+    long random = path.client().context().host().random().nextLong();
     return path.sibling(".sandstore-copy-%016x".formatted(random));
   }
 
@@ -279,7 +279,7 @@ final class Transfer {
     } finally {
       if (!placed) {
         Uninterrupted.run(
-            to.client().host(),
+            to.client().context().host(),
             () -> {
               rename(aside, to, true);
               return true;
@@ -301,7 +301,7 @@ final class Transfer {
   private static void discard(SandPath path) {
     try {
       Uninterrupted.run(
-          path.client().host(),
+          path.client().context().host(),
           () -> {
             SandFileSystemProvider.delete(path);
             return true;

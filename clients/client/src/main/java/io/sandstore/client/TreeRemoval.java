@@ -23,7 +23,7 @@ public final class TreeRemoval {
 
   private TreeRemoval(SandstoreClient client) {
     this.client = client;
-    this.host = client.host();
+    this.host = client.context().host();
   }
 
   /**
@@ -46,7 +46,7 @@ public final class TreeRemoval {
 
   private void remove(String path) throws IOException {
     ArrayDeque<Level> above = new ArrayDeque<>();
-    Level level = new Level(path, client.openDirectory(SandstoreClient.location(path), true));
+    Level level = new Level(path, client.openDirectory(MetadataClient.location(path), true));
     while (true) {
       if (level.inside.isEmpty()) {
         boolean more = removeFiles(level);

@@ -73,11 +73,11 @@ public final class WholeFiles {
   public Optional<Described> find(String path, String... xattrs) throws IOException {
     Lookup op =
         Lookup.newBuilder()
-            .setLocation(SandstoreClient.location(path))
+            .setLocation(MetadataClient.location(path))
             .addAllXattrs(List.of(xattrs))
             .build();
     try {
-      Answer answer = client.ask(Query.newBuilder().setLookup(op));
+      Answer answer = client.metadata().query(Query.newBuilder().setLookup(op));
       return Optional.of(
           new Described("", FileStat.of(answer.getAttributes()), map(answer.getXattrsList())));
     } catch (PosixException e) {
@@ -92,11 +92,15 @@ public final class WholeFiles {
   public Opened open(String path, String... xattrs) throws IOException {
     List<Xattr> found = new ArrayList<>();
     SandFile file =
-        client.openWithBytes(
-            SandstoreClient.location(path),
-            EnumSet.of(OpenFlag.O_RDONLY, OpenFlag.O_AS_OPENED),
-            List.of(xattrs),
-            found);
+        client
+            .opener()
+            .openWithContents(
+                client.metadata(),
+                MetadataClient.location(path),
+                EnumSet.of(OpenFlag.O_RDONLY, OpenFlag.O_AS_OPENED),
+                Optional.empty(),
+                List.of(xattrs),
+                found);
     return new Opened(file, map(found));
   }
 
@@ -104,12 +108,12 @@ public final class WholeFiles {
   public Page list(String path, String after, int limit, String... xattrs) throws IOException {
     ReadDirectory op =
         ReadDirectory.newBuilder()
-            .setLocation(SandstoreClient.location(path))
+            .setLocation(MetadataClient.location(path))
             .setAfter(after)
             .setLimit(limit)
             .addAllXattrs(List.of(xattrs))
             .build();
-    Answer answer = client.ask(Query.newBuilder().setReadDirectory(op));
+    Answer answer = client.metadata().query(Query.newBuilder().setReadDirectory(op));
     List<Described> entries = new ArrayList<>();
     for (DirectoryEntry entry : answer.getEntriesList()) {
       entries.add(
@@ -135,14 +139,16 @@ public final class WholeFiles {
   public FileStat publish(
       String path, byte[] bytes, int mode, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
-    return publish(SandstoreClient.location(path), bytes, mode, xattrs, condition);
+    return publish(MetadataClient.location(path), bytes, mode, xattrs, condition);
   }
 
   FileStat publish(
       Location to, byte[] bytes, int mode, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
     return publish(
-        Publish.newBuilder().setData(ByteString.copyFrom(bytes)).setMode(client.masked(mode)),
+        Publish.newBuilder()
+            .setData(ByteString.copyFrom(bytes))
+            .setMode(client.metadata().applyUmask(mode)),
         to,
         xattrs,
         condition);
@@ -155,7 +161,7 @@ public final class WholeFiles {
   public FileStat publish(
       SandFile file, String path, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
-    return publish(file, SandstoreClient.location(path), xattrs, condition);
+    return publish(file, MetadataClient.location(path), xattrs, condition);
   }
 
   FileStat publish(SandFile file, Location to, Map<String, byte[]> xattrs, Condition condition)
@@ -172,7 +178,8 @@ public final class WholeFiles {
         (name, value) ->
             op.addXattrs(Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(value))));
     expected(condition).ifPresent(op::setExpected);
-    return FileStat.of(client.mutate(Command.newBuilder().setPublish(op)).getAttributes());
+    return FileStat.of(
+        client.metadata().mutate(Command.newBuilder().setPublish(op)).getAttributes());
   }
 
   /**
@@ -181,9 +188,9 @@ public final class WholeFiles {
    * @throws PosixException as of {@link #publish(String, byte[], int, Map, Condition)}
    */
   public void unlink(String path, Condition condition) throws IOException {
-    Unlink.Builder op = Unlink.newBuilder().setLocation(SandstoreClient.location(path));
+    Unlink.Builder op = Unlink.newBuilder().setLocation(MetadataClient.location(path));
     expected(condition).ifPresent(op::setExpected);
-    client.mutate(Command.newBuilder().setUnlink(op));
+    client.metadata().mutate(Command.newBuilder().setUnlink(op));
   }
 
   private static Optional<Expected> expected(Condition condition) {

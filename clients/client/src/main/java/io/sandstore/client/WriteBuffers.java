@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
  * no more, and one that finds no small one left takes a block's. The rest is buffers of a block,
  * handed out in the order in which they were asked for, so that no writer starves. Whoever waits
  * for one holds none: what is on its way gives buffers back, and what idle files hold is sent early
- * ({@link SandstoreClient#shipEarly}).
+ * ({@link BufferReclaimer#reclaimWriteBuffer}).
  *
  * <p>Buffers on loan never exceed the budget; direct memory that is kept for reuse neither.
  * Thread-safe.

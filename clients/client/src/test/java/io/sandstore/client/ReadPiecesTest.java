@@ -57,7 +57,7 @@ class ReadPiecesTest {
 
   private SandFile open(ReadPieces pieces) throws IOException {
     SandFile file = client.open("/file", EnumSet.of(OpenFlag.O_RDONLY), 0);
-    file.readBy(pieces);
+    file.useSmallReadCache(pieces);
     return file;
   }
 
@@ -71,7 +71,7 @@ class ReadPiecesTest {
 
   @Test
   void whoComesBackFindsWhatIsThere() throws Exception {
-    ReadPieces pieces = new ReadPieces(client, 1 << 20);
+    ReadPieces pieces = new ReadPieces(client.context(), 1 << 20);
     try (SandFile file = open(pieces);
         SandFile other = open(pieces)) {
       read(file, 1000, 10);
@@ -88,7 +88,7 @@ class ReadPiecesTest {
 
   @Test
   void whoReadsOnIsReadAheadOfOnlyAfterAWhile() throws Exception {
-    try (SandFile file = open(new ReadPieces(client, 1 << 20))) {
+    try (SandFile file = open(new ReadPieces(client.context(), 1 << 20))) {
       for (int at = 0; at < PIECE; at += 1024) {
         read(file, at, 1024);
       }
@@ -103,7 +103,7 @@ class ReadPiecesTest {
 
   @Test
   void whatWasOverwrittenIsNotShown() throws Exception {
-    try (SandFile file = open(new ReadPieces(client, 1 << 20))) {
+    try (SandFile file = open(new ReadPieces(client.context(), 1 << 20))) {
       read(file, 0, 10);
       read(file, 100, 10);
       cluster.overwrite("/file");
@@ -116,7 +116,7 @@ class ReadPiecesTest {
 
   @Test
   void noMoreIsKeptThanMayBe() throws Exception {
-    ReadPieces pieces = new ReadPieces(client, 2 * PIECE);
+    ReadPieces pieces = new ReadPieces(client.context(), 2 * PIECE);
     try (SandFile file = open(pieces)) {
       for (int at = 0; at < content.length; at += PIECE) {
         read(file, at + 10, 10);

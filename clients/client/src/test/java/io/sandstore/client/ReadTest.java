@@ -95,13 +95,13 @@ class ReadTest {
     try (SandFile first = client.open("/hot", EnumSet.of(OpenFlag.O_RDONLY), 0);
         SandFile second = client.open("/hot", EnumSet.of(OpenFlag.O_RDONLY), 0)) {
       readInOrder(first);
-      assertThat(first.aheadHeld()).isEqualTo(BLOCKS); // all that there is
+      assertThat(first.readAheadHeld()).isEqualTo(BLOCKS); // all that there is
       readInOrder(second);
-      assertThat(second.aheadHeld()).isEqualTo(BLOCKS / 2); // its share
+      assertThat(second.readAheadHeld()).isEqualTo(BLOCKS / 2); // its share
       clock.leap(ReadAhead.IDLE_AFTER);
       readInOrder(second);
-      assertThat(first.aheadHeld()).isZero();
-      assertThat(second.aheadHeld()).isEqualTo(BLOCKS);
+      assertThat(first.readAheadHeld()).isZero();
+      assertThat(second.readAheadHeld()).isEqualTo(BLOCKS);
     }
   }
 

@@ -105,7 +105,7 @@ class WriteBuffersTest {
         SandFile file = client.open("/" + i, CREATE, 0644);
         open.add(file);
         file.write(ByteBuffer.wrap(data));
-        most = Math.max(most, client.buffers().usedBytes());
+        most = Math.max(most, client.context().writeBuffers().usedBytes());
       }
       assertThat(most).isLessThanOrEqualTo(budget);
       for (SandFile file : open) {
@@ -116,7 +116,7 @@ class WriteBuffersTest {
         assertThat(client.stat("/" + i).size()).isEqualTo(data.length + 1000);
       }
       client.close();
-      assertThat(client.buffers().usedBytes()).isZero();
+      assertThat(client.context().writeBuffers().usedBytes()).isZero();
     }
   }
 
@@ -167,7 +167,7 @@ class WriteBuffersTest {
       for (int i = 0; i < 10; i++) {
         assertThat(client.stat("/idle" + i).size()).isEqualTo(10_000);
       }
-      assertThat(client.buffers().usedBytes()).isZero();
+      assertThat(client.context().writeBuffers().usedBytes()).isZero();
     }
   }
 }

@@ -77,7 +77,11 @@ class PlantedBugsTest {
     SECOND_CLUSTER_FOUNDED(
         edit("node", "node/Founding", "    return lost.isEmpty();", "    return true;")),
     SLOW_WRITER_FORGOTTEN(
-        edit("client", "client/SandstoreClient", "if (file.hasShipped()) {", "if (closed.get()) {"),
+        edit(
+            "client",
+            "client/OpenFileKeeper",
+            "if (file.hasPendingBlocks()) {",
+            "if (context.isClosed()) {"),
         edit(
             "node",
             "node/Housekeeping",
@@ -123,21 +127,17 @@ class PlantedBugsTest {
             "await(reached, deadline);")),
     A_LOST_LOCK_IS_NOT_NOTICED(
         Guests.LOCKING,
+        edit("client", "client/SandFile", "    locks.check();\n", ""),
         edit(
             "client",
             "client/SandFile",
-            "    locks.check();\n  }\n\n  public boolean isOpen",
-            "  }\n\n  public boolean isOpen"),
+            "return metadata.mutate(command, locks.session(), context.deadline());",
+            "return metadata.mutate(command, Session.ANY, context.deadline());"),
         edit(
             "client",
-            "client/SandFile",
-            "return client.mutate(command, locks.session(), client.deadline());",
-            "return client.mutate(command, Session.ANY, client.deadline());"),
-        edit(
-            "client",
-            "client/SandFile",
-            "client.mutate(command, locks.session(), noted, bytes, client.deadline())",
-            "client.mutate(command, Session.ANY, noted, bytes, client.deadline())")),
+            "client/HandleWriter",
+            "command, locks.session(), handoverRecord, bytes,",
+            "command, Session.ANY, handoverRecord, bytes,")),
     LOCKS_OUTLIVE_THEIR_SESSION(
         Guests.LOCKING,
         edit(

@@ -367,8 +367,8 @@ class PlantedInTestsTest {
         "sim.OpenFilesTest#nineThousandUnlinkedFilesStayWhileTheyAreOpenAndGoOnceTheyAreNot",
         edit(
             "client",
-            "client/SandstoreClient",
-            "from < inodes.size() && !closed.get();",
+            "client/OpenFileKeeper",
+            "from < inodes.size() && !context.isClosed();",
             "from == 0;")),
     A_NEGATIVE_OFFSET_IS_TAKEN(
         "namespace.CommandCheckTest#aNegativeInlineOffsetIsRefusedAndLeaksNoBlock",
@@ -384,12 +384,16 @@ class PlantedInTestsTest {
         "client.ReadTest#aReadEndsBehindWhatItCopiedWhenTheRestIsGone",
         edit(
             "client",
-            "client/SandFile",
+            "client/HandleReader",
             "int copied = into.position() - mark;",
             "int copied = into.position(mark).position() - mark;")),
     AN_APPENDED_RECORD_IS_TORN(
         "client.AppendTest",
-        edit("client", "client/SandFile", "ship(!append || !from.hasRemaining());", "ship(true);")),
+        edit(
+            "client",
+            "client/HandleWriter",
+            "uploadBuffer(!append || !from.hasRemaining());",
+            "uploadBuffer(true);")),
     A_GREETING_HAS_NO_DEADLINE(
         "rpc.ConnectionsTest#whoDoesNotSayWhoItIsIsSentAway",
         edit(

@@ -1,0 +1,75 @@
+package io.sandstore.client;
+
+import static io.sandstore.client.ClientContext.interrupted;
+
+import io.sandstore.host.Frame;
+import io.sandstore.rpc.RpcClient;
+import io.sandstore.wire.BeginAnew;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Ping;
+import io.sandstore.wire.StatusRequest;
+import io.sandstore.wire.StepAside;
+import java.io.IOException;
+import java.time.Duration;
+
+/** Sends administrative requests to individual nodes. Thread-safe. */
+final class AdminClient {
+
+  /** How long {@link #status} waits for one node before it tries the next. */
+  private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(3);
+
+  private final ClientContext context;
+  private final ClusterClient cluster;
+
+  AdminClient(ClientContext context) {
+    this.context = context;
+    this.cluster = context.clusterClient();
+  }
+
+  void ping() throws IOException {
+    try {
+      cluster.call(Header.newBuilder().setPing(Ping.getDefaultInstance()), context.deadline());
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  ClusterStatus status() throws IOException {
+    ClusterStatus.Builder unresponsive = ClusterStatus.newBuilder();
+    for (RpcClient peer : cluster.peers()) {
+      Header.Builder request =
+          Header.newBuilder().setStatusRequest(StatusRequest.newBuilder().setAll(true));
+      try (RpcClient operator = cluster.operator(peer.address());
+          Frame response = operator.call(request, context.clock().deadline(STATUS_TIMEOUT))) {
+        return response.header().getClusterStatus();
+      } catch (InterruptedException e) {
+        throw interrupted(e);
+      } catch (IOException e) {
+        unresponsive.addNodesBuilder().setName("?").setAddress(peer.address());
+      }
+    }
+    return unresponsive.build();
+  }
+
+  /** Returns whether the client was given or has learned this node address. */
+  boolean isKnownAddress(String address) {
+    return cluster.peers().stream().anyMatch(peer -> peer.address().equals(address));
+  }
+
+  void stepAside(String address, String toName) throws IOException {
+    call(address, Header.newBuilder().setStepAside(StepAside.newBuilder().setTo(toName)));
+  }
+
+  void bootstrapAgain(String address) throws IOException {
+    call(address, Header.newBuilder().setBeginAnew(BeginAnew.getDefaultInstance()));
+  }
+
+  private void call(String address, Header.Builder request) throws IOException {
+    try (RpcClient operator = cluster.operator(address)) {
+      operator.call(request, context.deadline()).close();
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+}

@@ -1,0 +1,23 @@
+package io.sandstore.client;
+
+/**
+ * Takes buffers back from other open files when one file runs short. Neither method waits for
+ * another file's lock, so the caller may hold its own.
+ */
+interface BufferReclaimer {
+
+  /**
+   * Starts the upload of the fullest block buffer that an idle file holds, if there is one.
+   *
+   * @param handleId the {@link SandFile#id} of the file that waits for a buffer
+   */
+  void reclaimWriteBuffer(long handleId);
+
+  /**
+   * Tries to acquire one of the {@link ClientContext#readAheadPermits}. If none is free, other
+   * readers release what exceeds their fair share, and idle readers release everything.
+   *
+   * @param handleId the {@link SandFile#id} of the file that reads
+   */
+  boolean tryAcquireReadAhead(long handleId);
+}

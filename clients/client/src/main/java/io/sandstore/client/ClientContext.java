@@ -1,0 +1,118 @@
+package io.sandstore.client;
+
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Host;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The connections, session, cache and buffer budgets of one client. All identities of the client
+ * ({@link SandstoreClient#as}) and all its open files share one instance. Thread-safe.
+ */
+final class ClientContext {
+
+  private final Host host;
+  private final ClientConfig config;
+  private final ClusterClient clusterClient;
+  private final Session session;
+  private final WriteBuffers writeBuffers;
+  private final Semaphore readAheadPermits;
+  private final KeptFiles metadataCache;
+  private volatile boolean closed;
+
+  /**
+   * @param handover records the session for a successor process; null if there will be none
+   */
+  ClientContext(Host host, ClientConfig config, @Nullable Handover handover) {
+    this.host = host;
+    this.config = config;
+    this.clusterClient = new ClusterClient(host, config);
+    this.session = new Session(host, clusterClient, handover);
+    this.writeBuffers = new WriteBuffers(config.writeBufferBytes(), config.blockBytes());
+    this.readAheadPermits = new Semaphore(readAheadLimit());
+    this.metadataCache = new KeptFiles(host, clusterClient);
+  }
+
+  Host host() {
+    return host;
+  }
+
+  Clock clock() {
+    return host.clock();
+  }
+
+  ClientConfig config() {
+    return config;
+  }
+
+  ClusterClient clusterClient() {
+    return clusterClient;
+  }
+
+  Session session() {
+    return session;
+  }
+
+  WriteBuffers writeBuffers() {
+    return writeBuffers;
+  }
+
+  KeptFiles metadataCache() {
+    return metadataCache;
+  }
+
+  /** One permit for each receive buffer that holds data which no reader has consumed yet. */
+  Semaphore readAheadPermits() {
+    return readAheadPermits;
+  }
+
+  /** The total number of read-ahead permits. Half of the receive buffers stay free for replies. */
+  int readAheadLimit() {
+    return host.buffers().size() / 2;
+  }
+
+  /** Returns the deadline of a request that starts now. */
+  Deadline deadline() {
+    return clock().deadline(config.timeout());
+  }
+
+  /** Returns the session ID, and opens the session first if there is none. */
+  long openSession(Deadline deadline) throws IOException {
+    try {
+      return session.open(deadline);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  boolean isClosed() {
+    return closed;
+  }
+
+  /** Stops background tasks. Requests work until {@link #disconnect}, so files can still flush. */
+  void markClosed() {
+    closed = true;
+  }
+
+  /** Returns all leases, closes the session and closes the connections. */
+  void disconnect() {
+    try {
+      metadataCache.close();
+      session.close();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    clusterClient.close();
+  }
+
+  /** Restores the thread's interrupt status and returns the exception for the caller to throw. */
+  static InterruptedIOException interrupted(InterruptedException e) {
+    Thread.currentThread().interrupt();
+    InterruptedIOException wrapped = new InterruptedIOException("interrupted");
+    wrapped.initCause(e);
+    return wrapped;
+  }
+}

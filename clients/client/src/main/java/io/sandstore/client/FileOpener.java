@@ -1,0 +1,241 @@
+package io.sandstore.client;
+
+import io.sandstore.host.Frame;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Create;
+import io.sandstore.wire.CreateUnnamed;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Lookup;
+import io.sandstore.wire.SetAttributes;
+import io.sandstore.wire.Xattr;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicReference;
+
+/**
+ * Implements open(2): validates the flags, finds or creates the file with one request and adds it
+ * to the open-file table. Each method acts for the identity of the {@link MetadataClient} that it
+ * is given. Thread-safe.
+ */
+final class FileOpener {
+
+  private final OpenFileTable openFiles;
+
+  FileOpener(OpenFileTable openFiles) {
+    this.openFiles = openFiles;
+  }
+
+  SandFile open(MetadataClient metadata, Location location, Set<OpenFlag> flags, int mode)
+      throws IOException {
+    String name = location.getPath();
+    checkFlags(name, flags);
+    if (flags.contains(OpenFlag.O_AS_OPENED)) {
+      return openWithContents(
+          metadata, location, flags, Optional.empty(), List.of(), new ArrayList<>());
+    }
+    if (flags.contains(OpenFlag.O_RDONLY) && !flags.contains(OpenFlag.O_CREAT)) {
+      Optional<KeptFiles.Asked> lease = metadata.context().metadataCache().askAtOnce();
+      if (lease.isPresent()) {
+        return openWithContents(metadata, location, flags, lease, List.of(), new ArrayList<>());
+      }
+    }
+    return openFiles.open(
+        metadata,
+        name,
+        flags,
+        () -> checkType(name, flags, lookupOrCreate(metadata, location, flags, mode)));
+  }
+
+  SandFile open(MetadataClient metadata, long inode, Set<OpenFlag> flags) throws IOException {
+    String name = "inode " + inode;
+    checkFlags(name, flags);
+    if (flags.contains(OpenFlag.O_CREAT) || flags.contains(OpenFlag.O_NOFOLLOW)) {
+      throw invalidFlags(name, flags, "O_CREAT and O_NOFOLLOW require a path");
+    }
+    return openFiles.open(
+        metadata,
+        name,
+        flags,
+        () -> {
+          FileStat stat =
+              metadata.lookup(Lookup.newBuilder().setInode(inode).setMask(accessMask(flags)));
+          if (flags.contains(OpenFlag.O_TRUNC)) {
+            stat =
+                metadata.setattr(
+                    SetAttributes.newBuilder().setInode(inode).setSize(0), AttributeChange.NONE);
+          }
+          return checkType(name, flags, stat);
+        });
+  }
+
+  SandFile createUnnamed(MetadataClient metadata, Location directory, int mode) throws IOException {
+    CreateUnnamed.Builder op =
+        CreateUnnamed.newBuilder().setDirectory(directory).setMode(metadata.applyUmask(mode));
+    return openFiles.open(
+        metadata,
+        "an unnamed file",
+        EnumSet.of(OpenFlag.O_RDWR),
+        () -> metadata.create(Command.newBuilder().setCreateUnnamed(op)));
+  }
+
+  /**
+   * Opens a file for reading. The contents of a small file arrive in the same response.
+   *
+   * @param lease if present, those contents are valid while the lease is; if empty, they are valid
+   *     until the file is closed
+   * @param xattrNames the extended attributes to fetch as well
+   * @param xattrs receives those of them that the file has
+   */
+  SandFile openWithContents(
+      MetadataClient metadata,
+      Location location,
+      Set<OpenFlag> flags,
+      Optional<KeptFiles.Asked> lease,
+      List<String> xattrNames,
+      List<Xattr> xattrs)
+      throws IOException {
+    AtomicReference<AsOpened> contents = new AtomicReference<>();
+    AtomicReference<KeptFiles.Kept> cacheEntry = new AtomicReference<>();
+    boolean noFollow = flags.contains(OpenFlag.O_NOFOLLOW);
+    String name = location.getPath();
+    try {
+      SandFile file =
+          openFiles.open(
+              metadata,
+              name,
+              flags,
+              () -> {
+                Frame response = metadata.lookupWithContents(location, noFollow, xattrNames, lease);
+                Answer found = response.header().getAnswer();
+                xattrs.addAll(found.getXattrsList());
+                lease.flatMap(request -> metadata.cache(request, found)).ifPresent(cacheEntry::set);
+                if (hasAllContents(response) && (lease.isEmpty() || cacheEntry.get() != null)) {
+                  contents.set(AsOpened.of(response, metadata.context().readAheadPermits()));
+                } else {
+                  response.close();
+                }
+                return checkType(name, flags, FileStat.of(found.getAttributes()));
+              });
+      file.useContents(contents.get(), cacheEntry.get());
+      return file;
+    } catch (IOException e) {
+      Optional.ofNullable(contents.get()).ifPresent(AsOpened::close);
+      throw e;
+    }
+  }
+
+  /** Reads a whole file. A small file takes one request and no handle. */
+  byte[] readAll(MetadataClient metadata, Location location) throws IOException {
+    Set<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDONLY);
+    try (Frame response =
+        metadata.lookupWithContents(location, false, List.of(), Optional.empty())) {
+      checkType(
+          location.getPath(), flags, FileStat.of(response.header().getAnswer().getAttributes()));
+      if (hasAllContents(response)) {
+        byte[] bytes = new byte[response.payload().remaining()];
+        response.payload().get(bytes);
+        return bytes;
+      }
+    }
+    try (SandFile file = open(metadata, location, flags, 0)) {
+      return file.readAll();
+    }
+  }
+
+  private static boolean hasAllContents(Frame response) {
+    Answer answer = response.header().getAnswer();
+    return answer.getWhole() && response.payload().remaining() == answer.getAttributes().getSize();
+  }
+
+  private static FileStat lookupOrCreate(
+      MetadataClient metadata, Location location, Set<OpenFlag> flags, int mode)
+      throws IOException {
+    boolean create = flags.contains(OpenFlag.O_CREAT);
+    boolean noFollow = flags.contains(OpenFlag.O_NOFOLLOW);
+    if (create || flags.contains(OpenFlag.O_TRUNC)) {
+      Create.Builder op =
+          Create.newBuilder()
+              .setLocation(location)
+              .setMode(metadata.applyUmask(mode))
+              .setMask(accessMask(flags))
+              .setExclusive(create && flags.contains(OpenFlag.O_EXCL))
+              .setTruncate(flags.contains(OpenFlag.O_TRUNC))
+              .setNoCreate(!create)
+              .setNoFollow(noFollow);
+      return metadata.create(Command.newBuilder().setCreate(op));
+    }
+    return metadata.lookup(
+        Lookup.newBuilder().setLocation(location).setNoFollow(noFollow).setMask(accessMask(flags)));
+  }
+
+  /** Returns the permissions that the caller needs for these flags. */
+  private static int accessMask(Set<OpenFlag> flags) {
+    if (flags.contains(OpenFlag.O_RDONLY)) {
+      return SandstoreClient.READ;
+    }
+    return flags.contains(OpenFlag.O_WRONLY)
+        ? SandstoreClient.WRITE
+        : SandstoreClient.READ | SandstoreClient.WRITE;
+  }
+
+  private static void checkFlags(String name, Set<OpenFlag> flags) throws PosixException {
+    long accessModes = flags.stream().filter(f -> f.compareTo(OpenFlag.O_RDWR) <= 0).count();
+    if (accessModes != 1) {
+      throw invalidFlags(name, flags, "use exactly one of O_RDONLY, O_WRONLY and O_RDWR");
+    }
+    if (flags.contains(OpenFlag.O_RDONLY) && flags.contains(OpenFlag.O_TRUNC)) {
+      throw invalidFlags(name, flags, "O_TRUNC requires O_WRONLY or O_RDWR");
+    }
+    if (flags.contains(OpenFlag.O_AS_OPENED)
+        && (!flags.contains(OpenFlag.O_RDONLY) || flags.contains(OpenFlag.O_CREAT))) {
+      throw invalidFlags(name, flags, "O_AS_OPENED requires O_RDONLY without O_CREAT");
+    }
+    if (flags.contains(OpenFlag.O_DIRECTORY) && flags.contains(OpenFlag.O_CREAT)) {
+      throw invalidFlags(name, flags, "O_CREAT cannot create a directory; use mkdir");
+    }
+  }
+
+  private static PosixException invalidFlags(String name, Set<OpenFlag> flags, String rule) {
+    return new PosixException(
+        Errno.EINVAL, "cannot open " + name + " with flags " + new TreeSet<>(flags) + ": " + rule);
+  }
+
+  /** Returns {@code stat} if a file of its type can be opened with these flags. */
+  private static FileStat checkType(String name, Set<OpenFlag> flags, FileStat stat)
+      throws PosixException {
+    boolean directory = flags.contains(OpenFlag.O_DIRECTORY);
+    if (stat.isSymlink() && !directory) {
+      throw new PosixException(Errno.ELOOP, "cannot open file: " + name + " is a symbolic link");
+    }
+    if (directory && !stat.isDirectory()) {
+      throw new PosixException(
+          Errno.ENOTDIR,
+          "cannot open directory: "
+              + name
+              + " is not a directory (its type is "
+              + stat.type()
+              + ")");
+    }
+    if (stat.isDirectory() && !(directory && flags.contains(OpenFlag.O_RDONLY))) {
+      throw new PosixException(Errno.EISDIR, "cannot open file: " + name + " is a directory");
+    }
+    if (!stat.isDirectory() && !stat.isFile()) {
+      throw new PosixException(
+          Errno.ENXIO,
+          "cannot open file: "
+              + name
+              + " is a "
+              + stat.type()
+              + ", not a regular file or directory");
+    }
+    return stat;
+  }
+}

@@ -1,0 +1,515 @@
+package io.sandstore.client;
+
+import static io.sandstore.client.ClientContext.interrupted;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.host.ChunkSums;
+import io.sandstore.host.Deadline;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Write;
+import io.sandstore.wire.WriteBlock;
+import io.sandstore.wire.WriteBlockReply;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Iterator;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The write buffer of one open file. Collects writes in a buffer of up to one block, uploads full
+ * buffers concurrently and commits the uploaded blocks to the file in write order. Once data is
+ * lost, every later write and flush fails.
+ *
+ * <p>A record is a run of blocks that one command commits, so that it becomes visible atomically.
+ * With O_APPEND each write is a record; otherwise each block is.
+ *
+ * <p>The caller must hold the file's lock, except where a method states otherwise.
+ */
+final class HandleWriter {
+
+  private static final int EXTENTS_PER_COMMAND = 500;
+
+  /** The extents of a record must fit in one command, which is limited to 256 KiB. */
+  private static final int RECORD_BLOCKS_MAX = 4096;
+
+  /** How often a writer that waits for a buffer checks for files that have become idle. */
+  private static final Duration RECLAIM_INTERVAL = Duration.ofMillis(50);
+
+  private static final long NO_POSITION = -1;
+
+  /**
+   * A block that is being uploaded, or is uploaded but not committed.
+   *
+   * @param endsRecord whether it can be committed without the blocks that follow it
+   */
+  private record PendingBlock(
+      long offset,
+      int length,
+      boolean endsRecord,
+      long sentNanos,
+      CompletableFuture<WriteBlockReply> reply) {}
+
+  private final ClientContext context;
+  private final MetadataClient metadata;
+  private final BufferReclaimer reclaimer;
+  private final HandleLocks locks;
+  private final LayoutSource layouts;
+  private final long handleId;
+  private final long inode;
+  private final boolean append;
+  private final Handover.@Nullable Open handoverRecord;
+
+  /** Written under the file's lock. Other threads read it to find idle buffers. */
+  private volatile @Nullable ByteBuffer buffer;
+
+  /** The file offset of the buffer's first byte. */
+  private long bufferStart;
+
+  private final ArrayDeque<PendingBlock> pendingBlocks = new ArrayDeque<>();
+  private volatile boolean hasPendingBlocks;
+
+  /** IDs of the uploaded blocks that no command references yet. The cluster must retain them. */
+  private final NavigableSet<Long> uncommittedBlocks = new ConcurrentSkipListSet<>();
+
+  /** The number of blocks sent since the last record ended. */
+  private int recordBlocks;
+
+  private volatile @Nullable IOException failure;
+  private boolean uninterruptible;
+
+  // With O_APPEND only the commit reveals the file offset of a write. These count the bytes that
+  // were accepted, accepted up to the last write that moves the position, and committed.
+  private long acceptedBytes;
+  private long acceptedBytesAtPosition;
+  private long committedBytes;
+
+  /** The handle position that a commit revealed and the file has not taken yet. */
+  private long appendPosition = NO_POSITION;
+
+  /**
+   * @param locks commits fail if the session that holds these locks has expired
+   * @param layouts is notified of each commit
+   * @param handoverRecord tracks unflushed bytes for a successor process; null if there is none
+   */
+  HandleWriter(
+      MetadataClient metadata,
+      BufferReclaimer reclaimer,
+      HandleLocks locks,
+      LayoutSource layouts,
+      long handleId,
+      long inode,
+      boolean append,
+      Handover.@Nullable Open handoverRecord) {
+    this.context = metadata.context();
+    this.metadata = metadata;
+    this.reclaimer = reclaimer;
+    this.locks = locks;
+    this.layouts = layouts;
+    this.handleId = handleId;
+    this.inode = inode;
+    this.append = append;
+    this.handoverRecord = handoverRecord;
+  }
+
+  /** Defers interrupts until each wait has ended. Call this before the first write. */
+  void deferInterrupts() {
+    uninterruptible = true;
+  }
+
+  private <T> T runBlocking(Uninterrupted.Action<T> action) throws IOException {
+    return uninterruptible ? Uninterrupted.run(context.host(), action) : action.run();
+  }
+
+  // --- Buffering ---
+
+  /** Accepts all remaining bytes of {@code from} and returns their number. */
+  int write(ByteBuffer from, long offset) throws IOException {
+    checkNotFailed("write");
+    if (offset < 0) {
+      throw new PosixException(
+          Errno.EINVAL,
+          "cannot write inode " + inode + ": the offset is " + offset + ", but must be at least 0");
+    }
+    int count = from.remaining();
+    if (!context.session().numbers().writes(handoverRecord, count)) {
+      from.position(from.limit()); // The predecessor process has committed this write.
+      return count;
+    }
+    if (append && buffer != null && buffer.position() + count > context.config().blockBytes()) {
+      uploadBuffer(true); // A record either fits in the current block or starts a new one.
+    }
+    while (from.hasRemaining()) {
+      long at = offset + count - from.remaining();
+      if (buffer != null && !append && at != bufferStart + buffer.position()) {
+        uploadBuffer(true);
+      }
+      ByteBuffer target = bufferWithSpace(at, from.remaining());
+      int part = Math.min(from.remaining(), target.remaining());
+      target.put(from.slice(from.position(), part));
+      from.position(from.position() + part);
+      if (target.position() == context.config().blockBytes()) {
+        uploadBuffer(!append || !from.hasRemaining());
+      }
+    }
+    acceptedBytes += count;
+    if (handoverRecord != null) {
+      handoverRecord.take(count);
+    }
+    return count;
+  }
+
+  /** Records that, with O_APPEND, the handle position follows the bytes accepted so far. */
+  void markAppendPosition() {
+    acceptedBytesAtPosition = acceptedBytes;
+  }
+
+  /** Returns the position that appends reached since the last call, or else {@code current}. */
+  long takeAppendPosition(long current) {
+    long position = appendPosition == NO_POSITION ? current : appendPosition;
+    appendPosition = NO_POSITION;
+    return position;
+  }
+
+  /** Returns the buffer with at least one free byte. Prefers a small buffer to a block buffer. */
+  private ByteBuffer bufferWithSpace(long at, int wanted) throws IOException {
+    ByteBuffer current = buffer;
+    if (current != null && current.hasRemaining()) {
+      return current;
+    }
+    if (current == null) {
+      bufferStart = at;
+    }
+    long needed = (current == null ? 0L : current.capacity()) + wanted;
+    ByteBuffer next = context.writeBuffers().small(needed).orElse(null);
+    next = next == null ? runBlocking(this::awaitBlockBuffer) : next;
+    if (current != null) {
+      next.put(current.flip());
+      context.writeBuffers().release(current);
+    }
+    buffer = next;
+    return next;
+  }
+
+  /** Waits for a block buffer, and meanwhile makes idle files upload theirs. */
+  private ByteBuffer awaitBlockBuffer() throws IOException {
+    CompletableFuture<ByteBuffer> ticket = context.writeBuffers().block();
+    long since = context.clock().nanos();
+    Duration timeout = context.config().timeout();
+    Deadline deadline = context.deadline();
+    try {
+      while (!ticket.isDone() && !deadline.passed()) {
+        reclaimer.reclaimWriteBuffer(handleId);
+        try {
+          context.clock().await(ticket, deadline.leftAtMost(RECLAIM_INTERVAL));
+        } catch (TimeoutException e) {
+          deadline = context.clusterClient().uploads().withoutProgress(since, timeout);
+        }
+      }
+      if (ticket.isDone()) {
+        return ticket.get();
+      }
+    } catch (InterruptedException e) {
+      context.writeBuffers().cancel(ticket);
+      throw interrupted(e);
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e); // A ticket never completes exceptionally.
+    }
+    context.writeBuffers().cancel(ticket);
+    PosixException timedOut =
+        new PosixException(
+            Errno.ETIMEDOUT,
+            "cannot write inode "
+                + inode
+                + ": all write buffers are in use and uploads made no progress for "
+                + timeout.toMillis()
+                + " ms");
+    fail(timedOut);
+    throw timedOut;
+  }
+
+  /**
+   * Returns the buffered bytes, at least 1, if this file holds a block buffer, or else 0. Needs no
+   * lock, but the result may then be stale.
+   */
+  int blockBufferBytes() {
+    ByteBuffer current = buffer;
+    if (current == null || current.capacity() < context.config().blockBytes()) {
+      return 0;
+    }
+    return Math.max(1, current.position());
+  }
+
+  // --- Uploading ---
+
+  /** Starts to upload a partly filled block buffer, to free it. Returns whether there was one. */
+  boolean uploadEarly() {
+    if (blockBufferBytes() == 0) {
+      return false;
+    }
+    startUpload(true);
+    return true;
+  }
+
+  /** Starts to upload the buffer. If too many blocks are in flight, commits the oldest. */
+  private void uploadBuffer(boolean endsRecord) throws IOException {
+    startUpload(endsRecord);
+    int limit = context.config().blocksInFlight();
+    if (pendingBlocks.size() >= limit) {
+      commitBlocks(pendingBlocks.size() - limit + 1);
+    }
+  }
+
+  private void startUpload(boolean endsRecord) {
+    ByteBuffer data = buffer;
+    if (data == null) {
+      return;
+    }
+    buffer = null;
+    data.flip();
+    recordBlocks++;
+    boolean ends = endsRecord || recordBlocks == RECORD_BLOCKS_MAX;
+    recordBlocks = ends ? 0 : recordBlocks;
+    CompletableFuture<WriteBlockReply> reply = new CompletableFuture<>();
+    hasPendingBlocks = true;
+    pendingBlocks.addLast(
+        new PendingBlock(bufferStart, data.remaining(), ends, context.clock().nanos(), reply));
+    Deadline deadline = context.deadline();
+    context.host().threads().start("block", () -> upload(data, reply, deadline));
+  }
+
+  /** Runs on its own thread, without the file's lock. */
+  private void upload(
+      ByteBuffer data, CompletableFuture<WriteBlockReply> reply, Deadline deadline) {
+    try {
+      // Every replica stores these checksums with the block and returns them to readers.
+      ChunkSums checksums = ChunkSums.of(data, context.host().telemetry());
+      Header.Builder request =
+          Header.newBuilder()
+              .setWriteBlock(WriteBlock.getDefaultInstance())
+              .setChunkBytes(checksums.chunkBytes())
+              .addAllChunkCrcs(checksums.crcs());
+      WriteBlockReply stored =
+          context.clusterClient().send(request, data, deadline).getWriteBlockReply();
+      uncommittedBlocks.add(stored.getBlock());
+      reply.complete(stored);
+    } catch (IOException | RuntimeException | Error e) {
+      reply.completeExceptionally(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      reply.completeExceptionally(e);
+    } finally {
+      context.writeBuffers().release(data);
+    }
+  }
+
+  private WriteBlockReply awaitUpload(CompletableFuture<WriteBlockReply> reply) throws IOException {
+    Duration timeout = context.config().timeout().multipliedBy(2);
+    try {
+      return context.clusterClient().uploads().await(reply, timeout);
+    } catch (ExecutionException e) {
+      if (e.getCause() instanceof PosixException rejected) {
+        throw PosixException.of(rejected.fault());
+      }
+      throw new IOException("cannot upload a block of inode " + inode + ": " + e.getCause(), e);
+    } catch (TimeoutException e) {
+      throw new PosixException(
+          Errno.ETIMEDOUT,
+          "cannot upload a block of inode "
+              + inode
+              + ": timed out after "
+              + timeout.toMillis()
+              + " ms");
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  // --- Committing ---
+
+  /** Makes all accepted bytes durable and visible. */
+  void flush() throws IOException {
+    checkNotFailed("flush");
+    ByteBuffer rest = buffer;
+    if (rest != null
+        && pendingBlocks.isEmpty()
+        && rest.position() <= context.config().inlineBytes()) {
+      buffer = null;
+      ByteString data = ByteString.copyFrom(rest.flip());
+      context.writeBuffers().release(rest);
+      commit(newWrite().setInlineOffset(append ? 0 : bufferStart).setInlineData(data), data.size());
+    } else {
+      uploadBuffer(true);
+      commitBlocks(pendingBlocks.size());
+    }
+  }
+
+  /** Flushes if there is unflushed data. Unlike {@link #flush}, it ignores an earlier failure. */
+  void flushIfDirty() throws IOException {
+    if (isDirty()) {
+      flush();
+    }
+  }
+
+  private boolean isDirty() {
+    return buffer != null || !pendingBlocks.isEmpty();
+  }
+
+  /** Commits the finished uploads that started before a time. Waits for no upload. */
+  void commitBlocksSentBefore(long nanos) throws IOException {
+    int count = 0;
+    for (PendingBlock block : pendingBlocks) {
+      if (!block.reply.isDone() || block.sentNanos - nanos > 0) {
+        break;
+      }
+      count++;
+    }
+    commitBlocks(count);
+  }
+
+  /** Waits for the {@code count} oldest uploads and commits the complete records among them. */
+  private void commitBlocks(int count) throws IOException {
+    List<PendingBlock> oldest = pendingBlocks.stream().limit(count).toList();
+    int complete = 0;
+    for (int i = 0; i < oldest.size(); i++) {
+      try {
+        CompletableFuture<WriteBlockReply> reply = oldest.get(i).reply;
+        runBlocking(() -> awaitUpload(reply));
+      } catch (IOException e) {
+        fail(e);
+        throw e;
+      }
+      complete = oldest.get(i).endsRecord ? i + 1 : complete;
+    }
+    Write.Builder write = newWrite();
+    long bytes = 0;
+    for (PendingBlock block : oldest.subList(0, complete)) {
+      pendingBlocks.removeFirst();
+      WriteBlockReply stored = block.reply.resultNow();
+      write.addExtents(
+          NewExtent.newBuilder()
+              .setOffset(append ? bytes : block.offset)
+              .setLength(block.length)
+              .setBlock(stored.getBlock())
+              .setCapability(stored.getCapability())
+              .setWhere(stored.getWhere()));
+      bytes += block.length;
+      if (block.endsRecord && write.getExtentsCount() >= EXTENTS_PER_COMMAND) {
+        commit(write, bytes);
+        write = newWrite();
+        bytes = 0;
+      }
+    }
+    if (write.getExtentsCount() > 0) {
+      commit(write, bytes);
+    }
+    hasPendingBlocks = !pendingBlocks.isEmpty();
+  }
+
+  private Write.Builder newWrite() {
+    return Write.newBuilder().setInode(inode).setAppend(append);
+  }
+
+  private void commit(Write.Builder write, long bytes) throws IOException {
+    layouts.recordLocalChange();
+    try {
+      Command.Builder command = Command.newBuilder().setWrite(write);
+      Outcome outcome =
+          runBlocking(
+              () ->
+                  metadata.mutate(
+                      command, locks.session(), handoverRecord, bytes, context.deadline()));
+      if (append && acceptedBytesAtPosition > committedBytes) {
+        appendPosition =
+            outcome.getValue() + Math.min(bytes, acceptedBytesAtPosition - committedBytes);
+      }
+      committedBytes += bytes;
+    } catch (IOException e) {
+      fail(e);
+      throw e;
+    } finally {
+      write.getExtentsList().forEach(extent -> uncommittedBlocks.remove(extent.getBlock()));
+    }
+  }
+
+  /** Returns whether a block is being uploaded or awaits its commit. Needs no lock. */
+  boolean hasPendingBlocks() {
+    return hasPendingBlocks;
+  }
+
+  /** Returns the lowest block ID that a commit may still reference. Needs no lock. */
+  OptionalLong lowestUncommittedBlock() {
+    Iterator<Long> ids = uncommittedBlocks.iterator();
+    return failure == null && ids.hasNext() ? OptionalLong.of(ids.next()) : OptionalLong.empty();
+  }
+
+  // --- Failure and close ---
+
+  /** Returns whether accepted data was lost. Needs no lock. */
+  boolean hasFailed() {
+    return failure != null;
+  }
+
+  /** Discards unflushed data. If there was any, later writes and flushes report the cause. */
+  void abandon(IOException cause) {
+    if (isDirty()) {
+      fail(cause);
+    }
+  }
+
+  /** Flushes, or reports an earlier failure, and releases the buffer in either case. */
+  void close() throws IOException {
+    try {
+      if (hasFailed() || isDirty()) {
+        flush();
+      }
+    } finally {
+      releaseBuffer();
+    }
+  }
+
+  private void fail(IOException cause) {
+    failure = cause;
+    pendingBlocks.clear();
+    recordBlocks = 0;
+    hasPendingBlocks = false;
+    releaseBuffer();
+  }
+
+  private void releaseBuffer() {
+    ByteBuffer current = buffer;
+    buffer = null;
+    if (current != null) {
+      context.writeBuffers().release(current);
+    }
+  }
+
+  private void checkNotFailed(String operation) throws PosixException {
+    IOException earlier = failure;
+    if (earlier != null) {
+      PosixException error =
+          new PosixException(
+              Errno.EIO,
+              "cannot "
+                  + operation
+                  + " inode "
+                  + inode
+                  + ": earlier data was not written: "
+                  + earlier.getMessage());
+      error.initCause(earlier);
+      throw error;
+    }
+  }
+}

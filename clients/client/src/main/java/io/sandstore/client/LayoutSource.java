@@ -1,0 +1,122 @@
+package io.sandstore.client;
+
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Extent;
+import io.sandstore.wire.Layout;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * Provides the current layout (size and extents) of one open file. Every call queries the cluster
+ * unless the layout is cached under a lease, so that a read never misses another client's
+ * acknowledged write. The caller must hold the file's lock.
+ */
+final class LayoutSource {
+
+  /** Request a layout lease after this many layout queries less than {@link #QUERY_GAP} apart. */
+  private static final int QUERIES_BEFORE_LEASE = 8;
+
+  private static final Duration QUERY_GAP = Duration.ofMillis(50);
+
+  private final MetadataClient metadata;
+  private final long inode;
+
+  /** Whether the full layout proved uncacheable, so that only ranges are queried. */
+  private boolean uncacheable;
+
+  private int recentQueries;
+  private long lastQueryNanos;
+
+  LayoutSource(MetadataClient metadata, long inode) {
+    this.metadata = metadata;
+    this.inode = inode;
+  }
+
+  /** Returns a layout that covers the range, or its start if the response has {@code more} set. */
+  Answer get(long offset, long length) throws IOException {
+    Optional<Answer> full = metadata.context().metadataCache().find(inode);
+    if (full.isEmpty() && !uncacheable) {
+      full = metadata.leaseLayout(inode, countQuery());
+      uncacheable = full.isPresent() && !KeptFiles.mayBeKept(full.get());
+    }
+    if (full.isPresent() && !full.get().getMore()) {
+      return full.get();
+    }
+    return metadata.query(
+        Query.newBuilder()
+            .setLayout(Layout.newBuilder().setInode(inode).setOffset(offset).setLength(length)));
+  }
+
+  /** Counts a query and returns whether queries are frequent enough to justify a lease. */
+  private boolean countQuery() {
+    long now = metadata.context().clock().nanos();
+    recentQueries = now - lastQueryNanos < QUERY_GAP.toNanos() ? recentQueries + 1 : 1;
+    lastQueryNanos = now;
+    return recentQueries >= QUERIES_BEFORE_LEASE;
+  }
+
+  /** Restarts the query count: a handle that also writes would return each lease immediately. */
+  void recordLocalChange() {
+    recentQueries = 0;
+  }
+
+  /** Drops the cached layout. */
+  void invalidate() {
+    metadata.context().metadataCache().drop(inode);
+  }
+
+  /**
+   * Returns the start of the first data range or hole at or after an offset.
+   *
+   * @throws PosixException ENXIO if the offset is outside the file, or no data follows it
+   */
+  long seek(long offset, boolean toData) throws IOException {
+    long at = offset;
+    while (true) {
+      if (at < 0) {
+        throw seekFailed(offset, toData, "the offset must be at least 0");
+      }
+      Answer layout = get(at, Long.MAX_VALUE - at);
+      long size = layout.getAttributes().getSize();
+      if (at >= size) {
+        if (toData || at == offset) {
+          throw seekFailed(offset, toData, "the file ends at offset " + size);
+        }
+        return size;
+      }
+      for (Extent extent : layout.getExtentsList()) {
+        long end = extent.getOffset() + extent.getLength();
+        if (toData && end > at) {
+          return Math.max(at, extent.getOffset());
+        }
+        if (extent.getOffset() > at) {
+          return at;
+        }
+        at = Math.max(at, end);
+      }
+      if (!layout.getMore()) {
+        if (toData) {
+          throw seekFailed(offset, true, "the rest of the file is a hole");
+        }
+        return Math.min(at, size);
+      }
+    }
+  }
+
+  private PosixException seekFailed(long offset, boolean toData, String reason) {
+    return new PosixException(
+        Errno.ENXIO,
+        "cannot seek to "
+            + (toData ? "data" : "a hole")
+            + " in inode "
+            + inode
+            + " from offset "
+            + offset
+            + ": "
+            + reason);
+  }
+}

@@ -1,0 +1,377 @@
+package io.sandstore.client;
+
+import static io.sandstore.client.ClientContext.interrupted;
+
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Frame;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Exchange;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Layout;
+import io.sandstore.wire.Link;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Lookup;
+import io.sandstore.wire.MakeNode;
+import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.Mutate;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.ReadDirectory;
+import io.sandstore.wire.ReadLink;
+import io.sandstore.wire.Rename;
+import io.sandstore.wire.Rmdir;
+import io.sandstore.wire.SetAttributes;
+import io.sandstore.wire.Symlink;
+import io.sandstore.wire.Unlink;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends namespace queries and commands on behalf of one identity. It adds the credentials, applies
+ * the umask and keeps the metadata cache consistent with its own commands. Thread-safe.
+ *
+ * <p>{@link SandstoreClient} documents the semantics of each operation.
+ */
+final class MetadataClient {
+
+  /** The largest file whose contents {@link #lookupWithContents} returns. */
+  private static final int CONTENTS_BYTES_MAX = 128 << 10;
+
+  private final ClientContext context;
+  private final Optional<Credentials> credentials;
+  private final int umask;
+
+  /** Creates a client that sends no credentials and has no umask. */
+  MetadataClient(ClientContext context) {
+    this(context, Optional.empty(), 0);
+  }
+
+  private MetadataClient(ClientContext context, Optional<Credentials> credentials, int umask) {
+    this.context = context;
+    this.credentials = credentials;
+    this.umask = umask;
+  }
+
+  /** Returns a client for another identity that shares this one's context. */
+  MetadataClient as(Credentials otherCredentials, int otherUmask) {
+    return new MetadataClient(context, Optional.of(otherCredentials), otherUmask);
+  }
+
+  ClientContext context() {
+    return context;
+  }
+
+  int applyUmask(int mode) {
+    return mode & ~umask;
+  }
+
+  static Location location(String path) {
+    return Location.newBuilder().setPath(path).build();
+  }
+
+  // --- Queries ---
+
+  FileStat lookup(Lookup.Builder op) throws IOException {
+    return FileStat.of(query(Query.newBuilder().setLookup(op)).getAttributes());
+  }
+
+  /**
+   * Looks up a file for reading. The payload of the response is the file's contents if it is small.
+   * The caller must close the response.
+   *
+   * @param xattrs names of the extended attributes to return as well
+   * @param lease the lease to request with the lookup, if any
+   */
+  Frame lookupWithContents(
+      Location location, boolean noFollow, List<String> xattrs, Optional<KeptFiles.Asked> lease)
+      throws IOException {
+    Lookup.Builder op =
+        Lookup.newBuilder()
+            .setLocation(location)
+            .setNoFollow(noFollow)
+            .setMask(SandstoreClient.READ)
+            .addAllXattrs(xattrs);
+    Ask.Builder ask =
+        Ask.newBuilder()
+            .setQuery(Query.newBuilder().setLookup(op))
+            .setFirstBytes(CONTENTS_BYTES_MAX);
+    lease.ifPresent(request -> ask.setKeeper(request.keeper()));
+    if (lease.filter(KeptFiles.Asked::shared).isPresent()) {
+      ask.setLeaseFrom(context.clusterClient().primary());
+    }
+    credentials.ifPresent(ask::setCredentials);
+    try {
+      context.session().settle(context.deadline());
+      Frame response =
+          context.clusterClient().ask(Header.newBuilder().setAsk(ask), context.deadline());
+      if (response.header().getAnswer().hasFault()) {
+        response.close();
+      }
+      throwIfFault(response.header().getAnswer());
+      return response;
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /**
+   * Returns the inode of a directory.
+   *
+   * @throws PosixException ENOTDIR for another file type, ELOOP for a symbolic link
+   */
+  long lookupDirectory(Location location, boolean noFollow) throws IOException {
+    FileStat stat = lookup(Lookup.newBuilder().setLocation(location).setNoFollow(noFollow));
+    if (stat.isSymlink()) {
+      throw new PosixException(
+          Errno.ELOOP, "cannot open directory: " + location.getPath() + " is a symbolic link");
+    }
+    if (!stat.isDirectory()) {
+      throw new PosixException(
+          Errno.ENOTDIR,
+          "cannot open directory: "
+              + location.getPath()
+              + " is not a directory (its type is "
+              + stat.type()
+              + ")");
+    }
+    return stat.inode();
+  }
+
+  String readlink(Location location) throws IOException {
+    return readlink(ReadLink.newBuilder().setLocation(location));
+  }
+
+  String readlink(ReadLink.Builder op) throws IOException {
+    return query(Query.newBuilder().setReadLink(op)).getTarget();
+  }
+
+  DirectoryPage readdir(Location location, String after, int limit) throws IOException {
+    return DirectoryPage.of(query(listing(location, after, limit)));
+  }
+
+  /** Returns a page of a directory, from the metadata cache if its listing is or can be leased. */
+  DirectoryPage readdirCached(long inode, String after, int limit) throws IOException {
+    Optional<Answer> cached = context.metadataCache().find(inode, credentials);
+    if (cached.isEmpty() && after.isEmpty()) {
+      cached = leaseListing(inode);
+    }
+    Optional<DirectoryPage> page = cached.flatMap(list -> DirectoryPage.among(list, after, limit));
+    return page.isPresent() ? page.get() : readdir(location(inode), after, limit);
+  }
+
+  /** Fetches and caches a full listing. Returns empty if a single page is the better request. */
+  private Optional<Answer> leaseListing(long inode) throws IOException {
+    Optional<KeptFiles.Asked> lease = context.metadataCache().askAgain(inode);
+    return lease.isEmpty()
+        ? Optional.empty()
+        : Optional.of(queryAndCache(listing(location(inode), "", 0), lease.get()));
+  }
+
+  /** Returns the location of an inode itself. */
+  static Location location(long inode) {
+    return Location.newBuilder().setBase(inode).build();
+  }
+
+  private static Query.Builder listing(Location location, String after, int limit) {
+    return Query.newBuilder()
+        .setReadDirectory(
+            ReadDirectory.newBuilder().setLocation(location).setAfter(after).setLimit(limit));
+  }
+
+  /**
+   * Fetches the full layout of a file and caches it if the cluster grants a lease. Returns empty if
+   * the caller should query only the range that it needs.
+   *
+   * @param frequent whether the caller has been querying this layout at a high rate
+   */
+  Optional<Answer> leaseLayout(long inode, boolean frequent) throws IOException {
+    KeptFiles cache = context.metadataCache();
+    Optional<KeptFiles.Asked> lease = frequent ? cache.ask() : cache.askAtOnce();
+    if (lease.isEmpty()) {
+      return Optional.empty();
+    }
+    Layout all = Layout.newBuilder().setInode(inode).setLength(Long.MAX_VALUE).build();
+    return Optional.of(queryAndCache(Query.newBuilder().setLayout(all), lease.get()));
+  }
+
+  private Answer queryAndCache(Query.Builder query, KeptFiles.Asked lease) throws IOException {
+    try {
+      Answer response = send(query, lease.keeper());
+      cache(lease, response);
+      return response;
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /** Caches the response to a lease request. Returns the cache entry, if one was created. */
+  Optional<KeptFiles.Kept> cache(KeptFiles.Asked lease, Answer response) {
+    return context.metadataCache().take(lease, response, credentials);
+  }
+
+  Answer query(Query.Builder query) throws IOException {
+    try {
+      return queryInterruptibly(query);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  Answer queryInterruptibly(Query.Builder query) throws IOException, InterruptedException {
+    return send(query, 0);
+  }
+
+  private Answer send(Query.Builder query, long leaseHolder)
+      throws IOException, InterruptedException {
+    context.session().settle(context.deadline());
+    Ask.Builder ask = Ask.newBuilder().setQuery(query).setKeeper(leaseHolder);
+    credentials.ifPresent(ask::setCredentials);
+    return throwIfFault(
+        context
+            .clusterClient()
+            .call(Header.newBuilder().setAsk(ask), context.deadline())
+            .getAnswer());
+  }
+
+  private static Answer throwIfFault(Answer response) throws PosixException {
+    if (response.hasFault()) {
+      throw PosixException.of(response.getFault());
+    }
+    return response;
+  }
+
+  // --- Commands ---
+
+  FileStat setattr(SetAttributes.Builder op, AttributeChange change) throws IOException {
+    return setattr(op, change, Session.ANY);
+  }
+
+  FileStat setattr(SetAttributes.Builder op, AttributeChange change, long requiredSession)
+      throws IOException {
+    change.mode().ifPresent(op::setMode);
+    change.uid().ifPresent(op::setUid);
+    change.gid().ifPresent(op::setGid);
+    change.atimeMs().ifPresent(op::setAtimeMs);
+    change.mtimeMs().ifPresent(op::setMtimeMs);
+    change.atimeNs().ifPresent(op::setAtimeNs);
+    change.mtimeNs().ifPresent(op::setMtimeNs);
+    if (change.timesNow()) {
+      // A cluster below feature level 3 supports only explicit timestamps.
+      long now = context.clock().millis();
+      op.setNowAtime(true).setNowMtime(true).setAtimeMs(now).setMtimeMs(now);
+    }
+    return FileStat.of(
+        mutate(Command.newBuilder().setSetAttributes(op), requiredSession, context.deadline())
+            .getAttributes());
+  }
+
+  void unlink(Location location) throws IOException {
+    mutate(Command.newBuilder().setUnlink(Unlink.newBuilder().setLocation(location)));
+  }
+
+  void rename(Location from, Location to, boolean noReplace) throws IOException {
+    mutate(
+        Command.newBuilder()
+            .setRename(Rename.newBuilder().setFrom(from).setTo(to).setNoReplace(noReplace)));
+  }
+
+  void exchange(Location first, Location second) throws IOException {
+    mutate(
+        Command.newBuilder().setExchange(Exchange.newBuilder().setFirst(first).setSecond(second)));
+  }
+
+  void link(Location existing, Location name, boolean follow) throws IOException {
+    mutate(
+        Command.newBuilder()
+            .setLink(Link.newBuilder().setFrom(existing).setTo(name).setFollow(follow)));
+  }
+
+  void link(long inode, Location name) throws IOException {
+    mutate(Command.newBuilder().setLink(Link.newBuilder().setInode(inode).setTo(name)));
+  }
+
+  FileStat symlink(String target, Location location) throws IOException {
+    return create(
+        Command.newBuilder()
+            .setSymlink(Symlink.newBuilder().setLocation(location).setTarget(target)));
+  }
+
+  FileStat makeNode(Location location, FileStat.Type type, int mode, long device)
+      throws IOException {
+    return create(
+        Command.newBuilder()
+            .setMakeNode(
+                MakeNode.newBuilder()
+                    .setLocation(location)
+                    .setType(type.wire())
+                    .setMode(applyUmask(mode))
+                    .setDevice(device)));
+  }
+
+  FileStat mkdir(Location location, int mode) throws IOException {
+    return create(
+        Command.newBuilder()
+            .setMkdir(Mkdir.newBuilder().setLocation(location).setMode(applyUmask(mode))));
+  }
+
+  void rmdir(Location location) throws IOException {
+    mutate(Command.newBuilder().setRmdir(Rmdir.newBuilder().setLocation(location)));
+  }
+
+  /** Applies a command that creates an inode and returns the inode's attributes. */
+  FileStat create(Command.Builder command) throws IOException {
+    return FileStat.of(mutate(command).getAttributes());
+  }
+
+  Outcome mutate(Command.Builder command) throws IOException {
+    return mutate(command, Session.ANY, context.deadline());
+  }
+
+  Outcome mutate(Command.Builder command, long requiredSession, Deadline deadline)
+      throws IOException {
+    return mutate(command, requiredSession, null, 0, deadline);
+  }
+
+  /**
+   * Applies a command exactly once.
+   *
+   * @param requiredSession the command fails unless it runs in this session; {@link Session#ANY}
+   *     accepts any session
+   * @param file the handover record of the file whose data the command commits, or null
+   * @param bytes the number of that file's bytes that the command commits
+   */
+  Outcome mutate(
+      Command.Builder command,
+      long requiredSession,
+      Handover.@Nullable Open file,
+      long bytes,
+      Deadline deadline)
+      throws IOException {
+    try {
+      Mutate.Builder request = Mutate.newBuilder().setCommand(command);
+      credentials.ifPresent(request::setCredentials);
+      context.metadataCache().letGo(changedInode(command)).ifPresent(request::setLetGo);
+      return context.session().apply(request, requiredSession, file, bytes, deadline);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /** Returns the inode that a command changes, or 0 if there is none or it is given by path. */
+  private static long changedInode(Command.Builder command) {
+    return switch (command.getOpCase()) {
+      case WRITE -> command.getWrite().getInode();
+      case SET_ATTRIBUTES -> command.getSetAttributes().getInode();
+      case ALLOCATE -> command.getAllocate().getInode();
+      case COPY_RANGE -> command.getCopyRange().getTarget();
+      default -> 0;
+    };
+  }
+}

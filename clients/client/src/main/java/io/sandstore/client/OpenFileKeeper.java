@@ -1,0 +1,146 @@
+package io.sandstore.client;
+
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Mutate;
+import io.sandstore.wire.RetainOrphans;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+
+/**
+ * Runs the periodic work for a client's open files. It commits the uploaded blocks of slow writers,
+ * and reports which inodes and blocks are in use so that the cluster does not collect them. Its
+ * thread runs only while a file is open or an inode is pinned. Thread-safe.
+ */
+final class OpenFileKeeper {
+
+  /** An uploaded block is committed after at most twice this interval. */
+  private static final Duration COMMIT_INTERVAL = Duration.ofSeconds(5);
+
+  /**
+   * A third of the shortest time for which a cluster retains an unreported inode. This avoids
+   * {@link Duration#multipliedBy}, whose BigDecimal set-up adds 20 ms to every CLI command.
+   */
+  private static final Duration RETAIN_INTERVAL = COMMIT_INTERVAL.plus(COMMIT_INTERVAL);
+
+  private static final int INODES_PER_REQUEST = 4096;
+
+  private final ClientContext context;
+  private final Collection<SandFile> files;
+  private final Set<Long> pinnedInodes = new ConcurrentSkipListSet<>();
+
+  /** Identifies this client's uncommitted blocks to the primary. Never 0. */
+  private final long holderId;
+
+  private final AtomicBoolean running = new AtomicBoolean();
+  private final AtomicBoolean retaining = new AtomicBoolean();
+
+  /**
+   * @param files a live, thread-safe view of the open files
+   */
+  OpenFileKeeper(ClientContext context, Collection<SandFile> files) {
+    this.context = context;
+    this.files = files;
+    this.holderId = context.host().random().nextLong() | 1;
+  }
+
+  /** Retains an inode that has neither a name nor a handle, such as the root of a frozen tree. */
+  void pin(long inode) {
+    pinnedInodes.add(inode);
+    start();
+  }
+
+  /** Stops retaining an inode. Returns whether it was pinned. */
+  boolean unpin(long inode) {
+    return pinnedInodes.remove(inode);
+  }
+
+  /** Starts the thread unless it is running. Call this after adding a file. */
+  void start() {
+    if (running.compareAndSet(false, true)) {
+      context.host().threads().start("tend open files", this::run);
+    }
+  }
+
+  private boolean isNeeded() {
+    return !context.isClosed() && (!files.isEmpty() || !pinnedInodes.isEmpty());
+  }
+
+  private void run() {
+    try {
+      for (long round = 1; isNeeded(); round++) {
+        context.clock().sleep(COMMIT_INTERVAL);
+        long cutoffNanos = context.clock().nanos() - COMMIT_INTERVAL.toNanos();
+        for (SandFile file : files) {
+          if (file.hasPendingBlocks()) {
+            context
+                .host()
+                .threads()
+                .start("settle", () -> file.commitBlocksSentBefore(cutoffNanos));
+          }
+        }
+        if (round % 2 == 0 && retaining.compareAndSet(false, true)) {
+          context.host().threads().start("retain open files", this::retainAll);
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      running.set(false);
+      if (isNeeded()) {
+        start(); // A file was opened after the last check.
+      }
+    }
+  }
+
+  /**
+   * Reports the inodes in use, so that an unlinked file stays readable as POSIX requires. Costs one
+   * round trip per {@value #INODES_PER_REQUEST} inodes.
+   */
+  private void retainAll() {
+    try {
+      List<Long> inodes =
+          Stream.concat(files.stream().map(SandFile::inode), pinnedInodes.stream())
+              .distinct()
+              .sorted()
+              .toList();
+      for (int from = 0; from < inodes.size() && !context.isClosed(); from += INODES_PER_REQUEST) {
+        int to = Math.min(inodes.size(), from + INODES_PER_REQUEST);
+        retain(inodes.subList(from, to));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      retaining.set(false);
+    }
+  }
+
+  private void retain(List<Long> inodes) throws InterruptedException {
+    long lowestBlock =
+        files.stream()
+            .flatMapToLong(file -> file.lowestUncommittedBlock().stream())
+            .min()
+            .orElse(0);
+    RetainOrphans retain =
+        RetainOrphans.newBuilder()
+            .addAllInodes(inodes)
+            .setHolder(holderId)
+            .setLowestBlock(lowestBlock)
+            .build();
+    Mutate.Builder request =
+        Mutate.newBuilder().setCommand(Command.newBuilder().setRetainOrphans(retain));
+    try {
+      context
+          .clusterClient()
+          .call(Header.newBuilder().setMutate(request), context.clock().deadline(RETAIN_INTERVAL));
+    } catch (IOException e) {
+      // The next round retries well before the retention period expires.
+    }
+  }
+}
