@@ -1,5 +1,6 @@
 package io.sandstore.raft;
 
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
@@ -76,7 +77,7 @@ final class Applier {
   private final SnapshotStore snapshots;
   private final long snapshotBytes;
   private final BooleanSupplier roomIsScarce;
-  private final Map<Long, RaftDriver.Pending> pending;
+  private final Map<Long, Pending> pending;
   private final OnSnapshot onSnapshot;
   private final Runnable onRoom;
   private final Mailbox<Work> inbox;
@@ -136,7 +137,7 @@ final class Applier {
       long snapshotBytes,
       BooleanSupplier roomIsScarce,
       SnapshotMeta base,
-      Map<Long, RaftDriver.Pending> pending,
+      Map<Long, Pending> pending,
       OnSnapshot onSnapshot,
       Runnable onRoom) {
     this.host = host;
@@ -299,11 +300,11 @@ final class Applier {
   }
 
   private void apply(Entry entry) {
-    RaftDriver.@Nullable Pending proposed = pending.remove(entry.index());
+    @Nullable Pending proposed = pending.remove(entry.index());
     if (entry.index() <= applied) { // a snapshot had it
       if (proposed != null) {
         LostException lost = new LostException("a snapshot took the entry's place");
-        proposed.outcomes().forEach(outcome -> outcome.completeExceptionally(lost));
+        proposed.fail(lost);
       }
       return;
     }
@@ -317,7 +318,7 @@ final class Applier {
       case COMMANDS -> {
         long began = host.clock().nanos();
         appliedBatchNanos = began;
-        Batch batch = RaftDriver.parse(entry);
+        Batch batch = parse(entry);
         List<Outcome> outcomes = machine.apply(entry.index(), batch);
         applied = entry.index();
         replayed.addAndGet(machine.effort(outcomes.size()));
@@ -339,7 +340,15 @@ final class Applier {
     replayed.addAndGet(entry.bytes());
     if (proposed != null && !ours) {
       LostException lost = new LostException("another leader's entry took the place");
-      proposed.outcomes().forEach(outcome -> outcome.completeExceptionally(lost));
+      proposed.fail(lost);
+    }
+  }
+
+  private static Batch parse(Entry entry) {
+    try {
+      return Batch.parseFrom(entry.data());
+    } catch (InvalidProtocolBufferException e) {
+      throw new IllegalStateException("malformed commands in entry " + entry, e);
     }
   }
 

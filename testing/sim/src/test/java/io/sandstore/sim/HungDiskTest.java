@@ -30,7 +30,7 @@ class HungDiskTest {
         };
     cluster.inClient(() -> cluster.client.mkdir("/others-go-on", 0755));
     cluster.world.run(Duration.ofSeconds(20).toNanos(), () -> false);
-    assertThat(notReady(primary).toString()).contains("the log stands still");
+    assertThat(notReady(primary).toString()).contains("the log has been stalled");
     hangs.set(false);
     cluster.awaitWhole();
     assertThat(notReady(primary)).isEmpty();

@@ -122,9 +122,9 @@ class PlantedBugsTest {
         "read",
         edit(
             "raft",
-            "raft/RaftDriver",
-            "applier.await(await(reached, deadline), deadline);",
-            "await(reached, deadline);")),
+            "raft/LeaseReads",
+            "applier.await(inbox.await(reached, deadline), deadline);",
+            "inbox.await(reached, deadline);")),
     A_LOST_LOCK_IS_NOT_NOTICED(
         Guests.LOCKING,
         edit("client", "client/SandFile", "    locks.check();\n", ""),

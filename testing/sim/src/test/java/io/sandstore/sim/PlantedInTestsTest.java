@@ -188,9 +188,9 @@ class PlantedInTestsTest {
         "raft.SnapshotMomentTest",
         edit(
             "raft",
-            "raft/RaftDriver",
-            "inbox.put(new Task(\"a new snapshot\", at -> asked.complete(applier.snapshotNow())));",
-            "asked.complete(applier.snapshotNow());")),
+            "raft/SnapshotStreams",
+            "inbox.postTask(at -> requested.complete(applier.snapshotNow()));",
+            "requested.complete(applier.snapshotNow());")),
     TWO_MEMBERS_WRITE_SNAPSHOTS_AT_ONCE(
         "raft.SnapshotTurnsTest",
         edit(
@@ -309,7 +309,7 @@ class PlantedInTestsTest {
         "sim.LeasesTest",
         edit(
             "raft",
-            "raft/RaftDriver",
+            "raft/LeaseReads",
             "Math.min(now.untilNanos, at + timing.leaseNanos(0));",
             "at + timing.leaseNanos(0);")),
     A_CHAIN_TAKES_MORE_THAN_IT_HAS_ROOM_FOR(

@@ -1,0 +1,36 @@
+package io.sandstore.raft;
+
+import io.sandstore.raft.RaftDriver.Sizes;
+import java.io.IOException;
+
+/** Discards the log entries that a local snapshot covers and that no live member still needs. */
+final class LogCompactor implements Applier.OnSnapshot {
+
+  private final Sizes sizes;
+  private final RaftInbox inbox;
+  private final RaftCore core;
+  private final LogStore store;
+  private final LogReserve reserve;
+
+  LogCompactor(Sizes sizes, RaftInbox inbox, RaftCore core, LogStore store, LogReserve reserve) {
+    this.sizes = sizes;
+    this.inbox = inbox;
+    this.core = core;
+    this.store = store;
+    this.reserve = reserve;
+  }
+
+  /** Schedules compaction on the Raft thread after the snapshot at this index became durable. */
+  @Override
+  public void taken(long index) throws IOException {
+    reserve.refill();
+    inbox.postTask(at -> compact(index, at));
+  }
+
+  private void compact(long snapshotIndex, long at) throws IOException {
+    boolean hasSpace = store.bytes() < sizes.logBytesMax() && !reserve.isScarce();
+    long dispensable = hasSpace ? core.dispensable(at) : Long.MAX_VALUE;
+    core.compactTo(Math.max(0, Math.min(snapshotIndex - sizes.entriesKept(), dispensable)));
+    store.compactTo(core.firstIndex() - 1);
+  }
+}

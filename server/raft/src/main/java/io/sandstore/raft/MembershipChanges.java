@@ -1,0 +1,147 @@
+package io.sandstore.raft;
+
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Disk;
+import io.sandstore.host.DiskFile;
+import io.sandstore.host.Host;
+import io.sandstore.replication.Configurations;
+import io.sandstore.replication.CorruptLogException;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Member;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Adds, promotes and removes members, one change at a time, and transfers leadership. {@link #join}
+ * and {@link #transferLeadership} are thread-safe; the rest runs on the Raft thread.
+ */
+final class MembershipChanges {
+
+  private static final Logger log = LoggerFactory.getLogger(MembershipChanges.class);
+
+  /** A learner at most this many entries behind the leader becomes a voter. */
+  private static final long PROMOTION_LAG_MAX = 64;
+
+  private static final Duration TRANSFER_RETRY = Duration.ofMillis(20);
+
+  /** An empty file that marks this member as removed from the cluster. */
+  private static final String REMOVED = "raft/removed";
+
+  private final Host host;
+  private final Disk disk;
+  private final RaftInbox inbox;
+  private final RaftCore core;
+  private final RaftStatus status;
+  private final LeaseReads reads;
+
+  MembershipChanges(
+      Host host, Disk disk, RaftInbox inbox, RaftCore core, RaftStatus status, LeaseReads reads) {
+    this.host = host;
+    this.disk = disk;
+    this.inbox = inbox;
+    this.core = core;
+    this.status = status;
+    this.reads = reads;
+  }
+
+  /** Throws {@link CorruptLogException} if the disk belongs to a member that was removed. */
+  static void requireNotRemoved(Disk disk) throws IOException {
+    if (disk.exists(REMOVED)) {
+      throw new CorruptLogException("this member was removed from the cluster");
+    }
+  }
+
+  /**
+   * Takes the next step towards adding a member, and returns normally once it is one.
+   *
+   * @throws PosixException {@code EAGAIN} if the caller must try again
+   */
+  void join(String name, long id, Deadline deadline) throws IOException, InterruptedException {
+    CompletableFuture<Boolean> joined = new CompletableFuture<>();
+    inbox.submitTask(at -> advanceJoin(name, id, joined, at));
+    inbox.await(joined, deadline);
+  }
+
+  private void advanceJoin(String name, long id, CompletableFuture<Boolean> joined, long at) {
+    Configuration members = core.configuration();
+    Optional<Member> former = Configurations.byName(members, name);
+    if (core.role() != RaftCore.Role.LEADER) {
+      joined.completeExceptionally(RaftInbox.notLeader());
+    } else if (!core.mayChangeMembers()) {
+      joined.completeExceptionally(RaftInbox.busy("a membership change is still in flight"));
+    } else if (former.isPresent() && former.get().getId() == id) {
+      joined.complete(true);
+    } else if (former.isPresent() && core.isAlive(former.get().getId(), at)) {
+      joined.completeExceptionally(RaftInbox.busy(name + " is alive under another identity"));
+    } else if (former.isPresent()) {
+      log.info("{} lost its disk: removing its former member", name);
+      core.proposeConfiguration(Configurations.without(members, former.get().getId()), at);
+      joined.completeExceptionally(RaftInbox.busy("removing the former member " + name));
+    } else {
+      log.info("{} joins as a new member", name);
+      core.proposeConfiguration(Configurations.withLearner(members, id, name), at);
+      joined.completeExceptionally(RaftInbox.busy("adding " + name));
+    }
+  }
+
+  /** Promotes one learner that has caught up, if there is one and no change is in flight. */
+  void promoteLearner(long at) {
+    if (!core.mayChangeMembers()) {
+      return;
+    }
+    for (Member member : core.configuration().getMembersList()) {
+      if (member.getLearner() && core.hasCaughtUp(member.getId(), PROMOTION_LAG_MAX, at)) {
+        log.info("{} has caught up and becomes a voter", member.getName());
+        core.proposeConfiguration(
+            Configurations.promoted(core.configuration(), member.getId()), at);
+        return;
+      }
+    }
+  }
+
+  /**
+   * Transfers leadership and returns once this member is no longer the leader.
+   *
+   * @param to name of the preferred successor; the core picks one if it is not a member
+   */
+  void transferLeadership(String to, Deadline deadline) throws IOException, InterruptedException {
+    while (status.published().leading()) {
+      if (deadline.passed()) {
+        throw new PosixException(Errno.ETIMEDOUT, "no new primary took over");
+      }
+      inbox.submitTask(at -> tryTransfer(to, at));
+      host.clock().sleep(TRANSFER_RETRY);
+    }
+  }
+
+  private void tryTransfer(String to, long at) {
+    if (!reads.suspendPromises(at)) {
+      return;
+    }
+    long target =
+        Configurations.byName(core.configuration(), to)
+            .map(Member::getId)
+            .orElseGet(() -> core.successor(at));
+    core.transferTo(target, at);
+  }
+
+  /**
+   * Halts this member, which the cluster has removed and which must not serve any more requests.
+   * The marker file makes the node join as a new member at its next start.
+   */
+  void haltRemoved() throws IOException {
+    try (DiskFile marker = disk.open(REMOVED, true)) {
+      marker.force();
+    }
+    disk.forceDirectory("raft");
+    inbox.close();
+    String reason = "this member was removed from the cluster; restart it to join as a new member";
+    host.halt().halt(reason, new CorruptLogException(reason));
+  }
+}

@@ -1,0 +1,139 @@
+package io.sandstore.raft;
+
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.raft.RaftInbox.Proposal;
+import io.sandstore.replication.Elapsed;
+import io.sandstore.replication.Format;
+import io.sandstore.replication.StateMachine;
+import io.sandstore.rpc.LostException;
+import io.sandstore.wire.Batch;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Outcome;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Admits commands and packs those that arrive together into one log entry. {@link #propose} is
+ * thread-safe; the other methods run on the Raft thread.
+ */
+final class ProposalBatcher {
+
+  private static final int BATCH_COMMANDS_MAX = 512;
+  private static final int BATCH_BYTES_MAX = 1 << 20;
+
+  private final Clock clock;
+  private final RaftInbox inbox;
+  private final RaftCore core;
+  private final Applier applier;
+  private final StateMachine machine;
+  private final Map<Long, Pending> pending;
+  private final Elapsed elapsed = new Elapsed();
+
+  /** Bytes of file data in the commands that are in flight. */
+  private final AtomicLong inlineBytes = new AtomicLong();
+
+  /**
+   * @param pending proposals by log index; the applier removes and completes them
+   */
+  ProposalBatcher(
+      Clock clock,
+      RaftInbox inbox,
+      RaftCore core,
+      Applier applier,
+      StateMachine machine,
+      Map<Long, Pending> pending) {
+    this.clock = clock;
+    this.inbox = inbox;
+    this.core = core;
+    this.applier = applier;
+    this.machine = machine;
+    this.pending = pending;
+  }
+
+  /** Queues a command and waits until it is applied. */
+  Outcome propose(Command command, Deadline deadline) throws IOException, InterruptedException {
+    CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+    long bytes = machine.brings(command);
+    try {
+      if (bytes > 0 && inlineBytes.addAndGet(bytes) > machine.room()) {
+        throw RaftInbox.busy("too many small writes are in flight");
+      }
+      inbox.submit(new Proposal(command, outcome, clock.nanos()));
+      return inbox.await(outcome, deadline);
+    } finally {
+      inlineBytes.addAndGet(-bytes);
+    }
+  }
+
+  /** Appends the proposals of one round to the log. Called in every round, even with none. */
+  void append(List<Proposal> proposals, long at) {
+    elapsed.ordered(core.leader() != 0, applier.appliedBatchNanos(), at);
+    List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
+    Batch.Builder batch = Batch.newBuilder();
+    int bytes = 0;
+    long asked = proposals.isEmpty() ? at : proposals.getFirst().askedNanos();
+    for (Proposal proposal : proposals) {
+      int size = proposal.command().getSerializedSize();
+      if (!outcomes.isEmpty()
+          && (outcomes.size() >= BATCH_COMMANDS_MAX || bytes + size > BATCH_BYTES_MAX)) {
+        appendEntry(batch, outcomes, asked, at);
+        asked = proposal.askedNanos();
+        outcomes = new ArrayList<>();
+        batch = Batch.newBuilder();
+        bytes = 0;
+      }
+      batch.addCommands(proposal.command());
+      outcomes.add(proposal.outcome());
+      bytes += size;
+    }
+    if (!outcomes.isEmpty()) {
+      appendEntry(batch, outcomes, asked, at);
+    }
+  }
+
+  private void appendEntry(
+      Batch.Builder batch, List<CompletableFuture<Outcome>> outcomes, long askedNanos, long at) {
+    long sinceLast = elapsed.millis(core.term(), applier.appliedBatchNanos(), at);
+    if (Format.ELAPSED_TIME.isAllowedAt(machine.featureLevel())) {
+      batch.setElapsedMs(sinceLast);
+    }
+    byte[] data = batch.setTimeMs(clock.millis()).build().toByteArray();
+    long index = core.propose(List.of(data), at);
+    if (index == 0) {
+      outcomes.forEach(outcome -> outcome.completeExceptionally(RaftInbox.notLeader()));
+    } else {
+      pending.put(index, new Pending(core.term(), outcomes, askedNanos, at));
+    }
+  }
+
+  /**
+   * Fails the proposals that a later leader's entries have overwritten. Their indexes may stay
+   * empty for a long time, so the callers cannot wait for the applier to notice.
+   */
+  void failOverwritten(List<Entry> appended) {
+    if (core.termStart() != 0 || pending.isEmpty() || appended.isEmpty()) {
+      return;
+    }
+    Entry first = appended.getFirst();
+    LostException lost = new LostException("the entry was overwritten by another leader");
+    pending.forEach(
+        (index, proposed) -> {
+          boolean overwritten = index >= first.index() && proposed.term() != first.term();
+          if (overwritten && pending.remove(index, proposed)) {
+            proposed.fail(lost);
+          }
+        });
+  }
+
+  /** Fails all proposals because a snapshot has replaced the log. */
+  void failAll() {
+    LostException lost = new LostException("the entry was replaced by another primary's snapshot");
+    pending.values().forEach(proposed -> proposed.fail(lost));
+    pending.clear();
+  }
+}

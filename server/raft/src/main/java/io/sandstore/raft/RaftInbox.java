@@ -1,0 +1,163 @@
+package io.sandstore.raft;
+
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Host;
+import io.sandstore.host.Mailbox;
+import io.sandstore.rpc.LostException;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.SnapshotMeta;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * The queue through which other threads reach the Raft thread, the only one that may use {@link
+ * RaftCore} and {@link LogStore}. Thread-safe.
+ */
+final class RaftInbox {
+
+  private static final int CAPACITY = 8192;
+
+  /** An input of the event loop. */
+  sealed interface Event {}
+
+  /** A command to append to the log. */
+  record Proposal(Command command, CompletableFuture<Outcome> outcome, long askedNanos)
+      implements Event {}
+
+  /** A message from another member. */
+  record Received(Message message) implements Event {}
+
+  /**
+   * A complete snapshot from the leader, ready to replace the log.
+   *
+   * @param durableIndex last entry whose effects are known to be durable outside the log
+   */
+  record Install(long from, long term, SnapshotMeta meta, long durableIndex) implements Event {}
+
+  /** Work to run on the Raft thread. */
+  @FunctionalInterface
+  non-sealed interface Task extends Event {
+    void run(long nowNanos) throws IOException;
+  }
+
+  private static final Task WAKE_UP = at -> {};
+
+  private final Host host;
+  private final Clock clock;
+  private final Mailbox<Event> events;
+  private volatile boolean open = true;
+  private volatile boolean applyWithheld;
+
+  RaftInbox(Host host) {
+    this.host = host;
+    this.clock = host.clock();
+    this.events = new Mailbox<>(clock, CAPACITY);
+  }
+
+  /**
+   * Queues a caller's request.
+   *
+   * @throws PosixException {@code EAGAIN} if the queue is full, {@code NOT_PRIMARY} if it is closed
+   */
+  void submit(Event request) throws PosixException {
+    if (!open) {
+      throw notLeader();
+    }
+    if (!events.offer(request)) {
+      host.telemetry().rejected("log requests");
+      throw busy("too many requests wait at this node");
+    }
+  }
+
+  /** Queues a task on behalf of a caller; see {@link #submit}. */
+  void submitTask(Task task) throws PosixException {
+    submit(task);
+  }
+
+  /** Queues a message from another member, or drops it if the queue is full. */
+  void deliver(Message message) {
+    if (!events.offer(new Received(message))) {
+      host.telemetry().rejected("log messages");
+    }
+  }
+
+  /** Queues an internal event that must not be lost, even if the queue is full. */
+  void post(Event event) {
+    events.put(event);
+  }
+
+  /** Queues an internal task; see {@link #post}. */
+  void postTask(Task task) {
+    post(task);
+  }
+
+  /** Takes all queued events, waiting at most {@code limit} for the first. Raft thread only. */
+  List<Event> take(Duration limit) throws InterruptedException {
+    return events.take(limit);
+  }
+
+  int size() {
+    return events.size();
+  }
+
+  /** Records whether the event loop holds back committed entries because the applier is full. */
+  void setApplyWithheld(boolean withheld) {
+    applyWithheld = withheld;
+  }
+
+  /** Wakes the event loop if it is waiting for space in the applier's queue. */
+  void applierHasRoom() {
+    if (applyWithheld) {
+      wakeUp();
+    }
+  }
+
+  void wakeUp() {
+    post(WAKE_UP);
+  }
+
+  boolean isOpen() {
+    return open;
+  }
+
+  /** Rejects further requests. The event loop exits after its current or next round. */
+  void close() {
+    open = false;
+  }
+
+  /**
+   * Waits for the result of a queued event.
+   *
+   * @throws PosixException if the request was rejected and had no effect
+   * @throws LostException if it is unknown whether the request took effect
+   */
+  <T> T await(CompletableFuture<T> result, Deadline deadline)
+      throws IOException, InterruptedException {
+    try {
+      return clock.await(result, deadline.left());
+    } catch (ExecutionException e) {
+      if (e.getCause() instanceof PosixException rejected) {
+        throw PosixException.of(rejected.fault());
+      }
+      throw new LostException("not applied while this node was the primary; retry", e);
+    } catch (TimeoutException e) {
+      throw new LostException("no majority answered in time", e);
+    }
+  }
+
+  static PosixException notLeader() {
+    return new PosixException(Errno.NOT_PRIMARY, "this node is not the primary");
+  }
+
+  static PosixException busy(String reason) {
+    return new PosixException(Errno.EAGAIN, reason);
+  }
+}

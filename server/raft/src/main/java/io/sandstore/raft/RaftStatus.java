@@ -1,0 +1,159 @@
+package io.sandstore.raft;
+
+import io.sandstore.host.Clock;
+import io.sandstore.host.Host;
+import io.sandstore.raft.RaftDriver.View;
+import io.sandstore.replication.CommandLog;
+import io.sandstore.replication.CommandLog.Standing;
+import io.sandstore.replication.Configurations;
+import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Member;
+import io.sandstore.wire.NodeStatus;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Publishes a member's state to other threads as an immutable {@link View}. {@link #publish} runs
+ * on the Raft thread; the other methods are thread-safe.
+ */
+final class RaftStatus {
+
+  private static final Logger log = LoggerFactory.getLogger(RaftStatus.class);
+
+  /** A round is due within two election timeouts. A slow disk gets this much longer. */
+  private static final Duration SLOW_DISK_GRACE = Duration.ofSeconds(10);
+
+  private final Host host;
+  private final Clock clock;
+  private final Timing timing;
+  private final long self;
+  private final RaftCore core;
+  private final Applier applier;
+  private final AtomicLong corruptSnapshots = new AtomicLong();
+  private volatile View view;
+
+  /** The end of the last round. A hung disk can block the Raft thread indefinitely. */
+  private volatile long publishedNanos;
+
+  RaftStatus(Host host, Timing timing, long self, RaftCore core, Applier applier) {
+    this.host = host;
+    this.clock = host.clock();
+    this.timing = timing;
+    this.self = self;
+    this.core = core;
+    this.applier = applier;
+    this.view = capture();
+    this.publishedNanos = clock.nanos();
+  }
+
+  /** Publishes the core's state, and logs a change of role or leader. */
+  void publish() {
+    View before = view;
+    view = capture();
+    publishedNanos = clock.nanos();
+    if (!before.role().equals(view.role())) {
+      host.telemetry().role(view.role());
+    }
+    if (!before.role().equals(view.role()) || !before.leader().equals(view.leader())) {
+      log.info(
+          "term {}: {}, primary {} (was {}, primary {})",
+          view.term(),
+          view.role(),
+          view.leader().isEmpty() ? "unknown" : view.leader(),
+          before.role(),
+          before.leader().isEmpty() ? "unknown" : before.leader());
+    }
+  }
+
+  /** Returns the name of a role, using the term common to all log types where there is one. */
+  private static String role(RaftCore.Role role, boolean learner) {
+    return switch (role) {
+      case LEADER -> CommandLog.PRIMARY;
+      case FOLLOWER -> learner ? "LEARNER" : role.name();
+      case PRE_CANDIDATE, CANDIDATE -> role.name();
+    };
+  }
+
+  private View capture() {
+    Configuration members = core.configuration();
+    boolean learner = Configurations.byId(members, self).map(Member::getLearner).orElse(true);
+    return new View(
+        role(core.role(), learner),
+        core.term(),
+        Configurations.byId(members, core.leader()).map(Member::getName).orElse(""),
+        core.role() == RaftCore.Role.LEADER,
+        core.termStart(),
+        core.firstIndex(),
+        core.lastIndex(),
+        core.commit(),
+        applier.applied(),
+        members,
+        applier.snapshotsTaken(),
+        corruptSnapshots.get(),
+        behind(members));
+  }
+
+  private Map<String, Long> behind(Configuration members) {
+    Map<String, Long> behind = new TreeMap<>();
+    core.matches()
+        .forEach(
+            (id, match) ->
+                Configurations.byId(members, id)
+                    .ifPresent(m -> behind.put(m.getName(), core.lastIndex() - match)));
+    return behind;
+  }
+
+  void countCorruptSnapshot() {
+    corruptSnapshots.incrementAndGet();
+  }
+
+  /** Returns the state at the end of the last round. Does not allocate. */
+  View published() {
+    return view;
+  }
+
+  /** Returns the state at the end of the last round, with the current applied index. */
+  View current() {
+    return view.withApplied(applier.applied());
+  }
+
+  Standing standing() {
+    View now = current();
+    List<String> notReady = now.notReady();
+    Duration stalled = Duration.ofNanos(clock.nanos() - publishedNanos);
+    if (stalled.compareTo(timing.electionMin().multipliedBy(2).plus(SLOW_DISK_GRACE)) > 0) {
+      notReady.add(
+          "the log has been stalled for %d s: its disk may be full or unresponsive"
+              .formatted(stalled.toSeconds()));
+    }
+    return new Standing(
+        now.role(),
+        now.term(),
+        now.lastIndex(),
+        now.appliedIndex(),
+        now.members(),
+        now.serves(),
+        notReady);
+  }
+
+  void describe(NodeStatus.Builder status) {
+    View now = current();
+    status
+        .setRole(now.role())
+        .setTerm(now.term())
+        .setPrimary(now.leader())
+        .setCommitIndex(now.commitIndex())
+        .setAppliedIndex(now.appliedIndex())
+        .setLastIndex(now.lastIndex())
+        .setFirstIndex(now.firstIndex())
+        .addAllMembers(now.members().getMembersList())
+        .setSnapshots(now.snapshots())
+        .setSnapshotsDamaged(now.snapshotsDamaged())
+        .putAllBehind(now.behind());
+  }
+}
