@@ -64,7 +64,7 @@ public final class Audit {
     }
     Mutate mutate = request.getMutate();
     Ask ask = request.getAsk();
-    LoggingEventBuilder event = event(caller, from, RequestHandler.operation(request));
+    LoggingEventBuilder event = event(caller, from, RequestLabels.operation(request));
     if (caller.role() == Role.ADMIN && (mutate.hasCredentials() || ask.hasCredentials())) {
       Credentials said = mutate.hasCredentials() ? mutate.getCredentials() : ask.getCredentials();
       event =

@@ -46,7 +46,7 @@ final class Permissions {
           "%s may not ask for '%s': that is for %s"
               .formatted(
                   caller.who(),
-                  RequestHandler.operation(request),
+                  RequestLabels.operation(request),
                   may.stream().map(Role::word).collect(Collectors.joining(", "))));
     }
     if (request.getMutate().getCommand().hasCredentials()) {

@@ -1,0 +1,213 @@
+package io.sandstore.node;
+
+import io.sandstore.config.Squash;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.namespace.CommandCheck;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.node.Login.Principal;
+import io.sandstore.replication.BlockPlane;
+import io.sandstore.rpc.Caller;
+import io.sandstore.rpc.Payloads;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.Reply;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Fault;
+import io.sandstore.wire.GetLock;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Mutate;
+import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.WriteBlockReply;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Executes commands, queries and block I/O. Determines the effective credentials, and checks and
+ * issues block capabilities. Thread-safe.
+ */
+final class FileRequests {
+
+  /** Maximum size of a command, so that several log entries fit into one frame. */
+  private static final int COMMAND_BYTES_MAX = 256 << 10;
+
+  /** Maximum delay of a poll for a lock. Shorter than a client's request timeout. */
+  private static final int LOCK_WAIT_MS_MAX = 1500;
+
+  private final Node node;
+  private final Clock clock;
+
+  FileRequests(Node node, Clock clock) {
+    this.node = node;
+    this.clock = clock;
+  }
+
+  /** Validates a command and has the primary apply it. */
+  Reply mutate(Principal principal, Mutate mutate, Deadline deadline)
+      throws IOException, InterruptedException {
+    return withRoute(propose(principal, mutate, deadline));
+  }
+
+  private Header.Builder propose(Principal principal, Mutate mutate, Deadline deadline)
+      throws IOException, InterruptedException {
+    Command command = mutate.getCommand();
+    if (command.getSerializedSize() > COMMAND_BYTES_MAX) {
+      throw new PosixException(
+          Errno.EINVAL, "a command of more than " + COMMAND_BYTES_MAX + " bytes");
+    }
+    Optional<Fault> fault = CommandCheck.fault(command);
+    if (fault.isPresent()) {
+      throw PosixException.of(fault.get());
+    }
+    Mutate.Builder effective = mutate.toBuilder();
+    effectiveCredentials(principal.caller(), mutate.hasCredentials(), mutate.getCredentials())
+        .ifPresent(effective::setCredentials);
+    if (command.getWrite().getExtentsCount() > 0 && principal.capabilityKey().isPresent()) {
+      Capabilities capabilities = capabilities(principal).orElseThrow();
+      for (var extent : effective.getCommandBuilder().getWriteBuilder().getExtentsBuilderList()) {
+        capabilities.check(extent);
+      }
+    }
+    Router router = node.serving().router();
+    return node.serving()
+        .evictor()
+        .whereRoomIsMade(
+            deadline,
+            () ->
+                mutate.getForwarded()
+                    ? router.mutateHere(effective.build(), deadline)
+                    : router.mutateRouted(effective.build(), deadline));
+  }
+
+  /** Runs a query, and attaches the first bytes of the file if the caller requested them. */
+  Reply query(Principal principal, Ask ask, Deadline deadline)
+      throws IOException, InterruptedException {
+    Reply answer = withRoute(ask(principal, ask, deadline));
+    if (ask.getFirstBytes() == 0 || ask.getForwarded()) {
+      return answer;
+    }
+    node.serving().evictor().uses().read(answer.header().getAnswer().getAttributes().getInode());
+    return FirstBytes.with(answer, ask, node.serving().blocks(), deadline);
+  }
+
+  private Header.Builder ask(Principal principal, Ask ask, Deadline deadline)
+      throws IOException, InterruptedException {
+    Ask.Builder effective = ask.toBuilder();
+    effectiveCredentials(principal.caller(), ask.hasCredentials(), ask.getCredentials())
+        .ifPresent(effective::setCredentials);
+    Router router = node.serving().router();
+    Header.Builder answer =
+        ask.getForwarded()
+            ? router.askHere(effective.build(), deadline)
+            : router.askRouted(effective.build(), deadline);
+    if (answer.getAnswer().getExtentsCount() > 0) {
+      capabilities(principal)
+          .ifPresent(
+              issuer -> answer.getAnswerBuilder().getExtentsBuilderList().forEach(issuer::issue));
+    }
+    return answer.getAnswer().hasStats() ? withCapacity(answer) : answer;
+  }
+
+  /**
+   * Delays a poll for a lock until the local state shows that the wait may have ended. The response
+   * still comes from the primary.
+   *
+   * @return false if the query is not such a poll
+   */
+  boolean awaitLock(Ask ask, Deadline deadline) throws PosixException, InterruptedException {
+    GetLock op = ask.getQuery().getGetLock();
+    if (op.getTicket() == 0 || op.getWaitMs() <= 0 || ask.getForwarded()) {
+      return false;
+    }
+    Duration limit = Duration.ofMillis(Math.min(op.getWaitMs(), LOCK_WAIT_MS_MAX));
+    Namespace namespace = node.serving().namespace();
+    CompletableFuture<Boolean> ends =
+        namespace.waitEnds(op.getInode(), op.getSession(), op.getTicket());
+    try {
+      return clock.await(ends, deadline.leftAtMost(limit));
+    } catch (TimeoutException e) {
+      return true;
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e); // This future never fails.
+    } finally {
+      namespace.forgetWait(op.getSession(), op.getTicket(), ends);
+    }
+  }
+
+  Reply readBlock(Principal principal, ReadBlock read, Deadline deadline)
+      throws IOException, InterruptedException {
+    Optional<Capabilities> needed = capabilities(principal);
+    return node.serving()
+        .blocks()
+        .read(needed.isPresent() ? needed.get().check(read) : read, deadline);
+  }
+
+  Reply writeBlock(Principal principal, Header request, ByteBuffer payload, Deadline deadline)
+      throws IOException, InterruptedException {
+    int length = payload.remaining();
+    BlockPlane blocks = node.serving().blocks();
+    WriteBlockReply stored =
+        node.serving()
+            .evictor()
+            .whereRoomIsMade(
+                deadline,
+                () -> blocks.write(requireNonEmpty(payload), Payloads.sums(request), deadline));
+    Header.Builder answer = Header.newBuilder().setWriteBlockReply(stored);
+    capabilities(principal)
+        .ifPresent(issuer -> issuer.issue(answer.getWriteBlockReplyBuilder(), length));
+    return Reply.of(answer);
+  }
+
+  private static ByteBuffer requireNonEmpty(ByteBuffer payload) throws PosixException {
+    if (!payload.hasRemaining()) {
+      throw new PosixException(Errno.EINVAL, "an empty block");
+    }
+    return payload;
+  }
+
+  /** Returns the principal's block capabilities, or empty if it needs none. */
+  private Optional<Capabilities> capabilities(Principal principal) {
+    return principal.capabilityKey().map(key -> new Capabilities(key, clock.millis()));
+  }
+
+  /** Returns the credentials to enforce. A forwarding node has squashed them already. */
+  private Optional<Credentials> effectiveCredentials(
+      Caller caller, boolean named, Credentials credentials) throws PosixException {
+    if (caller.role().isConfined()) { // The claimed credentials are ignored.
+      return Optional.of(Squash.NOBODYS.toBuilder().setUser(caller.name()).setItself(true).build());
+    }
+    Optional<Fault> fault = CommandCheck.fault(credentials);
+    if (fault.isPresent()) {
+      throw PosixException.of(fault.get());
+    }
+    Optional<Credentials> claimed = named ? Optional.of(credentials) : Optional.empty();
+    boolean isFinal = caller instanceof Caller.Node || !credentials.getUser().isEmpty();
+    return isFinal ? claimed : node.config().squash().applyTo(claimed);
+  }
+
+  /**
+   * Adds this node's disk capacity, which represents all nodes since they store similar amounts.
+   */
+  private Header.Builder withCapacity(Header.Builder header) throws IOException {
+    BlockPlane.Capacity capacity = node.serving().blocks().capacity();
+    Answer.Builder answer = header.getAnswer().toBuilder();
+    answer
+        .getStatsBuilder()
+        .setCapacityBytes(capacity.totalBytes())
+        .setAvailableBytes(capacity.availableBytes());
+    return header.setAnswer(answer);
+  }
+
+  /** Adds the node that the caller should contact next time, if it is not this one. */
+  private Reply withRoute(Header.Builder answer) throws PosixException {
+    return Reply.of(answer.setRoute(node.serving().router().elsewhere()));
+  }
+}

@@ -1,0 +1,118 @@
+package io.sandstore.node;
+
+import io.sandstore.host.Clock;
+import io.sandstore.replication.Configurations;
+import io.sandstore.rpc.Addresses;
+import io.sandstore.rpc.Caller;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Hello;
+import io.sandstore.wire.HelloReply;
+import io.sandstore.wire.Identity;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.TreeMap;
+
+/** Admits or rejects a new connection and describes the cluster to the caller. Thread-safe. */
+final class Handshake {
+
+  /** Time allowed for an account lookup that is not covered by a request's own deadline. */
+  static final Duration LOGIN_TIMEOUT = Duration.ofSeconds(1);
+
+  private final Node node;
+  private final Clock clock;
+
+  Handshake(Node node, Clock clock) {
+    this.node = node;
+    this.clock = clock;
+  }
+
+  /**
+   * Returns the reply to a caller's first message.
+   *
+   * @throws PosixException MISMATCH if the caller has another cluster id or profile, or this node's
+   *     name; EACCES if its account is unknown; EAGAIN if a later attempt may succeed
+   */
+  HelloReply accept(Caller caller, Hello hello) throws PosixException {
+    checkCluster(hello);
+    if (caller instanceof Caller.Node(String name)) {
+      checkNode(name);
+    }
+    checkLogin(caller);
+    Identity identity = node.founding().identity();
+    HelloReply.Builder reply =
+        HelloReply.newBuilder()
+            .setName(identity.getName())
+            .setClusterId(identity.getClusterId())
+            .addAllAddresses(node.config().addressing().clientAddresses())
+            .setReadsEverywhere(node.profile().readsEverywhere())
+            .setGivesLeases(node.profile().givesLeases());
+    return caller instanceof Caller.Node ? reply.build() : withNodes(reply).build();
+  }
+
+  /** Rejects an unknown account before it occupies a client slot. */
+  private void checkLogin(Caller caller) throws PosixException {
+    try {
+      new Login(node, caller).now(clock.deadline(LOGIN_TIMEOUT));
+    } catch (PosixException e) {
+      throw e;
+    } catch (IOException | InterruptedException e) {
+      throw new PosixException(Errno.EAGAIN, "unable to query the accounts: " + e.getMessage());
+    }
+  }
+
+  private void checkNode(String name) throws PosixException {
+    if (name.equals(node.config().name())) {
+      throw new PosixException(Errno.MISMATCH, "two nodes share the name: " + name);
+    }
+    boolean listed = node.discovery().addresses().containsKey(name);
+    boolean member =
+        node.parts()
+            .map(parts -> parts.log().standing().members())
+            .flatMap(members -> Configurations.byName(members, name))
+            .isPresent();
+    if (!listed && !member) {
+      // Retryable: the caller's list of nodes may be newer than this node's.
+      throw new PosixException(Errno.EAGAIN, "'" + name + "' is not on the list of nodes");
+    }
+  }
+
+  /** Adds each node's client addresses, if known, followed by its peer address. */
+  private HelloReply.Builder withNodes(HelloReply.Builder reply) {
+    new TreeMap<>(node.discovery().addresses())
+        .forEach(
+            (name, address) -> {
+              List<String> own =
+                  name.equals(reply.getName())
+                      ? reply.getAddressesList()
+                      : node.peers().clientAddresses(name);
+              if (reply.getNodesCount() < Addresses.NODES_MAX) {
+                reply.addNodesBuilder().setName(name).addAllAddresses(own).addAddresses(address);
+              }
+            });
+    return reply;
+  }
+
+  private void checkCluster(Hello hello) throws PosixException {
+    Identity identity = node.founding().identity();
+    String profile = node.profile().id();
+    if (!hello.getProfile().isEmpty() && !hello.getProfile().equals(profile)) {
+      throw new PosixException(
+          Errno.MISMATCH,
+          "%s runs profile %s, %s profile %s: the nodes of a cluster run one"
+              .formatted(identity.getName(), profile, hello.getFrom(), hello.getProfile()));
+    }
+    boolean known = !hello.getClusterId().isEmpty() && !identity.getClusterId().isEmpty();
+    if (known && !hello.getClusterId().equals(identity.getClusterId())) {
+      throw new PosixException(
+          Errno.MISMATCH,
+          "%s belongs to cluster %s, %s to cluster %s"
+              .formatted(
+                  identity.getName(),
+                  identity.getClusterId(),
+                  hello.getFrom(),
+                  hello.getClusterId()));
+    }
+  }
+}
