@@ -14,14 +14,14 @@ import java.util.List;
  * may execute. For anybody else the bits of a file count: those of the owner, else of its group,
  * else of the others. The cluster's own users are {@link Confined} besides.
  */
-sealed interface Access permits Access.Unchecked, Access.Checked, Confined {
+interface Access {
 
   int EXECUTE = 1;
   int WRITE = 2;
   int READ = 4;
 
   int SET_UID = 04000;
-  int SET_GID = 02000;
+  int SET_GID = Inode.SET_GID;
   int STICKY = 01000;
   int GROUP_EXECUTE = 010;
 
@@ -37,7 +37,7 @@ sealed interface Access permits Access.Unchecked, Access.Checked, Confined {
    * @throws Refused EINVAL if there are too many groups
    */
   static Access of(Credentials credentials) {
-    CommandCheck.check(credentials);
+    Limits.check(credentials);
     return new Checked(credentials.getUid(), credentials.getGid(), credentials.getGroupsList());
   }
 

@@ -21,19 +21,21 @@ public final class CacheFiles {
    * Words by commas: {@code ttl=SECONDS} since the last change, {@code pin}, {@code off}; none of
    * them: a cache without a time. What is not understood keeps a file.
    */
-  public static final String MARK = "user.sandstore.cache";
+  public static final String MARK = Keys.CACHE_MARK;
 
   /** No value that means something is longer. */
   private static final int MARK_BYTES_MAX = 64;
 
   private static final long TTL_SECONDS_MAX = 1L << 40;
 
-  private final Namespace namespace;
+  private final NamespaceState namespace;
   private final Names names;
+  private final TreeCopies treeCopies;
 
-  CacheFiles(Namespace namespace, Names names) {
+  CacheFiles(NamespaceState namespace, Names names, TreeCopies treeCopies) {
     this.namespace = namespace;
     this.names = names;
+    this.treeCopies = treeCopies;
   }
 
   /**
@@ -161,7 +163,7 @@ public final class CacheFiles {
 
   /** False in a copy of a moment, whose marks say what those of the copied files said. */
   private boolean hasCaches(long directory) {
-    return !namespace.xattrs.marked.isEmpty() && !namespace.treeCopies.isInCopy(directory);
+    return !namespace.xattrs.marked.isEmpty() && !treeCopies.isInCopy(directory);
   }
 
   /**

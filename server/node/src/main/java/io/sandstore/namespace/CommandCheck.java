@@ -1,5 +1,7 @@
 package io.sandstore.namespace;
 
+import static io.sandstore.namespace.Limits.checkCount;
+
 import io.sandstore.host.Frame;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.AddHolder;
@@ -58,14 +60,8 @@ public final class CommandCheck {
   /** Blocks that one {@code AddHolder} may name. */
   static final int ADOPTED_MAX = 4096;
 
-  /** Groups that a caller may be in, besides its first. */
-  static final int GROUPS_MAX = 1024;
-
   /** Extended attributes that one {@code Publish} may bring. */
   static final int PUBLISHED_XATTRS_MAX = 16;
-
-  /** Of the type of ids, and of none: calls that change owners say with it that one stays. */
-  private static final int NO_ID = -1;
 
   private static final int TARGET_BYTES_MAX = 4095;
   private static final int LEVEL_MAX = 1 << 16;
@@ -87,7 +83,7 @@ public final class CommandCheck {
   /** Why nobody can be the one that these name; empty if somebody can. */
   public static Optional<Fault> fault(Credentials credentials) {
     try {
-      check(credentials);
+      Limits.check(credentials);
       return Optional.empty();
     } catch (Refused refused) {
       return Optional.of(refused.fault());
@@ -228,17 +224,6 @@ public final class CommandCheck {
     }
   }
 
-  static void check(Credentials credentials) {
-    checkCount("groups", credentials.getGroupsCount(), 0, GROUPS_MAX);
-    boolean isNobody =
-        credentials.getUid() == NO_ID
-            || credentials.getGid() == NO_ID
-            || credentials.getGroupsList().contains(NO_ID);
-    if (isNobody) {
-      throw new Refused(Errno.EINVAL, "no such user or group: " + Integer.toUnsignedString(NO_ID));
-    }
-  }
-
   private static void check(Location location) {
     if (location.getBase() < 0) {
       throw new Refused(Errno.EINVAL, "no such directory: " + location.getBase());
@@ -264,7 +249,7 @@ public final class CommandCheck {
   private static void check(Publish op) {
     check(op.getTo());
     check(op.getExpected());
-    checkCount("bytes in the log", op.getData().size(), 0, Namespace.INLINE_BYTES_MAX);
+    checkCount("bytes in the log", op.getData().size(), 0, Limits.INLINE_BYTES_MAX);
     if (op.getInode() != 0) {
       checkId("inode", op.getInode());
       checkCount("bytes of a file that is there", op.getData().size(), 0, 0);
@@ -376,7 +361,7 @@ public final class CommandCheck {
         throw new Refused(Errno.EINVAL, "block " + extent.getBlock() + " is named twice");
       }
     }
-    checkCount("bytes in the log", op.getInlineData().size(), 0, Namespace.INLINE_BYTES_MAX);
+    checkCount("bytes in the log", op.getInlineData().size(), 0, Limits.INLINE_BYTES_MAX);
     checkRange(op.getInlineOffset(), op.getInlineData().size());
   }
 
@@ -404,7 +389,7 @@ public final class CommandCheck {
   private static void check(Merge op) {
     checkId("inode", op.getInode());
     checkId("block", op.getBlock());
-    checkCount("pieces", op.getPiecesCount(), 2, Namespace.MERGE_PIECES_MAX);
+    checkCount("pieces", op.getPiecesCount(), 2, Limits.MERGE_PIECES_MAX);
     checkCount("bytes of a block", op.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
     checkRange(op.getOffset(), op.getLength());
     if (op.getWhere() == 0) {
@@ -445,7 +430,7 @@ public final class CommandCheck {
     if (offset < 0 || length < 0) {
       throw new Refused(Errno.EINVAL, "negative offset or length");
     }
-    if (offset > Namespace.FILE_BYTES_MAX - length) {
+    if (offset > Limits.FILE_BYTES_MAX - length) {
       throw new Refused(Errno.EFBIG, "beyond the longest file");
     }
   }
@@ -463,14 +448,6 @@ public final class CommandCheck {
   private static void checkTime(long timeMs) {
     if (timeMs == Long.MIN_VALUE || timeMs == Long.MAX_VALUE) {
       throw new Refused(Errno.EINVAL, "not a time");
-    }
-  }
-
-  private static void checkCount(String what, int count, int min, int max) {
-    if (count < min || count > max) {
-      throw new Refused(
-          Errno.EINVAL,
-          "%s: %s, must be %d to %d".formatted(what, Integer.toUnsignedString(count), min, max));
     }
   }
 }

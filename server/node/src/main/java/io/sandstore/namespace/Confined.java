@@ -29,7 +29,7 @@ final class Confined implements Access {
   private static final int READS = READ | EXECUTE;
   private static final int ALL = READS | WRITE;
 
-  private final Namespace namespace;
+  private final NamespaceState namespace;
   private final Checked modes;
   private final int ofRole;
 
@@ -42,7 +42,7 @@ final class Confined implements Access {
   /**
    * @throws Refused EACCES if there is no such user, or it has no business with files
    */
-  static Access of(Namespace namespace, Credentials credentials) {
+  static Access of(NamespaceState namespace, Credentials credentials) {
     Account.User user =
         namespace
             .accounts
@@ -59,7 +59,7 @@ final class Confined implements Access {
             namespace, user, role == Role.READER ? READS : ALL, credentials.getScratch());
   }
 
-  private Confined(Namespace namespace, Account.User user, int ofRole, long scratch) {
+  private Confined(NamespaceState namespace, Account.User user, int ofRole, long scratch) {
     this.namespace = namespace;
     this.modes = new Checked(user.getUid(), user.getGid(), namespace.accounts.groups(user));
     this.ofRole = ofRole;

@@ -11,19 +11,17 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
 import java.util.List;
-import java.util.Map;
 
 /** Commands that change bytes and attributes of what is there. */
 final class Contents {
 
-  private static final int REAP_EXTENTS = 4096;
   private static final int NANOS_MAX = 999_999;
 
-  private final Namespace namespace;
+  private final NamespaceState namespace;
   private final BlockSink sink;
   private boolean staged;
 
-  Contents(Namespace namespace, BlockSink sink) {
+  Contents(NamespaceState namespace, BlockSink sink) {
     this.namespace = namespace;
     this.sink = sink;
   }
@@ -75,7 +73,7 @@ final class Contents {
     }
     namespace.tree.inodes.put(inode.id(), changed);
     namespace.changes.attributes(changed);
-    return Namespace.attributes(changed);
+    return Outcomes.attributes(changed);
   }
 
   private static void checkAttributes(SetAttributes op, Inode inode) {
@@ -160,7 +158,7 @@ final class Contents {
       namespace.extents.cut(inode.id(), op.getOffset(), end);
     }
     boolean grows = op.getHow() != Allocate.How.PUNCH && !op.getKeepSize();
-    return Namespace.attributes(changed(inode, grows ? Math.max(inode.size(), end) : inode.size()));
+    return Outcomes.attributes(changed(inode, grows ? Math.max(inode.size(), end) : inode.size()));
   }
 
   Inode resize(Inode inode, long size) {
@@ -233,7 +231,7 @@ final class Contents {
       throw new Refused(Errno.EINVAL, "ranges of one file that overlap");
     }
     if (end <= from) {
-      return Namespace.attributes(target);
+      return Outcomes.attributes(target);
     }
     long copied = namespace.extents.copy(source.id(), from, end, target.id(), to);
     Inode written = changed(target, Math.max(target.size(), to + copied));
@@ -258,37 +256,6 @@ final class Contents {
     }
     // There was one reference too many, so that none was too few.
     namespace.blocks.release(op.getBlock());
-    return Namespace.value(ranges.size());
-  }
-
-  /** Removes files without names that nobody has open, a bounded part at a time. */
-  long reap(long unusedSinceMs) {
-    int budget = REAP_EXTENTS;
-    List<Long> due =
-        namespace.orphans.live.entrySet().stream()
-            .filter(entry -> entry.getValue() < unusedSinceMs)
-            .limit(REAP_EXTENTS)
-            .map(Map.Entry::getKey)
-            .toList();
-    long reaped = 0;
-    for (long inode : due) {
-      Inode found = namespace.tree.inodes.get(inode);
-      if (found != null && found.isDirectory()) {
-        budget -= namespace.treeCopies.removeSome(found, budget) + 1;
-      } else {
-        if (namespace.isPosix()) {
-          namespace.remove(inode); // at once: nobody may get back what has lost a part already
-        }
-        budget -= namespace.extents.removeSome(inode, budget) + 1;
-      }
-      if (budget <= 0) {
-        break;
-      }
-      namespace.tree.directories -= found != null && found.isDirectory() ? 1 : 0;
-      namespace.orphans.remove(inode);
-      namespace.remove(inode);
-      reaped++;
-    }
-    return reaped;
+    return Outcomes.value(ranges.size());
   }
 }

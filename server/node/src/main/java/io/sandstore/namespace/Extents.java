@@ -8,9 +8,6 @@ import java.util.Map;
 /** The map from a file's bytes to blocks. Holes have no entry and read as zeros. */
 final class Extents {
 
-  /** Extents that one command shows elsewhere, so that none takes long. */
-  static final int COPIED_MAX = 4096;
-
   final FrozenMap<Keys.Offset, Keys.Run> runs = new FrozenMap<>(Weights::extent);
   private final Blocks blocks;
 
@@ -62,14 +59,15 @@ final class Extents {
    * Shows a range of one file in another, or elsewhere in the same: its blocks and its holes.
    *
    * @param end of the range, not included, behind its start; it must not overlap where it goes
-   * @return how many bytes: fewer where there are more than {@link #COPIED_MAX} extents
+   * @return how many bytes: fewer where there are more than {@link Limits#COPIED_EXTENTS_MAX}
+   *     extents
    */
   long copy(long source, long start, long end, long target, long to) {
     long copied = end - start;
     List<Map.Entry<Long, Keys.Run>> moved = new ArrayList<>();
     for (Map.Entry<Keys.Offset, Keys.Run> entry : touching(source, start, end).entrySet()) {
       long at = Math.max(start, entry.getKey().offset());
-      if (moved.size() == COPIED_MAX) {
+      if (moved.size() == Limits.COPIED_EXTENTS_MAX) {
         copied = at - start;
         break;
       }

@@ -32,6 +32,7 @@ record Inode(
 
   static final long ROOT = 1;
   static final int MODE_MASK = 07777;
+  static final int SET_GID = 02000;
 
   /**
    * What is to be made, wherever that will be.
@@ -49,7 +50,7 @@ record Inode(
 
     /** In a directory that hands on its group. */
     Draft ofGroup(int newGid) {
-      int inherited = type == FileType.DIRECTORY ? mode | Access.SET_GID : mode;
+      int inherited = type == FileType.DIRECTORY ? mode | SET_GID : mode;
       return new Draft(type, inherited, uid, newGid, target, size, device);
     }
   }
@@ -96,7 +97,7 @@ record Inode(
   }
 
   boolean handsOnItsGroup() {
-    return (mode & Access.SET_GID) != 0;
+    return (mode & SET_GID) != 0;
   }
 
   Inode withContent(long newSize, long nowMs) {

@@ -5,6 +5,9 @@ import java.util.Comparator;
 /** Keys and values of the namespace's maps. */
 final class Keys {
 
+  /** Name of the extended attribute that marks a cache. */
+  static final String CACHE_MARK = "user.sandstore.cache";
+
   private Keys() {}
 
   /**

@@ -22,9 +22,9 @@ final class LockCommands {
 
   private static final int ANSWERED_MAX = 1000;
 
-  private final Namespace namespace;
+  private final NamespaceState namespace;
 
-  LockCommands(Namespace namespace) {
+  LockCommands(NamespaceState namespace) {
     this.namespace = namespace;
   }
 

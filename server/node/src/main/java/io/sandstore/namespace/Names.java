@@ -30,11 +30,11 @@ final class Names {
   /** mkdir(2) takes no set-id bits. */
   private static final int MKDIR_MASK = 01777;
 
-  private final Namespace namespace;
+  private final NamespaceState namespace;
   private final Tree tree;
   private final Contents contents;
 
-  Names(Namespace namespace, Contents contents) {
+  Names(NamespaceState namespace, Contents contents) {
     this.namespace = namespace;
     this.tree = namespace.tree;
     this.contents = contents;
@@ -75,10 +75,10 @@ final class Names {
       if (op.getExclusive()) {
         throw new Refused(Errno.EEXIST, place.name() + " exists");
       }
-      return Namespace.attributes(opened(op, place.name(), place.inode().get()));
+      return Outcomes.attributes(opened(op, place.name(), place.inode().get()));
     }
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
-    return Namespace.attributes(added(place, tree.create(place, draft, nowMs(), namespace.caller)));
+    return Outcomes.attributes(added(place, tree.create(place, draft, nowMs(), namespace.caller)));
   }
 
   /** Nothing is there only if something may be made there. */
@@ -144,7 +144,7 @@ final class Names {
 
   private Outcome make(Location location, Inode.Draft draft) {
     Tree.Place place = free(location, draft.type() == FileType.DIRECTORY);
-    return Namespace.attributes(added(place, tree.create(place, draft, nowMs(), namespace.caller)));
+    return Outcomes.attributes(added(place, tree.create(place, draft, nowMs(), namespace.caller)));
   }
 
   /** A place where nothing is. */
@@ -170,7 +170,7 @@ final class Names {
         tree.createUnnamed(directory, draft, nowMs(), namespace.caller).withLinks(0, nowMs());
     tree.inodes.put(inode.id(), inode);
     namespace.orphans.put(inode.id(), namespace.time.ageMs());
-    return Namespace.attributes(inode);
+    return Outcomes.attributes(inode);
   }
 
   /** One more name. A file that lost its last one gets one again, if it is still there. */
@@ -189,7 +189,7 @@ final class Names {
     namespace.orphans.remove(inode.id());
     link(place, linked);
     tree.touch(place.directory().id(), 0, nowMs());
-    return Namespace.attributes(linked);
+    return Outcomes.attributes(linked);
   }
 
   /**
@@ -210,7 +210,7 @@ final class Names {
     op.getXattrsList()
         .forEach(x -> namespace.xattrs.keep(new Keys.Xattr(id, x.getName()), x.getValue()));
     if (place.inode().filter(replaced -> replaced.id() == id).isPresent()) {
-      return Namespace.attributes(file);
+      return Outcomes.attributes(file);
     }
     place
         .inode()
@@ -224,7 +224,7 @@ final class Names {
     namespace.orphans.remove(id);
     link(place, named);
     tree.touch(place.directory().id(), 0, nowMs());
-    return Namespace.attributes(named);
+    return Outcomes.attributes(named);
   }
 
   private Inode withAnotherName(Inode file, Tree.Place place) {
@@ -332,10 +332,22 @@ final class Names {
     drop(inode, open ? namespace.time.ageMs() : 0);
   }
 
+  /** Marks a tree copy as no longer in use. Returns false for any other directory. */
+  private boolean releaseCopy(Inode directory) {
+    if (namespace.orphans.get(directory.id()) == null) {
+      return false;
+    }
+    if (!namespace.caller.isRoot()) {
+      throw new Refused(Errno.EPERM, "only root lets go of what it copied");
+    }
+    namespace.orphans.put(directory.id(), 0L);
+    return true;
+  }
+
   Outcome rmdir(Location location) {
     Tree.Place place = tree.resolve(location, false, namespace.caller);
     if (place.isBase()) {
-      if (namespace.treeCopies.letGo(place.directory())) {
+      if (releaseCopy(place.directory())) {
         return Outcome.getDefaultInstance();
       }
       throw new Refused(Errno.EINVAL, "this directory cannot be removed");
@@ -382,7 +394,7 @@ final class Names {
     if (to.inode().isPresent()) {
       Inode replaced = to.inode().get();
       if (replaced.id() == moved.id()) {
-        return Namespace.attributes(moved);
+        return Outcomes.attributes(moved);
       }
       requireRemove(from, moved);
       replace(from, moved, to, replaced);
@@ -399,7 +411,7 @@ final class Names {
     boolean elsewhere = from.directory().id() != to.directory().id();
     tree.touch(from.directory().id(), elsewhere ? -directory : 0, nowMs());
     tree.touch(to.directory().id(), elsewhere ? directory : 0, nowMs());
-    return Namespace.attributes(result);
+    return Outcomes.attributes(result);
   }
 
   private static void requireNamed(Tree.Place from, Tree.Place to) {
@@ -474,7 +486,7 @@ final class Names {
     checkNotInto(one, second);
     checkNotInto(other, first);
     if (one.id() == other.id()) {
-      return Namespace.attributes(one);
+      return Outcomes.attributes(one);
     }
     requireRemove(first, one);
     requireRemove(second, other);
@@ -491,6 +503,6 @@ final class Names {
     int gained = (other.isDirectory() ? 1 : 0) - (one.isDirectory() ? 1 : 0);
     tree.touch(first.directory().id(), elsewhere ? gained : 0, nowMs());
     tree.touch(second.directory().id(), elsewhere ? -gained : 0, nowMs());
-    return Namespace.attributes(moved);
+    return Outcomes.attributes(moved);
   }
 }

@@ -11,18 +11,14 @@ import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
-import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
-import io.sandstore.wire.Member;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
-import io.sandstore.wire.RaiseLevel;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -30,76 +26,64 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 
 /**
- * The file system's state machine. The same commands in the same order give the same tree, the same
- * outcomes and the same garbage on every member; time comes with the commands.
+ * The file system's replicated state machine. The same commands in the same order produce the same
+ * tree, outcomes and garbage on every member; the time is part of each batch.
  *
- * <p>One thread applies; any thread reads. Readers see whole batches, never a part of one.
+ * <p>This class owns the lock and the public API. {@link NamespaceState} holds the data, {@link
+ * CommandExecutor} changes it and {@link Queries} reads it. No other class in this package depends
+ * on this one.
+ *
+ * <p>One thread applies batches; any thread may read. Readers never see a partly applied batch.
  */
 public final class Namespace implements StateMachine, Catalog {
 
-  /** Longest file. Leaves room for offset arithmetic. */
-  public static final long FILE_BYTES_MAX = 1L << 60;
+  /** Maximum file size, low enough that offset arithmetic cannot overflow. */
+  public static final long FILE_BYTES_MAX = Limits.FILE_BYTES_MAX;
 
-  /** Longest write that travels in the log. */
-  public static final int INLINE_BYTES_MAX = 64 << 10;
+  /** Maximum size of a write whose data is stored in the log entry itself. */
+  public static final int INLINE_BYTES_MAX = Limits.INLINE_BYTES_MAX;
 
-  /** Most pieces that one command merges. */
-  public static final int MERGE_PIECES_MAX = 1000;
+  /** Maximum number of extents that one {@code Merge} command replaces. */
+  public static final int MERGE_PIECES_MAX = Limits.MERGE_PIECES_MAX;
 
-  /** Applying a command takes a restart as long as reading so much of the log, or longer. */
+  /** Replaying one command takes at least as long as reading this many bytes of log. */
   private static final long COMMAND_BYTES = 256;
 
-  /** With so many files, or fewer, that is what a command counts. */
+  /** Above this many files, a command counts proportionally less than {@link #COMMAND_BYTES}. */
   private static final long FILES = 1_000_000;
 
+  final NamespaceState state;
   private final BlockSink sink;
   private final Optional<Executor> other;
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
-  final Blocks blocks;
-  final Extents extents;
-  final Tree tree = new Tree();
-  final Locks locks = new Locks();
-  final Sessions sessions = new Sessions(locks::endSession);
-  final FrozenMap<Long, Long> orphans = new FrozenMap<>(Weights::orphan);
-  final Accounts accounts = new Accounts();
-  final LinkedFiles linked = new LinkedFiles();
-  final Xattrs xattrs = new Xattrs(tree);
   private final Contents contents;
-  private final Names names;
   private final CacheFiles cache;
-  final TreeCopies treeCopies;
-  final Changes changes = new Changes();
-  final LockCommands lockCommands = new LockCommands(this);
+  private final TreeCopies treeCopies;
+  private final CommandExecutor commands;
+  private final Queries queries;
   private final LockWaits lockWaits = new LockWaits();
-  private final Queries queries = new Queries(this);
-  ClusterTime time = ClusterTime.UNKNOWN;
 
-  /** On whose behalf the command is that is being applied. */
-  Access caller = Access.unchecked();
-
-  private final FeatureLevel known;
-  volatile FeatureLevel level;
-
-  /** As of the last batch. */
+  /** Estimated heap size of the state after the last batch. */
   private volatile long heapBytes;
 
   /**
-   * Of a cluster that began before there were feature levels, on one thread.
+   * Creates the namespace of a cluster that predates feature levels. Snapshots load on one thread.
    *
-   * @param sink takes small writes and garbage
-   * @param whereabouts of the plane behind it
+   * @param sink receives inline writes and released blocks
+   * @param whereabouts interprets the block locations of the block plane behind the sink
    */
   public Namespace(BlockSink sink, Whereabouts whereabouts) {
     this(sink, whereabouts, FeatureLevel.newest(), FeatureLevel.BEFORE_LEVELS, Optional.empty());
   }
 
   /**
-   * @param known highest feature level that this member carries out
-   * @param founded at which the log begins
-   * @param other runs what can be done beside the caller's thread while a snapshot is read
+   * Creates a namespace that holds only the root directory.
+   *
+   * @param known the highest feature level that this member supports
+   * @param founded the feature level at the start of the log
+   * @param other runs part of the work of loading a snapshot, in parallel with the caller
    */
   public Namespace(
       BlockSink sink,
@@ -107,68 +91,46 @@ public final class Namespace implements StateMachine, Catalog {
       FeatureLevel known,
       FeatureLevel founded,
       Optional<Executor> other) {
+    this.state = new NamespaceState(whereabouts, known, founded);
     this.sink = sink;
-    this.blocks = new Blocks(whereabouts);
-    this.extents = new Extents(blocks);
-    this.contents = new Contents(this, sink);
-    this.names = new Names(this, contents);
-    this.cache = new CacheFiles(this, names);
-    this.treeCopies = new TreeCopies(this, names);
-    this.known = known;
-    this.level = founded;
     this.other = other;
-    tree.format();
-    tree.setPosix(isPosix());
+    this.contents = new Contents(state, sink);
+    this.treeCopies = new TreeCopies(state);
+    Names names = new Names(state, contents);
+    LockCommands lockCommands = new LockCommands(state);
+    this.cache = new CacheFiles(state, names, treeCopies);
+    this.commands = new CommandExecutor(state, contents, names, cache, treeCopies, lockCommands);
+    this.queries = new Queries(state, lockCommands);
   }
 
-  /** What came with {@link FeatureLevel#POSIX} is in force. */
-  boolean isPosix() {
-    return level.includes(FeatureLevel.POSIX);
-  }
-
-  /** True of what has no name and is not being reaped. */
-  private boolean isKeptOrphan(long inode) {
-    if (!isPosix()) {
-      return orphans.get(inode) != null;
-    }
-    Inode found = tree.inodes.get(inode);
-    return orphans.get(inode) != null && found != null && !found.isGoing();
-  }
-
-  /** Everything that is kept of a file but its bytes. */
-  void remove(long inode) {
-    tree.inodes.remove(inode);
-    xattrs.removeAll(inode);
-    linked.forget(inode);
-    locks.removeFile(inode);
-  }
-
-  // --- Driven by the log ---
+  // --- Applying the log ---
 
   /**
-   * @throws LaterReleaseException if it holds what only a later release knows; nothing of it was
-   *     applied, and nothing may be any more
+   * Applies one batch atomically.
+   *
+   * @throws LaterReleaseException if the batch needs a later release. None of it was applied, and
+   *     no further batch may be
    */
   @Override
   public List<Outcome> apply(long index, Batch batch) {
-    requireKnown(index, batch);
+    commands.requireKnown(index, batch);
     List<Outcome> outcomes = new ArrayList<>(batch.getCommandsCount());
     List<Long> garbage;
     List<Keys.Request> waitsEnded;
     lock.writeLock().lock();
     try {
-      time = time.after(batch);
+      state.time = state.time.after(batch);
       for (Command command : batch.getCommandsList()) {
-        changes.at(index, outcomes.size() + 1);
-        outcomes.add(apply(command));
+        state.changes.at(index, outcomes.size() + 1);
+        outcomes.add(commands.apply(command));
       }
-      garbage = blocks.takeReleased();
-      waitsEnded = locks.takeEnded();
-      weigh();
+      garbage = state.blocks.takeReleased();
+      waitsEnded = state.locks.takeEnded();
+      heapBytes = state.heapBytes();
     } finally {
       lock.writeLock().unlock();
     }
-    changes.tell();
+    state.changes.tell();
     waitsEnded.forEach(lockWaits::ended);
     if (contents.takeStaged()) {
       try {
@@ -183,52 +145,36 @@ public final class Namespace implements StateMachine, Catalog {
     return outcomes;
   }
 
-  /** With more files a snapshot takes longer, and so does reading it: more may lie behind it. */
+  /**
+   * Returns the replay cost of commands, in bytes of log. With many files a snapshot is slow to
+   * write and to load, so commands count less and snapshots become rarer.
+   */
   @Override
   public long effort(int commands) {
-    return commands * COMMAND_BYTES * FILES / Math.max(FILES, tree.inodes.live.size());
+    return commands * COMMAND_BYTES * FILES / Math.max(FILES, state.tree.inodes.live.size());
   }
 
-  private void requireKnown(long index, Batch batch) {
-    for (Command command : batch.getCommandsList()) {
-      int needed =
-          raises(command) ? command.getRaiseLevel().getLevel() : FeatureLevel.of(command).number();
-      if (needed > known.number()) {
-        throw new LaterReleaseException(
-            "entry %d: %s"
-                .formatted(index, FeatureLevel.tooOld("this node", known.number(), needed)));
-      }
-      // Without any field it is one of no release, which all refuse alike.
-      boolean empty = command.getUnknownFields().asMap().isEmpty();
-      if (command.getOpCase() == Command.OpCase.OP_NOT_SET && !empty) {
-        throw new LaterReleaseException(
-            "entry %d has a command that this release does not know (field %s): a later one is needed"
-                .formatted(index, command.getUnknownFields().asMap().keySet()));
-      }
-    }
-  }
-
-  /** True if this member knows the answer that this very request got before. */
+  /** Returns true if this member still has the outcome of this exact request. */
   public boolean hasAnswered(Command command) {
     lock.readLock().lock();
     try {
-      return sessions.hasAnswered(command);
+      return state.sessions.hasAnswered(command);
     } finally {
       lock.readLock().unlock();
     }
   }
 
   /**
-   * Why a command must not get into the log while the cluster is at its feature level, or with what
-   * this member knows; empty if it may.
+   * Returns the reason why a command must not be proposed at the cluster's feature level or by this
+   * release, or empty if it may be.
    */
   public Optional<Fault> tooEarly(Command command) {
     FeatureLevel needed = FeatureLevel.of(command);
     FeatureLevel now = level();
     if (!now.includes(needed)) {
-      return Optional.of(above(now, needed).fault());
+      return Optional.of(Refused.levelTooLow(now, needed).fault());
     }
-    if (command.getRaiseLevel().getLevel() > known.number()) {
+    if (command.getRaiseLevel().getLevel() > state.known.number()) {
       return Optional.of(
           new Refused(Errno.EPROTO, "no such feature level: " + command.getRaiseLevel().getLevel())
               .fault());
@@ -236,30 +182,7 @@ public final class Namespace implements StateMachine, Catalog {
     return Optional.empty();
   }
 
-  static Refused above(FeatureLevel now, FeatureLevel needed) {
-    return new Refused(
-        Errno.EPROTO,
-        "the cluster is at feature level %d, this needs %d"
-            .formatted(now.number(), needed.number()));
-  }
-
-  private void weigh() {
-    heapBytes =
-        tree.inodes.bytes()
-            + tree.dentries.bytes()
-            + extents.runs.bytes()
-            + blocks.blocks.bytes()
-            + sessions.sessions.bytes()
-            + sessions.outcomes.bytes()
-            + locks.files.bytes()
-            + orphans.bytes()
-            + accounts.all.bytes()
-            + linked.names.bytes()
-            + blocks.spent.bytes()
-            + xattrs.values.bytes();
-  }
-
-  /** About how much of the heap the state takes, whatever else is garbage there. */
+  /** Returns the estimated heap size of the state, in bytes. */
   @Override
   public long bytes() {
     return heapBytes;
@@ -280,166 +203,11 @@ public final class Namespace implements StateMachine, Catalog {
     return sink.roomToStage();
   }
 
-  private Outcome apply(Command command) {
-    try {
-      CommandCheck.checkNumbering(command);
-      if (command.getSession() == 0) {
-        return execute(command);
-      }
-      sessions.requireOwn(command.getSession(), sessionOwner(command));
-      return sessions.admit(command, time.ageMs()).orElseGet(() -> executeOnce(command));
-    } catch (Refused refused) {
-      return fault(refused);
-    }
-  }
-
-  /** The uid of a user or reader that asks for itself; else 0. */
-  private int sessionOwner(Command command) {
-    Credentials who = command.getCredentials();
-    return who.getItself() && caller(true, who) instanceof Confined user ? user.uid() : 0;
-  }
-
-  private Outcome executeOnce(Command command) {
-    Outcome outcome;
-    try {
-      outcome = execute(command);
-    } catch (Refused refused) {
-      outcome = fault(refused);
-    }
-    sessions.remember(command, outcome);
-    return outcome;
-  }
-
-  private static Outcome fault(Refused refused) {
-    return Outcome.newBuilder().setFault(refused.fault()).build();
-  }
-
-  private Outcome execute(Command command) {
-    CommandCheck.checkOperation(command);
-    FeatureLevel needed = FeatureLevel.of(command);
-    if (!level.carriesOut(needed)) {
-      throw above(level, needed);
-    }
-    caller = caller(command.hasCredentials(), command.getCredentials());
-    if (caller instanceof Confined user) {
-      user.check(command);
-    }
-    return switch (command.getOpCase()) {
-      case CREATE -> names.create(command.getCreate());
-      case CREATE_UNNAMED -> names.createUnnamed(command.getCreateUnnamed());
-      case MKDIR -> names.mkdir(command.getMkdir());
-      case SYMLINK -> names.symlink(command.getSymlink());
-      case MAKE_NODE -> names.makeNode(command.getMakeNode());
-      case LINK -> names.link(command.getLink());
-      case UNLINK -> names.unlink(command.getUnlink());
-      case PUBLISH -> names.publish(command.getPublish());
-      case RMDIR -> names.rmdir(command.getRmdir().getLocation());
-      case RENAME -> names.rename(command.getRename());
-      case EXCHANGE -> names.exchange(command.getExchange());
-      case SET_XATTR -> {
-        Inode changed =
-            xattrs.set(
-                command.getSetXattr(), time.dateMs(), caller, level.includes(FeatureLevel.CACHE));
-        changes.attributes(changed);
-        yield attributes(changed);
-      }
-      case ALLOCATE -> contents.allocate(command.getAllocate());
-      case LOCK_FILE -> lockCommands.lock(command);
-      case CANCEL_LOCK -> lockCommands.cancel(command);
-      case KEEP_SESSION -> Outcome.getDefaultInstance(); // that it came keeps it
-      case EXPIRE_LOCKS -> lockCommands.expire(command.getExpireLocks());
-      case SET_ATTRIBUTES -> contents.setAttributes(command.getSetAttributes());
-      case WRITE -> contents.write(command.getWrite());
-      case COPY_RANGE -> contents.copyRange(command.getCopyRange());
-      case COPY_TREE -> treeCopies.copy(command.getCopyTree());
-      case SET_ACCOUNT -> accounts.set(command.getSetAccount());
-      case RETAIN_ORPHANS -> {
-        for (long inode : command.getRetainOrphans().getInodesList()) {
-          if (isKeptOrphan(inode)) {
-            orphans.put(inode, time.ageMs());
-          }
-        }
-        yield Outcome.getDefaultInstance();
-      }
-      case OPEN_SESSION ->
-          value(
-              sessions.open(
-                  command.getOpenSession().getNonce(), sessionOwner(command), time.ageMs()));
-      case CLOSE_SESSION -> {
-        var op = command.getCloseSession();
-        sessions.close(op.getSession(), op.getNonce());
-        yield Outcome.getDefaultInstance();
-      }
-      case ALLOCATE_BLOCKS -> value(blocks.allocate(command.getAllocateBlocks().getCount()));
-      case RAISE_BLOCK_FLOOR -> {
-        blocks.raiseFloor(command.getRaiseBlockFloor().getFloor());
-        yield value(blocks.floor);
-      }
-      case ADD_HOLDER -> {
-        var op = command.getAddHolder();
-        blocks.addHolder(op.getMember(), op.getBlocksList());
-        yield Outcome.getDefaultInstance();
-      }
-      case EXPIRE_SESSIONS -> {
-        sessions.expire(command.getExpireSessions().getUnusedSinceMs());
-        yield Outcome.getDefaultInstance();
-      }
-      case EVICT -> cache.evict(command.getEvict());
-      case MERGE -> contents.merge(command.getMerge());
-      case REAP_ORPHANS -> value(contents.reap(command.getReapOrphans().getUnusedSinceMs()));
-      case RAISE_LEVEL -> raise(command.getRaiseLevel());
-      case OP_NOT_SET -> throw new Refused(Errno.EPROTO, "a command of another release");
-    };
-  }
-
-  /** Below the feature level it does not matter who asks. */
-  Access caller(boolean named, Credentials credentials) {
-    if (!credentials.getUser().isEmpty() && level.includes(FeatureLevel.ACCOUNTS)) {
-      return Confined.of(this, credentials);
-    }
-    return named && isPosix() ? Access.of(credentials) : Access.unchecked();
-  }
-
-  static Outcome value(long value) {
-    return Outcome.newBuilder().setValue(value).build();
-  }
-
-  static Outcome attributes(Inode inode) {
-    return Outcome.newBuilder().setAttributes(inode.attributes()).build();
-  }
-
-  // --- The cluster ---
-
-  private Outcome raise(RaiseLevel op) {
-    if (!namesTheMembers(op)) {
-      throw new Refused(Errno.EAGAIN, "the members are others by now");
-    }
-    FeatureLevel raised = FeatureLevel.numbered(op.getLevel()).orElseThrow();
-    level = level.includes(raised) ? level : raised;
-    tree.setPosix(isPosix());
-    return value(level.number());
-  }
-
-  /** False of one that every release refuses. */
-  private boolean raises(Command command) {
-    return command.hasRaiseLevel()
-        && CommandCheck.isInOrder(command)
-        && namesTheMembers(command.getRaiseLevel());
-  }
-
-  private boolean namesTheMembers(RaiseLevel op) {
-    return new HashSet<>(op.getMembersList())
-        .equals(
-            blocks.configuration().getMembersList().stream()
-                .map(Member::getId)
-                .collect(Collectors.toSet()));
-  }
-
   @Override
   public void configure(Configuration configuration) {
     lock.writeLock().lock();
     try {
-      blocks.configure(configuration);
+      state.blocks.configure(configuration);
     } finally {
       lock.writeLock().unlock();
     }
@@ -456,24 +224,26 @@ public final class Namespace implements StateMachine, Catalog {
   public Frozen freeze() {
     lock.writeLock().lock();
     try {
-      return new NamespaceSnapshot(this, lock, sink);
+      return new NamespaceSnapshot(state, lock, sink);
     } finally {
       lock.writeLock().unlock();
     }
   }
 
   /**
-   * @throws IOException if it cannot be read, or is of a cluster at a feature level that this
-   *     member does not know
+   * Replaces the state with that of a snapshot.
+   *
+   * @throws IOException if the snapshot is unreadable or needs a feature level that this member
+   *     does not support
    */
   @Override
   public void restore(InputStream snapshot) throws IOException {
     lock.writeLock().lock();
     try {
-      new SnapshotLoader(this, other).load(snapshot);
-      changes.forget();
-      weigh();
-      locks.takeEnded();
+      new SnapshotLoader(state, other).load(snapshot);
+      state.changes.forget();
+      heapBytes = state.heapBytes();
+      state.locks.takeEnded();
     } finally {
       lock.writeLock().unlock();
     }
@@ -483,84 +253,84 @@ public final class Namespace implements StateMachine, Catalog {
 
   // --- Reading ---
 
-  /** Answers a query from the state as it is here; the caller has passed a read barrier. */
+  /** Runs a query on the local state. The caller must have passed a read barrier. */
   public Answer ask(Query query) {
     return ask(Ask.newBuilder().setQuery(query).build());
   }
 
-  /** Answers what somebody asks: below the feature level it does not matter who. */
+  /** Runs a query with the caller's credentials, if the feature level enforces them. */
   public Answer ask(Ask ask) {
     return reading(n -> queries.answer(ask));
   }
 
-  /** What a command may change if it is applied to what is here now. */
+  /** Returns the files that a command may change if it is applied to the current state. */
   public Touched touched(Command command) {
     return reading(n -> Touched.by(command, n.tree));
   }
 
-  /** Completed when names or files have changed after this call. */
+  /** Returns a future that completes at the next change to a file or directory entry. */
   public CompletableFuture<Boolean> nextChange() {
-    return changes.next();
+    return state.changes.next();
   }
 
-  /** False while there is no position of the log to watch from: nothing was applied here yet. */
+  /** Returns false until a batch has been applied, since a watch needs a log position. */
   public boolean canBeWatched() {
     return reading(n -> n.changes.hasBegun());
   }
 
-  /** Which of these files have no name any more and would be removed unless retained. */
+  /** Returns those of the given inodes that are unlinked and will be deleted unless retained. */
   public List<Long> orphansAmong(List<Long> inodes) {
     return reading(n -> inodes.stream().filter(n::isKeptOrphan).toList());
   }
 
-  /** The cluster's age, by which it says when something was used: no wall clock moves it. */
+  /** Returns the cluster's age, the monotonic time by which last use is recorded. */
   public long ageMs() {
     return reading(n -> n.time.ageMs());
   }
 
   @Override
   public int featureLevel() {
-    return level.number();
+    return state.level.number();
   }
 
-  /** What all members are sure to know. */
+  /** Returns the cluster's feature level, which every member supports. */
   public FeatureLevel level() {
-    return level;
+    return state.level;
   }
 
-  /** Clients that are remembered. */
+  /** Returns the number of client sessions. */
   public int sessionCount() {
     return reading(n -> n.sessions.sessions.live.size());
   }
 
-  /** True if a {@code ReapOrphans} with this time would do something. */
+  /** Returns true if {@code ReapOrphans} with this time would have an effect. */
   public boolean anyOrphanUnusedSince(long timeMs) {
     return reading(n -> n.orphans.live.values().stream().anyMatch(used -> used < timeMs));
   }
 
-  /** True if there is a mark of a cache anywhere. */
+  /** Returns true if any inode has a cache mark. */
   public boolean hasCache() {
     return reading(n -> !n.xattrs.marked.isEmpty());
   }
 
-  /** Looks at some more names for files of a cache. */
+  /** Scans up to {@code look} directory entries after a position for cache files. */
   public CacheFiles.Page cacheFiles(CacheFiles.Position after, int look) {
-    return reading(n -> n.cache.page(after, look));
+    return reading(n -> cache.page(after, look));
   }
 
-  /** The date of the last command. */
+  /** Returns the wall-clock time of the last command. */
   public long dateMs() {
     return reading(n -> n.time.dateMs());
   }
 
-  /** True if an {@code ExpireLocks} with this time would do something. */
+  /** Returns true if {@code ExpireLocks} with this time would have an effect. */
   public boolean anyLockUnusedSince(long timeMs) {
     return reading(n -> n.sessions.anyUnusedSince(timeMs, n.locks::isUsedBy));
   }
 
   /**
-   * Completes when a wait for a lock ends as far as this member knows, or may have; at once if it
-   * is not known here. To be given back by {@link #forgetWait}.
+   * Returns a future that completes when a lock wait may have ended, or immediately if this member
+   * does not know the wait. The caller must release it with {@link #forgetWait}.
    */
   public CompletableFuture<Boolean> waitEnds(long inode, long session, long ticket) {
     CompletableFuture<Boolean> ends = lockWaits.add(new Keys.Request(session, ticket));
@@ -587,7 +357,7 @@ public final class Namespace implements StateMachine, Catalog {
         });
   }
 
-  /** Length of a referenced block, or 0. */
+  /** Returns the length of a referenced block, or 0. */
   @Override
   public int blockLength(long block) {
     return reading(
@@ -597,21 +367,21 @@ public final class Namespace implements StateMachine, Catalog {
         });
   }
 
-  /** Referenced blocks after a given one, in order: for walking over all in pages. */
+  /** Returns one page of the referenced blocks after the given one, in order. */
   @Override
   public List<Long> blocksAfter(long block, int atMost) {
     return reading(
         n -> n.blocks.blocks.live.tailMap(block, false).keySet().stream().limit(atMost).toList());
   }
 
-  /** A run of a file's bytes in one block. */
+  /** An extent: a range of a file's bytes that is stored in one block. */
   public record Piece(long inode, long offset, int length, long block, int blockOffset) {
     public long end() {
       return offset + length;
     }
   }
 
-  /** Pieces of files from a position on, in order: for walking over all in pages. */
+  /** Returns one page of the extents of all files from a position on, in order. */
   public List<Piece> piecesFrom(long inode, long offset, int atMost) {
     return reading(
         n ->
@@ -628,27 +398,25 @@ public final class Namespace implements StateMachine, Catalog {
                 .toList());
   }
 
-  /**
-   * True of a file in a tree that is kept as it was: whoever reads it knows which blocks it has.
-   */
+  /** Returns true if the file is part of a tree copy, whose readers rely on its block ids. */
   public boolean isKeptAsItWas(long inode) {
-    return reading(n -> n.treeCopies.isFileInCopy(inode));
+    return reading(n -> treeCopies.isFileInCopy(inode));
   }
 
-  /** Blocks with fewer holders than they should have, after a given one, in order. */
+  /** Returns one page of the blocks with too few replicas after the given one, in order. */
   @Override
   public List<Long> underReplicatedAfter(long block, int atMost) {
     return reading(
         n -> n.blocks.underReplicated().tailSet(block, false).stream().limit(atMost).toList());
   }
 
-  /** Unreferenced blocks below this id are garbage for ever. */
+  /** Returns the id below which an unreferenced block is permanently garbage. */
   @Override
   public long blockFloor() {
     return reading(n -> n.blocks.floor);
   }
 
-  /** True while a snapshot is being written. */
+  /** Returns true while a snapshot is being written. */
   public boolean isFrozen() {
     return reading(n -> n.tree.inodes.isFrozen() || n.orphans.isFrozen());
   }
@@ -662,7 +430,7 @@ public final class Namespace implements StateMachine, Catalog {
     return reading(n -> n.blocks.configuration());
   }
 
-  /** Attributes of a file by inode, for checks; the default instance if there is none. */
+  /** Returns an inode's attributes, or the default instance if it does not exist. */
   public Attributes attributesOf(long inode) {
     return reading(
         n -> {
@@ -671,44 +439,31 @@ public final class Namespace implements StateMachine, Catalog {
         });
   }
 
-  /** Equal for equal states. Takes time in proportion to the state. */
+  /** Returns a hash that is equal for equal states. Takes time linear in the size of the state. */
   public long digest() {
     return reading(NamespaceSnapshot::digest);
   }
 
-  /** What a client's request came to, for as long as that is remembered. */
+  /** Receives the stored outcome of a client's request. */
   public interface Remembered {
     void outcome(long session, long sequence, ByteString outcome);
   }
 
-  /** Tells of every request whose outcome is remembered. */
+  /** Visits every request whose outcome is stored. */
   public void forEachOutcome(Remembered remembered) {
     lock.readLock().lock();
     try {
-      sessions.outcomes.live.forEach(
+      state.sessions.outcomes.live.forEach(
           (request, outcome) -> remembered.outcome(request.session(), request.sequence(), outcome));
     } finally {
       lock.readLock().unlock();
     }
   }
 
-  /** A snapshot's feature level. */
-  void restoreLevel(int number) throws IOException {
-    level =
-        FeatureLevel.numbered(number)
-            .filter(known::includes)
-            .orElseThrow(
-                () ->
-                    new IOException(
-                        "the snapshot: "
-                            + FeatureLevel.tooOld("this node", known.number(), number)));
-    tree.setPosix(isPosix());
-  }
-
-  private <T> T reading(Function<Namespace, T> read) {
+  private <T> T reading(Function<NamespaceState, T> read) {
     lock.readLock().lock();
     try {
-      return read.apply(this);
+      return read.apply(state);
     } finally {
       lock.readLock().unlock();
     }

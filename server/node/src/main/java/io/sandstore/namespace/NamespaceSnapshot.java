@@ -56,7 +56,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   private boolean closed;
 
   /** Freezes the state; the caller holds the write lock. */
-  NamespaceSnapshot(Namespace namespace, ReentrantReadWriteLock lock, BlockSink sink) {
+  NamespaceSnapshot(NamespaceState namespace, ReentrantReadWriteLock lock, BlockSink sink) {
     this.lock = lock;
     this.sink = sink;
     this.header = header(namespace);
@@ -64,7 +64,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
     parts.forEach(part -> part.map.freeze());
   }
 
-  private static NamespaceHeader header(Namespace namespace) {
+  private static NamespaceHeader header(NamespaceState namespace) {
     NamespaceHeader.Builder header =
         NamespaceHeader.newBuilder()
             .setNextInode(namespace.tree.nextInode)
@@ -82,7 +82,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   }
 
   /** Inodes are read before the names that share their keys. */
-  private static List<Part<?, ?>> parts(Namespace namespace) {
+  private static List<Part<?, ?>> parts(NamespaceState namespace) {
     boolean posix = namespace.isPosix();
     return List.of(
         new Part<>(
@@ -243,7 +243,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   }
 
   /** A checksum of what a snapshot of this moment would hold; the caller holds a lock. */
-  static long digest(Namespace namespace) {
+  static long digest(NamespaceState namespace) {
     CRC32C crc = new CRC32C();
     OutputStream out = new CheckedOutputStream(OutputStream.nullOutputStream(), crc);
     try {

@@ -33,16 +33,18 @@ final class Queries {
   /** Of each entry of a directory whose contents are asked for. */
   private static final int ENTRY_EXTENTS_MAX = 100;
 
-  private final Namespace namespace;
+  private final NamespaceState namespace;
+  private final LockCommands lockCommands;
 
-  Queries(Namespace namespace) {
+  Queries(NamespaceState namespace, LockCommands lockCommands) {
     this.namespace = namespace;
+    this.lockCommands = lockCommands;
   }
 
   Answer answer(Ask ask) {
     Query query = ask.getQuery();
     try {
-      Access caller = namespace.caller(ask.hasCredentials(), ask.getCredentials());
+      Access caller = Callers.identify(namespace, ask.hasCredentials(), ask.getCredentials());
       if (caller instanceof Confined user) {
         user.check(query);
       }
@@ -57,7 +59,7 @@ final class Queries {
         case GET_XATTR -> getXattr(query.getGetXattr(), caller);
         case LIST_XATTRS -> listXattrs(query.getListXattrs(), caller);
         case ACCESS -> access(query.getAccess(), caller);
-        case GET_LOCK -> namespace.lockCommands.answer(query.getGetLock());
+        case GET_LOCK -> lockCommands.answer(query.getGetLock());
         case GET_ACCOUNTS -> namespace.accounts.answer(query.getGetAccounts());
         case OP_NOT_SET -> throw new Refused(Errno.EPROTO, "a query of another release");
       };
@@ -239,7 +241,7 @@ final class Queries {
 
   private void requirePosix() {
     if (!namespace.isPosix()) {
-      throw Namespace.above(namespace.level, FeatureLevel.POSIX);
+      throw Refused.levelTooLow(namespace.level, FeatureLevel.POSIX);
     }
   }
 

@@ -15,6 +15,14 @@ final class Refused extends RuntimeException {
     this.errno = errno;
   }
 
+  /** Rejects an operation that needs a higher feature level than the cluster has. */
+  static Refused levelTooLow(FeatureLevel current, FeatureLevel needed) {
+    return new Refused(
+        Errno.EPROTO,
+        "the cluster is at feature level %d, this needs %d"
+            .formatted(current.number(), needed.number()));
+  }
+
   Fault fault() {
     return Fault.newBuilder().setErrno(errno).setMessage(String.valueOf(getMessage())).build();
   }

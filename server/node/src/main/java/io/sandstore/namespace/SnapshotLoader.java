@@ -33,7 +33,7 @@ import java.util.function.ToIntFunction;
  */
 final class SnapshotLoader {
 
-  private final Namespace namespace;
+  private final NamespaceState namespace;
   private final Optional<Executor> other;
 
   /** Filled as inodes are decoded, which come before the names that share their keys. */
@@ -46,7 +46,7 @@ final class SnapshotLoader {
   /**
    * @param other runs what reads ahead; without it one thread does all
    */
-  SnapshotLoader(Namespace namespace, Optional<Executor> other) {
+  SnapshotLoader(NamespaceState namespace, Optional<Executor> other) {
     this.namespace = namespace;
     this.other = other;
     this.parts =

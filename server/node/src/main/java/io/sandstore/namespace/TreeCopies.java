@@ -20,13 +20,11 @@ final class TreeCopies {
   /** Of the heap that one copy may take: it is made by one command, for which everybody waits. */
   static final long BYTES_MAX = 256L << 20;
 
-  private final Namespace namespace;
-  private final Names names;
+  private final NamespaceState namespace;
   private final Tree tree;
 
-  TreeCopies(Namespace namespace, Names names) {
+  TreeCopies(NamespaceState namespace) {
     this.namespace = namespace;
-    this.names = names;
     this.tree = namespace.tree;
   }
 
@@ -53,7 +51,7 @@ final class TreeCopies {
     if (!namespace.caller.isRoot()) {
       throw new Refused(Errno.EPERM, "only root copies what belongs to everybody");
     }
-    return Namespace.attributes(make(plan(directory, op.getBytesMax())));
+    return Outcomes.attributes(make(plan(directory, op.getBytesMax())));
   }
 
   /** Looks at all of it before anything changes. */
@@ -149,47 +147,5 @@ final class TreeCopies {
   boolean isFileInCopy(long file) {
     @Nullable Inode inode = tree.inodes.get(file);
     return inode != null && isInCopy(inode.parent());
-  }
-
-  /** Whoever made a copy does not need it any more; false of any other directory. */
-  boolean letGo(Inode directory) {
-    if (namespace.orphans.get(directory.id()) == null) {
-      return false;
-    }
-    if (!namespace.caller.isRoot()) {
-      throw new Refused(Errno.EPERM, "only root lets go of what it copied");
-    }
-    namespace.orphans.put(directory.id(), 0L);
-    return true;
-  }
-
-  /**
-   * Takes up to so many names out of a directory without a name, which nobody can look into from
-   * now on: a part must not pass for the whole. Directories in it are orphans then, as it is
-   * itself.
-   *
-   * @return how many
-   */
-  int removeSome(Inode directory, int atMost) {
-    long nowMs = namespace.time.dateMs();
-    tree.inodes.put(directory.id(), directory.withLinks(0, nowMs));
-    Keys.Dentry first = new Keys.Dentry(directory.id(), "");
-    int removed = 0;
-    while (removed < atMost) {
-      Map.Entry<Keys.Dentry, Long> next = tree.dentries.live.ceilingEntry(first);
-      if (next == null || next.getKey().parent() != directory.id()) {
-        break;
-      }
-      tree.dentries.remove(next.getKey());
-      Inode inode = tree.inode(next.getValue());
-      if (inode.isDirectory()) {
-        tree.inodes.put(inode.id(), inode.movedTo(Inode.ROOT, nowMs));
-        namespace.orphans.put(inode.id(), 0L);
-      } else {
-        names.drop(inode, 0);
-      }
-      removed++;
-    }
-    return removed;
   }
 }

@@ -34,7 +34,7 @@ final class Weights {
     // A name may be in an answer, too, and a byte of it may take two.
     long words = 4L * (command.getSerializedSize() - bytes);
     long extents = (long) WRITTEN * command.getWrite().getExtentsCount();
-    long copied = command.hasCopyRange() ? (long) WRITTEN * Extents.COPIED_MAX : 0;
+    long copied = command.hasCopyRange() ? (long) WRITTEN * Limits.COPIED_EXTENTS_MAX : 0;
     long account = command.hasSetAccount() ? account("", command.getSetAccount().getAccount()) : 0;
     return REQUEST + words + extents + copied + account + command.getCopyTree().getBytesMax();
   }
@@ -59,7 +59,7 @@ final class Weights {
   }
 
   static long xattr(Keys.Xattr key, ByteString value) {
-    long noted = key.name().equals(CacheFiles.MARK) ? ENTRY + LONG : 0;
+    long noted = key.name().equals(Keys.CACHE_MARK) ? ENTRY + LONG : 0;
     return noted + ENTRY + DENTRY + string(key.name()) + 16 + array(value.size());
   }
 
@@ -84,7 +84,7 @@ final class Weights {
     return ENTRY + string(key) + 384 + 96L * parts + 2L * account.getSerializedSize();
   }
 
-  static long linked(LinkedFiles.In in, Integer names) {
+  static long linked() {
     return ENTRY + 24;
   }
 

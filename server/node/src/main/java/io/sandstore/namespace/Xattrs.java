@@ -76,7 +76,7 @@ final class Xattrs {
   Inode set(SetXattr op, long nowMs, Access caller, boolean hasCaches) {
     Inode inode = tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
     permit(inode, op.getName(), true, caller);
-    if (hasCaches && op.getName().equals(CacheFiles.MARK)) {
+    if (hasCaches && op.getName().equals(Keys.CACHE_MARK)) {
       caller.requireOwner(inode, "");
     }
     Keys.Xattr key = new Keys.Xattr(inode.id(), op.getName());
@@ -116,14 +116,14 @@ final class Xattrs {
   /** Notes beside it that a file has a mark of a cache. */
   void keep(Keys.Xattr key, ByteString value) {
     values.put(key, value);
-    if (key.name().equals(CacheFiles.MARK)) {
+    if (key.name().equals(Keys.CACHE_MARK)) {
       marked.add(key.inode());
     }
   }
 
   private void drop(Keys.Xattr key) {
     values.remove(key);
-    if (key.name().equals(CacheFiles.MARK)) {
+    if (key.name().equals(Keys.CACHE_MARK)) {
       marked.remove(key.inode());
     }
   }

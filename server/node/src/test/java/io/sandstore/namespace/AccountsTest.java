@@ -226,11 +226,12 @@ class AccountsTest {
     }
     Namespace other = TestNamespace.empty();
     other.restore(new ByteArrayInputStream(bytes.toByteArray()));
-    assertThat(other.accounts.all.live).isEqualTo(store.namespace.accounts.all.live);
-    assertThat(other.blocks.spent.live).containsOnlyKeys(5L);
-    assertThat(other.linked.names.live).containsEntry(new LinkedFiles.In(own, home), 2);
-    assertThat(other.accounts.chosen).isEqualTo(Accounts.ACCOUNTS_MAX + 1);
-    assertThat(other.sessions.sessions.live).isEqualTo(store.namespace.sessions.sessions.live);
+    assertThat(other.state.accounts.all.live).isEqualTo(store.namespace.state.accounts.all.live);
+    assertThat(other.state.blocks.spent.live).containsOnlyKeys(5L);
+    assertThat(other.state.linked.names.live).containsEntry(new LinkedFiles.In(own, home), 2);
+    assertThat(other.state.accounts.chosen).isEqualTo(Accounts.ACCOUNTS_MAX + 1);
+    assertThat(other.state.sessions.sessions.live)
+        .isEqualTo(store.namespace.state.sessions.sessions.live);
   }
 
   @Test
@@ -246,7 +247,7 @@ class AccountsTest {
     admin("unlink { location { path: '/private/second' } }");
     assertUse(file, Errno.EACCES, Errno.EACCES); // nor when it has none
     admin("reap_orphans { unused_since_ms: %d }", Long.MAX_VALUE - 1);
-    assertThat(store.namespace.linked.names.live).isEmpty();
+    assertThat(store.namespace.state.linked.names.live).isEmpty();
   }
 
   @Test
@@ -257,7 +258,7 @@ class AccountsTest {
     eve("set_attributes { inode: %d size: 0 }", own);
     assertThat(eve(write, own)).isEqualTo(Errno.EINVAL);
     admin("raise_block_floor { floor: 6 }");
-    assertThat(store.namespace.blocks.spent.live).isEmpty();
+    assertThat(store.namespace.state.blocks.spent.live).isEmpty();
   }
 
   @Test

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 class ExtentsTest {
 
-  private static final int PIECES = Extents.COPIED_MAX + 10;
+  private static final int PIECES = Limits.COPIED_EXTENTS_MAX + 10;
 
   private final Blocks blocks = new Blocks(new HolderMask());
   private final Extents extents = new Extents(blocks);
@@ -21,8 +21,8 @@ class ExtentsTest {
     }
     long end = 3L * PIECES;
     long copied = extents.copy(1, 0, end, 2, 100);
-    assertThat(copied).isEqualTo(3L * Extents.COPIED_MAX);
-    assertThat(extents.touching(2, 0, Long.MAX_VALUE)).hasSize(Extents.COPIED_MAX);
+    assertThat(copied).isEqualTo(3L * Limits.COPIED_EXTENTS_MAX);
+    assertThat(extents.touching(2, 0, Long.MAX_VALUE)).hasSize(Limits.COPIED_EXTENTS_MAX);
     assertThat(extents.copy(1, copied, end, 2, 100 + copied)).isEqualTo(end - copied);
     assertThat(extents.touching(2, 0, Long.MAX_VALUE)).hasSize(PIECES);
 

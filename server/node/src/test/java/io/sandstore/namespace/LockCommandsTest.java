@@ -195,7 +195,7 @@ class LockCommandsTest {
     CompletableFuture<Boolean> ends = namespace.waitEnds(FILE, 2, 5);
     apply(reap(namespace.ageMs() + 1), 0);
     assertThat(ends).isDone();
-    assertThat(namespace.locks.files.live).isEmpty();
+    assertThat(namespace.state.locks.files.live).isEmpty();
     Outcome gone = apply(of(3, Command.newBuilder().setLockFile(EXCLUSIVE)), 0);
     assertThat(gone.getFault().getErrno()).isEqualTo(Errno.ESTALE);
   }
@@ -221,7 +221,7 @@ class LockCommandsTest {
     assertThat(below.tooEarly(command)).isPresent();
     Outcome outcome = below.apply(2, Batch.newBuilder().addCommands(command).build()).getFirst();
     assertThat(outcome.getFault().getErrno()).isEqualTo(Errno.EPROTO);
-    assertThat(below.locks.files.live).isEmpty();
+    assertThat(below.state.locks.files.live).isEmpty();
   }
 
   @Test
@@ -275,12 +275,12 @@ class LockCommandsTest {
     assertThat(ends).as("whoever listened asks again").isDone();
     assertThat(again.digest()).isEqualTo(namespace.digest());
     assertThat(again.bytes()).isEqualTo(namespace.bytes());
-    assertThat(again.locks.isWaiting(FILE, 3, 6)).isTrue();
+    assertThat(again.state.locks.isWaiting(FILE, 3, 6)).isTrue();
     CloseSession close = CloseSession.newBuilder().setSession(1).setNonce(1).build();
     again.apply(
         3, Batch.newBuilder().addCommands(Command.newBuilder().setCloseSession(close)).build());
-    assertThat(again.locks.isWaiting(FILE, 2, 5)).isFalse();
-    assertThat(again.locks.isWaiting(FILE, 3, 6)).isTrue();
+    assertThat(again.state.locks.isWaiting(FILE, 2, 5)).isFalse();
+    assertThat(again.state.locks.isWaiting(FILE, 3, 6)).isTrue();
   }
 
   @Test

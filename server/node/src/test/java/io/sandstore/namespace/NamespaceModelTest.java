@@ -418,8 +418,8 @@ class NamespaceModelTest {
       } while (namespace.anyOrphanUnusedSince(Long.MAX_VALUE));
       Set<Long> referenced = Set.copyOf(namespace.blocksAfter(0, Integer.MAX_VALUE));
       boolean attributesOfNothing =
-          namespace.xattrs.values.live.keySet().stream()
-              .anyMatch(key -> namespace.tree.inodes.get(key.inode()) == null);
+          namespace.state.xattrs.values.live.keySet().stream()
+              .anyMatch(key -> namespace.state.tree.inodes.get(key.inode()) == null);
       return memory.blocks.keySet().equals(referenced) && !attributesOfNothing ? "OK" : "garbage";
     }
 

@@ -83,13 +83,13 @@ class SnapshotFormatTest {
   @ValueSource(ints = {2, 3})
   void everyVersionIsRead(int version) throws IOException {
     Namespace namespace = read(fixture(version), false);
-    assertThat(namespace.tree.dentries.live.keySet())
+    assertThat(namespace.state.tree.dentries.live.keySet())
         .containsExactly(
             new Keys.Dentry(1, "d"),
             new Keys.Dentry(1, "link"),
             new Keys.Dentry(2, "file-1"),
             new Keys.Dentry(2, "größe-日本"));
-    assertThat(namespace.tree.inodes.get(2L))
+    assertThat(namespace.state.tree.inodes.get(2L))
         .isEqualTo(
             new Inode(
                 2,
@@ -107,22 +107,23 @@ class SnapshotFormatTest {
                 0,
                 0,
                 0));
-    assertThat(namespace.tree.inodes.get(4L).mtimeMs()).isEqualTo(-1);
-    assertThat(namespace.tree.inodes.get(4L).uid()).isEqualTo(-1);
-    assertThat(namespace.tree.inodes.get(6L).target()).isEqualTo("d/file-1");
-    assertThat(namespace.extents.runs.live.keySet())
+    assertThat(namespace.state.tree.inodes.get(4L).mtimeMs()).isEqualTo(-1);
+    assertThat(namespace.state.tree.inodes.get(4L).uid()).isEqualTo(-1);
+    assertThat(namespace.state.tree.inodes.get(6L).target()).isEqualTo("d/file-1");
+    assertThat(namespace.state.extents.runs.live.keySet())
         .containsExactly(
             new Keys.Offset(4, 0),
             new Keys.Offset(4, 1000),
             new Keys.Offset(4, 1006),
             new Keys.Offset(4, 1 << 20));
-    assertThat(namespace.blocks.blocks.get(3L)).isEqualTo(new Keys.Block(4096, 2, 3));
+    assertThat(namespace.state.blocks.blocks.get(3L)).isEqualTo(new Keys.Block(4096, 2, 3));
     assertThat(namespace.underReplicatedCount()).isEqualTo(1);
-    assertThat(namespace.orphans.live.keySet()).containsExactly(5L);
-    assertThat(namespace.sessions.sessions.live.keySet()).containsExactly(1L);
-    assertThat(namespace.sessions.outcomes.live.keySet()).containsExactly(new Keys.Request(1, 1));
-    assertThat(namespace.tree.directories).isEqualTo(2);
-    assertThat(namespace.blocks.floor).isEqualTo(6);
+    assertThat(namespace.state.orphans.live.keySet()).containsExactly(5L);
+    assertThat(namespace.state.sessions.sessions.live.keySet()).containsExactly(1L);
+    assertThat(namespace.state.sessions.outcomes.live.keySet())
+        .containsExactly(new Keys.Request(1, 1));
+    assertThat(namespace.state.tree.directories).isEqualTo(2);
+    assertThat(namespace.state.blocks.floor).isEqualTo(6);
   }
 
   @Test
@@ -136,7 +137,7 @@ class SnapshotFormatTest {
   @Test
   void anEarlierVersionIsWrittenAsVersionThreeOnceTheLevelHasRisen() throws IOException {
     Namespace namespace = read(fixture(2), false);
-    namespace.level = FeatureLevel.MERGE;
+    namespace.state.level = FeatureLevel.MERGE;
     assertThat(written(namespace)).isEqualTo(fixture("namespace-v3-level"));
   }
 
@@ -222,7 +223,7 @@ class SnapshotFormatTest {
     for (boolean two : new boolean[] {false, true}) {
       Namespace namespace = read(fixture(4), two);
       assertThat(namespace.level()).isEqualTo(FeatureLevel.POSIX);
-      assertThat(namespace.tree.dentries.live.keySet())
+      assertThat(namespace.state.tree.dentries.live.keySet())
           .containsExactly(
               new Keys.Dentry(1, "d"),
               new Keys.Dentry(1, "null"),
@@ -230,19 +231,19 @@ class SnapshotFormatTest {
               new Keys.Dentry(1, "\uff5a"),
               new Keys.Dentry(1, "\ud835\udcb3"),
               new Keys.Dentry(2, "same"));
-      assertThat(namespace.tree.dentries.get(new Keys.Dentry(2, "same"))).isEqualTo(3L);
-      Inode file = namespace.tree.inodes.get(3L);
+      assertThat(namespace.state.tree.dentries.get(new Keys.Dentry(2, "same"))).isEqualTo(3L);
+      Inode file = namespace.state.tree.inodes.get(3L);
       assertThat(file.links()).isEqualTo(2);
       assertThat(file.atimeMs()).isEqualTo(-5);
       assertThat(file.atimeNs()).isEqualTo(1);
       assertThat(file.mtimeNs()).isEqualTo(999_999);
-      assertThat(namespace.tree.inodes.get(5L).type()).isEqualTo(FileType.CHARACTER_DEVICE);
-      assertThat(namespace.tree.inodes.get(5L).device()).isEqualTo(259);
-      assertThat(namespace.xattrs.values.live.keySet())
+      assertThat(namespace.state.tree.inodes.get(5L).type()).isEqualTo(FileType.CHARACTER_DEVICE);
+      assertThat(namespace.state.tree.inodes.get(5L).device()).isEqualTo(259);
+      assertThat(namespace.state.xattrs.values.live.keySet())
           .containsExactly(new Keys.Xattr(2, "trusted.t"), new Keys.Xattr(3, "user.größe"));
-      assertThat(namespace.xattrs.get(file, "user.größe", Access.unchecked()).toStringUtf8())
+      assertThat(namespace.state.xattrs.get(file, "user.größe", Access.unchecked()).toStringUtf8())
           .isEqualTo("value");
-      assertThat(namespace.orphans.live.keySet()).containsExactly(7L);
+      assertThat(namespace.state.orphans.live.keySet()).containsExactly(7L);
       assertThat(written(namespace)).isEqualTo(fixture(4));
     }
   }
@@ -293,15 +294,15 @@ class SnapshotFormatTest {
   @EnumSource(names = {"BEFORE_LEVELS", "BASE"})
   void aLargeNamespaceComesBackAsItWas(FeatureLevel level) throws IOException {
     Namespace namespace = empty(false);
-    namespace.level = level;
+    namespace.state.level = level;
     namespace.apply(1, creates(10_000));
     byte[] bytes = written(namespace);
     for (boolean two : new boolean[] {false, true}) {
       Namespace again = read(bytes, two);
       assertThat(again.digest()).isEqualTo(namespace.digest());
       assertThat(again.bytes()).isEqualTo(namespace.bytes());
-      Long key = again.tree.inodes.live.lastKey();
-      assertThat(again.tree.dentries.live.values()).anyMatch(value -> value == key);
+      Long key = again.state.tree.inodes.live.lastKey();
+      assertThat(again.state.tree.dentries.live.values()).anyMatch(value -> value == key);
     }
   }
 
@@ -310,7 +311,7 @@ class SnapshotFormatTest {
   @ValueSource(booleans = {false, true})
   void whatIsCutShortIsRefused(boolean two) throws IOException {
     Namespace namespace = empty(false);
-    namespace.level = FeatureLevel.BASE; // the first with frames
+    namespace.state.level = FeatureLevel.BASE; // the first with frames
     namespace.apply(1, creates(10));
     byte[] whole = written(namespace); // there are no records behind the names
     for (int length = 1; length < whole.length; length++) {

@@ -52,7 +52,7 @@ class TouchedTest {
   }
 
   private long inode() {
-    return 1 + random.nextInt((int) namespace.tree.nextInode);
+    return 1 + random.nextInt((int) namespace.state.tree.nextInode);
   }
 
   private Command command() {
@@ -113,7 +113,7 @@ class TouchedTest {
 
   private Evict eviction() {
     Evict.Builder evict = Evict.newBuilder();
-    namespace.tree.dentries.live.forEach(
+    namespace.state.tree.dentries.live.forEach(
         (name, id) -> {
           Attributes file = namespace.attributesOf(id);
           evict.addEntries(
@@ -139,13 +139,13 @@ class TouchedTest {
 
   private State state() {
     Map<Long, Object> files = new HashMap<>();
-    namespace.tree.inodes.live.forEach(
+    namespace.state.tree.inodes.live.forEach(
         (id, inode) -> {
           if (inode.links() > 0) {
             Map<Keys.Offset, Keys.Run> runs =
-                Map.copyOf(namespace.extents.touching(id, 0, Long.MAX_VALUE));
+                Map.copyOf(namespace.state.extents.touching(id, 0, Long.MAX_VALUE));
             Map<String, ByteString> attributes = new HashMap<>();
-            namespace.xattrs.values.live.forEach(
+            namespace.state.xattrs.values.live.forEach(
                 (key, value) -> {
                   if (key.inode() == id) {
                     attributes.put(key.name(), value);
@@ -155,7 +155,7 @@ class TouchedTest {
           }
         });
     Map<Touched.Name, Long> names = new HashMap<>();
-    namespace.tree.dentries.live.forEach(
+    namespace.state.tree.dentries.live.forEach(
         (name, id) -> names.put(new Touched.Name(name.parent(), name.name()), id));
     return new State(files, names);
   }

@@ -4,11 +4,15 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noMembers;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.tngtech.archunit.library.dependencies.SliceAssignment;
+import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Member;
 import java.io.IOException;
@@ -230,6 +234,40 @@ class ArchitectureTest {
             "io.sandstore.block..",
             "io.sandstore.profile..")
         .check(all);
+  }
+
+  /** The state machine's facade sits on top of its package. */
+  @Test
+  void noOtherClassOfItsPackageDependsOnNamespace() {
+    String namespace = "io\\.sandstore\\.namespace\\.Namespace(\\$.*)?";
+    noClasses()
+        .that()
+        .resideInAPackage("io.sandstore.namespace..")
+        .and()
+        .haveNameNotMatching(namespace)
+        .should()
+        .dependOnClassesThat()
+        .haveNameMatching(namespace)
+        .check(all);
+  }
+
+  @Test
+  void classesOfTheNamespacePackageFormNoCycle() {
+    SliceAssignment topLevelClasses =
+        new SliceAssignment() {
+          @Override
+          public SliceIdentifier getIdentifierOf(JavaClass type) {
+            return type.getPackageName().equals("io.sandstore.namespace")
+                ? SliceIdentifier.of(type.getName().replaceFirst("\\$.*", ""))
+                : SliceIdentifier.ignore();
+          }
+
+          @Override
+          public String getDescription() {
+            return "the top-level classes of io.sandstore.namespace";
+          }
+        };
+    slices().assignedFrom(topLevelClasses).should().beFreeOfCycles().check(all);
   }
 
   /** Whoever carries a plane's messages does not read them; the simulation hurts them. */

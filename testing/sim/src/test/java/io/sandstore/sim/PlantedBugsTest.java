@@ -101,17 +101,17 @@ class PlantedBugsTest {
             "coordinates.getAsBoolean()"),
         edit("node", "node/Router", "if (tooEarly.isPresent()) {", "if (log == null) {")),
     UNKNOWN_COMMAND_REFUSED_HERE_ONLY(
-        edit("node", "namespace/Namespace", "    requireKnown(index, batch);\n", ""),
+        edit("node", "namespace/Namespace", "    commands.requireKnown(index, batch);\n", ""),
         edit(
             "node",
-            "namespace/Namespace",
+            "namespace/NamespaceState",
             ".filter(known::includes)",
             ".map(l -> known.includes(l) ? l : known)"),
         edit(
             "node",
-            "namespace/Namespace",
-            "    if (!namesTheMembers(op)) {",
-            "    if (!namesTheMembers(op) || op.getLevel() > known.number()) {")),
+            "namespace/CommandExecutor",
+            "    if (!listsCurrentMembers(op)) {",
+            "    if (!listsCurrentMembers(op) || op.getLevel() > state.known.number()) {")),
     ATTRIBUTES_LEFT_OUT_OF_SNAPSHOTS(
         edit(
             "node",
@@ -142,7 +142,7 @@ class PlantedBugsTest {
         Guests.LOCKING,
         edit(
             "node",
-            "namespace/Namespace",
+            "namespace/NamespaceState",
             "new Sessions(locks::endSession)",
             "new Sessions(session -> {})")),
     WHO_WATCHES_MISSES_WHAT_A_MEMBER_FORGOT(

@@ -1,0 +1,110 @@
+package io.sandstore.namespace;
+
+import io.sandstore.replication.Whereabouts;
+import java.io.IOException;
+
+/**
+ * The tables and scalars that make up the namespace. Commands, queries and snapshots work on this
+ * class; it depends on none of them.
+ *
+ * <p>Not thread-safe, except for {@link #level}. The state machine's lock guards all access.
+ */
+final class NamespaceState {
+
+  final Blocks blocks;
+  final Extents extents;
+  final Tree tree = new Tree();
+  final Locks locks = new Locks();
+  final Sessions sessions = new Sessions(locks::endSession);
+
+  /** Inodes without a directory entry, each with the cluster age in ms at its last use. */
+  final FrozenMap<Long, Long> orphans = new FrozenMap<>(Weights::orphan);
+
+  final Accounts accounts = new Accounts();
+  final LinkedFiles linked = new LinkedFiles();
+  final Xattrs xattrs = new Xattrs(tree);
+  final Changes changes = new Changes();
+  ClusterTime time = ClusterTime.UNKNOWN;
+
+  /** The caller of the command that is being applied. */
+  Access caller = Access.unchecked();
+
+  /** The highest feature level that this member supports. */
+  final FeatureLevel known;
+
+  /** The cluster's feature level. Change it only through {@link #setLevel}. */
+  volatile FeatureLevel level;
+
+  /**
+   * Creates a namespace that holds only the root directory.
+   *
+   * @param founded the feature level at the start of the log
+   */
+  NamespaceState(Whereabouts whereabouts, FeatureLevel known, FeatureLevel founded) {
+    this.blocks = new Blocks(whereabouts);
+    this.extents = new Extents(blocks);
+    this.known = known;
+    this.level = founded;
+    tree.format();
+    tree.setPosix(isPosix());
+  }
+
+  /** Returns true if the features of {@link FeatureLevel#POSIX} are enabled. */
+  boolean isPosix() {
+    return level.includes(FeatureLevel.POSIX);
+  }
+
+  void setLevel(FeatureLevel newLevel) {
+    level = newLevel;
+    tree.setPosix(isPosix());
+  }
+
+  /**
+   * Sets the feature level recorded in a snapshot.
+   *
+   * @throws IOException if this member does not support that level
+   */
+  void restoreLevel(int number) throws IOException {
+    setLevel(
+        FeatureLevel.numbered(number)
+            .filter(known::includes)
+            .orElseThrow(
+                () ->
+                    new IOException(
+                        "the snapshot: "
+                            + FeatureLevel.tooOld("this node", known.number(), number))));
+  }
+
+  /** Returns true if the inode has no directory entry and its removal has not started. */
+  boolean isKeptOrphan(long inode) {
+    if (!isPosix()) {
+      return orphans.get(inode) != null;
+    }
+    Inode found = tree.inodes.get(inode);
+    return orphans.get(inode) != null && found != null && !found.isGoing();
+  }
+
+  /** Removes all metadata of a file except its extents. */
+  void remove(long inode) {
+    tree.inodes.remove(inode);
+    xattrs.removeAll(inode);
+    linked.forget(inode);
+    locks.removeFile(inode);
+  }
+
+  /** Returns the estimated heap size of all tables, in bytes. Takes constant time. */
+  long heapBytes() {
+    return tree.inodes.bytes()
+        + tree.dentries.bytes()
+        + extents.runs.bytes()
+        + blocks.blocks.bytes()
+        + sessions.sessions.bytes()
+        + sessions.outcomes.bytes()
+        + locks.files.bytes()
+        + orphans.bytes()
+        + accounts.all.bytes()
+        + linked.names.bytes()
+        + blocks.spent.bytes()
+        + xattrs.values.bytes();
+  }
+}

@@ -1,0 +1,86 @@
+package io.sandstore.namespace;
+
+import java.util.List;
+import java.util.Map;
+
+/** Deletes files and tree copies that have no directory entry and are no longer in use. */
+final class OrphanReaper {
+
+  /** Bounds the work of one command, counted in orphans, extents and directory entries. */
+  private static final int WORK_MAX = 4096;
+
+  private final NamespaceState state;
+  private final Tree tree;
+  private final Names names;
+
+  OrphanReaper(NamespaceState state, Names names) {
+    this.state = state;
+    this.tree = state.tree;
+    this.names = names;
+  }
+
+  /**
+   * Deletes orphans last used before the given cluster age. A large one takes several calls.
+   *
+   * @return the number of orphans that were deleted completely
+   */
+  long reap(long unusedSinceMs) {
+    int budget = WORK_MAX;
+    List<Long> due =
+        state.orphans.live.entrySet().stream()
+            .filter(entry -> entry.getValue() < unusedSinceMs)
+            .limit(WORK_MAX)
+            .map(Map.Entry::getKey)
+            .toList();
+    long reaped = 0;
+    for (long inode : due) {
+      Inode found = tree.inodes.get(inode);
+      if (found != null && found.isDirectory()) {
+        budget -= removeEntries(found, budget) + 1;
+      } else {
+        if (state.isPosix()) {
+          state.remove(inode); // First, so that a partly deleted file cannot be reopened.
+        }
+        budget -= state.extents.removeSome(inode, budget) + 1;
+      }
+      if (budget <= 0) {
+        break;
+      }
+      tree.directories -= found != null && found.isDirectory() ? 1 : 0;
+      state.orphans.remove(inode);
+      state.remove(inode);
+      reaped++;
+    }
+    return reaped;
+  }
+
+  /**
+   * Removes up to {@code atMost} entries from an orphaned directory. The directory becomes
+   * inaccessible first, so that a partial copy cannot pass for a complete one. Its subdirectories
+   * become orphans.
+   *
+   * @return the number of entries removed
+   */
+  private int removeEntries(Inode directory, int atMost) {
+    long nowMs = state.time.dateMs();
+    tree.inodes.put(directory.id(), directory.withLinks(0, nowMs));
+    Keys.Dentry first = new Keys.Dentry(directory.id(), "");
+    int removed = 0;
+    while (removed < atMost) {
+      Map.Entry<Keys.Dentry, Long> next = tree.dentries.live.ceilingEntry(first);
+      if (next == null || next.getKey().parent() != directory.id()) {
+        break;
+      }
+      tree.dentries.remove(next.getKey());
+      Inode inode = tree.inode(next.getValue());
+      if (inode.isDirectory()) {
+        tree.inodes.put(inode.id(), inode.movedTo(Inode.ROOT, nowMs));
+        state.orphans.put(inode.id(), 0L);
+      } else {
+        names.drop(inode, 0);
+      }
+      removed++;
+    }
+    return removed;
+  }
+}
