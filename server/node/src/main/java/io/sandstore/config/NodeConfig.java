@@ -144,46 +144,106 @@ public record NodeConfig(
   /** Those that every profile has. */
   private static final List<Key> KEYS =
       List.of(
-          new Key("SANDSTORE_NAME", "", "this node's name"),
-          new Key("SANDSTORE_LISTEN", "0.0.0.0:9070", "address and port to listen on"),
-          new Key("SANDSTORE_DATA_DIR", "", "directory of this node's files"),
+          new Key(
+              "SANDSTORE_NAME", "", "this node's stable name, unique in the cluster (required)"),
+          new Key(
+              "SANDSTORE_LISTEN",
+              "0.0.0.0:9070",
+              "host:port to listen on for clients and other nodes"),
+          new Key("SANDSTORE_DATA_DIR", "", "this node's data directory (required)"),
           new Key(
               "SANDSTORE_CERTS",
               "",
-              "directory of ca.pem, cert.pem, key.pem; needed unless --insecure"),
+              "directory with ca.pem, cert.pem and key.pem (required unless --insecure)"),
+          new Key("SANDSTORE_PROFILE", STANDARD_PROFILE, "profile name, or path of a profile file"),
           new Key(
-              "SANDSTORE_PROFILE", STANDARD_PROFILE, "how the node is wired: a name, or a file"),
-          new Key("SANDSTORE_PROFILE_PARTS", "", "what a profile is made of that is not here"),
-          new Key("SANDSTORE_DISCOVERY", "static", "how nodes find each other: static, dns, etcd"),
-          new Key("SANDSTORE_MEMBERS", "", "static: name=host:port of all nodes, by commas"),
-          new Key("SANDSTORE_NODES", "3", "dns, etcd: how many nodes found a cluster"),
-          new Key("SANDSTORE_SERVICE", "", "dns: the domain in which nodes have their names"),
-          new Key("SANDSTORE_ADDRESS", "", "etcd: host:port of this node (default: as dns)"),
-          new Key("SANDSTORE_CLIENT_ADDRESS", "", "host:port[,...] for clients elsewhere, if any"),
-          new Key("SANDSTORE_ETCD", "", "endpoints of etcd, by commas: https://host:port"),
-          new Key("SANDSTORE_ETCD_CERTS", "", "as SANDSTORE_CERTS, for etcd; insecure: plain http"),
-          new Key("SANDSTORE_ETCD_PREFIX", "/sandstore", "what our keys in etcd begin with"),
-          new Key("SANDSTORE_HTTP", "", "address of probes, metrics and the dashboard at /ui"),
-          new Key("SANDSTORE_POD_LABEL", "", "label by which this pod is an entry or is not"),
-          new Key("SANDSTORE_DRAIN_MS", "0", "how long to go on serving when told to stop"),
-          new Key("SANDSTORE_LOG_LEVEL", "INFO", "DEBUG, INFO, WARN or ERROR"),
-          new Key("SANDSTORE_LOG_FORMAT", "text", "text for people, json for programs"),
-          new Key("SANDSTORE_METRICS", "on", "off: measure nothing, to see what measuring costs"),
-          new Key("SANDSTORE_SLOW_MS", "1000", "operations that take longer are logged; 0: none"),
-          new Key("SANDSTORE_ORPHAN_GRACE_S", "30", "how long an unlinked file is kept"),
-          new Key("SANDSTORE_SESSION_TTL_S", "3600", "how long a silent client is remembered"),
-          new Key("SANDSTORE_BLOCK_GRACE_S", "600", "how long a block may wait for its file"),
-          new Key("SANDSTORE_SQUASH", "none", "clients that count as nobody: none, root, all"),
+              "SANDSTORE_PROFILE_PARTS",
+              "",
+              "components of a profile that is not built in, as printed by 'sandstore "
+                  + "profile env'"),
+          new Key(
+              "SANDSTORE_DISCOVERY",
+              "static",
+              "how nodes discover each other: static, dns or etcd"),
+          new Key(
+              "SANDSTORE_MEMBERS",
+              "",
+              "static discovery: all nodes, as comma-separated name=host:port (at most 32)"),
+          new Key(
+              "SANDSTORE_NODES",
+              "3",
+              "dns and etcd discovery: number of nodes that bootstrap the cluster (1 to 32)"),
+          new Key(
+              "SANDSTORE_SERVICE",
+              "",
+              "dns discovery: DNS domain in which each node resolves as NAME.SERVICE"),
+          new Key(
+              "SANDSTORE_ADDRESS",
+              "",
+              "etcd discovery: advertised host:port (default: NAME.SERVICE and the listen port)"),
+          new Key(
+              "SANDSTORE_CLIENT_ADDRESS",
+              "",
+              "up to 4 comma-separated host:port to advertise to external clients"),
+          new Key(
+              "SANDSTORE_ETCD",
+              "",
+              "comma-separated etcd endpoints: https://host:port or http://host:port"),
+          new Key(
+              "SANDSTORE_ETCD_CERTS",
+              "",
+              "certificate directory for https etcd endpoints, or 'insecure' to allow plain http"),
+          new Key("SANDSTORE_ETCD_PREFIX", "/sandstore", "prefix of this cluster's keys in etcd"),
+          new Key(
+              "SANDSTORE_HTTP",
+              "",
+              "host:port for health probes, metrics and the dashboard at /ui; empty disables them"),
+          new Key(
+              "SANDSTORE_POD_LABEL",
+              "",
+              "Kubernetes pod label that the node sets to true while it is the primary or "
+                  + "knows of none"),
+          new Key(
+              "SANDSTORE_DRAIN_MS",
+              "0",
+              "milliseconds to keep serving after handover at shutdown (0 to 20000)"),
+          new Key("SANDSTORE_LOG_LEVEL", "INFO", "log level: DEBUG, INFO, WARN or ERROR"),
+          new Key("SANDSTORE_LOG_FORMAT", "text", "log format: text or json"),
+          new Key("SANDSTORE_METRICS", "on", "collect metrics: on or off"),
+          new Key(
+              "SANDSTORE_SLOW_MS",
+              "1000",
+              "log operations slower than this many milliseconds; 0 disables"),
+          new Key(
+              "SANDSTORE_ORPHAN_GRACE_S",
+              "30",
+              "seconds to keep an unlinked file that no client reports as open (at least 30)"),
+          new Key(
+              "SANDSTORE_SESSION_TTL_S",
+              "3600",
+              "seconds until an inactive client session expires (at least 60)"),
+          new Key(
+              "SANDSTORE_BLOCK_GRACE_S",
+              "600",
+              "seconds until a written block that belongs to no file is deleted (at least 120)"),
+          new Key(
+              "SANDSTORE_SQUASH",
+              "none",
+              "clients to map to user nobody (65534): none, root or all"),
           new Key(
               "SANDSTORE_CACHE_HIGH_PERCENT",
               "90",
-              "use of the capacity beyond which cached files go"),
+              "percentage of capacity above which files marked as cache are evicted (10 to 99)"),
           new Key(
-              "SANDSTORE_CACHE_FULL", "refuse", "who finds no room: refuse, or evict cached files"),
+              "SANDSTORE_CACHE_FULL",
+              "refuse",
+              "when out of space: refuse (fail with ENOSPC) or evict (delete files marked "
+                  + "as cache)"),
           new Key(
               "SANDSTORE_BUFFERS",
               "6",
-              "4 MiB buffers of each kind (own, clients, peers, answers)"));
+              "4 MiB buffers in each of four pools: internal, clients, peers, responses (2 "
+                  + "to 1024)"));
 
   /** All variables of a node of a profile, with that profile's defaults. */
   public static List<Key> keys(Profile profile) {
@@ -210,11 +270,13 @@ public record NodeConfig(
       case DNS ->
           require(
               !addressing.service.isEmpty() && ordinal(name) >= 0,
-              "discovery by dns needs SANDSTORE_SERVICE, and a SANDSTORE_NAME like sandstore-0");
+              "SANDSTORE_DISCOVERY=dns needs SANDSTORE_SERVICE and a numbered "
+                  + "SANDSTORE_NAME like sandstore-0");
       case ETCD ->
           require(
               !addressing.address.isEmpty() && !operations.etcd.isEmpty(),
-              "discovery by etcd needs SANDSTORE_ETCD, and SANDSTORE_ADDRESS or SANDSTORE_SERVICE");
+              "SANDSTORE_DISCOVERY=etcd needs SANDSTORE_ETCD, and SANDSTORE_ADDRESS or "
+                  + "SANDSTORE_SERVICE");
     }
     require(
         operations.logFormat.equals("text") || operations.logFormat.equals("json"),
@@ -252,26 +314,27 @@ public record NodeConfig(
     profile.check(settings);
     require(
         orphanGrace.compareTo(ORPHAN_GRACE_MIN) >= 0,
-        "SANDSTORE_ORPHAN_GRACE_S must be at least %d: clients say every 10 s which files are open"
-            .formatted(ORPHAN_GRACE_MIN.toSeconds()));
+        "SANDSTORE_ORPHAN_GRACE_S must be at least %d, not %d: clients report open files every 10 s"
+            .formatted(ORPHAN_GRACE_MIN.toSeconds(), orphanGrace.toSeconds()));
     require(
         sessionTtl.compareTo(SESSION_TTL_MIN) >= 0,
-        "SANDSTORE_SESSION_TTL_S must be at least %d: a request sent again could be applied twice"
-            .formatted(SESSION_TTL_MIN.toSeconds()));
+        "SANDSTORE_SESSION_TTL_S must be at least %d, not %d: a retry could be applied twice"
+            .formatted(SESSION_TTL_MIN.toSeconds(), sessionTtl.toSeconds()));
     require(
         blockGrace.compareTo(BLOCK_GRACE_MIN) >= 0,
-        "SANDSTORE_BLOCK_GRACE_S must be at least %d: ids of new blocks are used for 60 s"
-            .formatted(BLOCK_GRACE_MIN.toSeconds()));
+        "SANDSTORE_BLOCK_GRACE_S must be at least %d, not %d: new block ids stay valid for 60 s"
+            .formatted(BLOCK_GRACE_MIN.toSeconds(), blockGrace.toSeconds()));
     require(
         operations.drain.compareTo(DRAIN_MAX) <= 0,
-        "SANDSTORE_DRAIN_MS must be at most %d: a pod has 30 s to stop"
-            .formatted(DRAIN_MAX.toMillis()));
+        "SANDSTORE_DRAIN_MS must be at most %d, not %d: a pod has 30 s to stop"
+            .formatted(DRAIN_MAX.toMillis(), operations.drain.toMillis()));
     require(
         addressing.nodes <= NODES_MAX,
-        "SANDSTORE_NODES, or SANDSTORE_MEMBERS, must be %d at most".formatted(NODES_MAX));
+        "SANDSTORE_NODES, or the number of SANDSTORE_MEMBERS, must be at most %d, not %d"
+            .formatted(NODES_MAX, addressing.nodes));
     require(
         !operations.http.equals(listen),
-        "SANDSTORE_HTTP and SANDSTORE_LISTEN are both '%s': give each an address of its own"
+        "SANDSTORE_HTTP and SANDSTORE_LISTEN are both '%s': use different addresses"
             .formatted(listen));
     return this;
   }
@@ -308,7 +371,7 @@ public record NodeConfig(
             }
           } else if (name.startsWith(PREFIX) && !OF_CLIENTS.contains(name)) {
             throw new IllegalArgumentException(
-                "unknown variable %s; known are %s".formatted(name, values.keySet()));
+                "unknown variable %s; valid variables are %s".formatted(name, values.keySet()));
           }
         });
     return values;
@@ -382,7 +445,7 @@ public record NodeConfig(
 
     String text(String key) {
       String value = optional(key);
-      require(!value.isEmpty(), "set " + PREFIX + key);
+      require(!value.isEmpty(), "missing required variable: set " + PREFIX + key);
       return value;
     }
 
@@ -450,7 +513,7 @@ public record NodeConfig(
       require(
           forClients.size() <= Addresses.OF_A_NODE_MAX
               && forClients.stream().allMatch(Addresses::isValid),
-          "SANDSTORE_CLIENT_ADDRESS must be up to %d times host:port by commas, not '%s'"
+          "SANDSTORE_CLIENT_ADDRESS must be up to %d comma-separated host:port, not '%s'"
               .formatted(Addresses.OF_A_NODE_MAX, optional("CLIENT_ADDRESS")));
       return new Addressing(method, members, nodes, service, address, forClients);
     }
@@ -467,9 +530,11 @@ public record NodeConfig(
             waived
                 || optional("CERTS").isEmpty()
                 || endpoint.matches("http://(localhost|127(\\.\\d+){3}):\\d+"),
-            "a node with certificates takes no etcd without TLS but on loopback, not "
+            "a node with certificates requires TLS for etcd except on loopback, but "
+                + "SANDSTORE_ETCD has "
                 + endpoint
-                + ": say https:// and SANDSTORE_ETCD_CERTS; or, if you mean it, SANDSTORE_ETCD_CERTS=insecure");
+                + ": use https:// and set SANDSTORE_ETCD_CERTS, or set "
+                + "SANDSTORE_ETCD_CERTS=insecure to allow plain http");
       }
     }
 

@@ -54,7 +54,7 @@ class NodeConfigTest {
         .hasMessageContaining("needs SANDSTORE_ETCD_CERTS");
     secure.put("SANDSTORE_ETCD_CERTS", "/e");
     secure.put("SANDSTORE_ETCD", "https://e:1,http://127.0.0.1.example:2");
-    assertThatThrownBy(() -> NodeConfig.of(secure)).hasMessageContaining("no etcd without TLS");
+    assertThatThrownBy(() -> NodeConfig.of(secure)).hasMessageContaining("requires TLS for etcd");
     secure.put("SANDSTORE_ETCD_CERTS", "insecure");
     secure.put("SANDSTORE_ETCD", "http://e:1");
     assertThat(NodeConfig.of(secure).operations().etcd()).hasSize(1);
@@ -206,7 +206,7 @@ class NodeConfigTest {
               message ->
                   assertThat(values.keySet())
                       .anyMatch(key -> message.contains(key + " ") || message.contains(key + ",")))
-          .matches(".*must be .*|.*give each .*");
+          .matches(".*must be .*|.*use different .*");
     }
   }
 
