@@ -524,7 +524,7 @@ class ClusterTest {
     assertThat(calm.errors()).isZero();
     assertThat(calm.writes()).isPositive();
     assertThatThrownBy(() -> Failover.measure(client, "/failing", "exit 3"))
-        .hasMessageContaining("failed with 3");
+        .hasMessageContaining("failed with exit code 3");
   }
 
   @Test

@@ -112,7 +112,7 @@ class FileCommandsTest {
       assertThat(run(command.toArray(String[]::new)))
           .as(command.toString())
           .satisfies(r -> assertThat(r.code()).isEqualTo(ExitCode.USAGE.number()))
-          .satisfies(r -> assertThat(r.err()).contains("empty path"));
+          .satisfies(r -> assertThat(r.err()).contains("path is empty"));
     }
     assertThat(client.stat("/precious/inside").isDirectory()).isTrue();
   }
@@ -209,12 +209,12 @@ class FileCommandsTest {
     Files.writeString(tree.resolve("ö"), "two");
     Run refused = shell(Map.of("LC_ALL", "C"), "$S put -q tree /locale");
     assertThat(refused.code()).isEqualTo(ExitCode.DATA.number());
-    assertThat(refused.err()).contains("cannot be read in this locale").contains("UTF-8");
+    assertThat(refused.err()).contains("cannot be decoded in this locale").contains("UTF-8");
     assertThat(shell(Map.of("LC_ALL", "C.UTF-8"), "$S put -q tree /locale").code()).isZero();
     assertThat(names("/locale")).containsExactlyInAnyOrder("ä", "ö");
     Run out = shell(Map.of("LC_ALL", "C"), "$S get -q /locale out");
     assertThat(out.code()).isEqualTo(ExitCode.DATA.number());
-    assertThat(out.err()).contains("cannot be written in this locale");
+    assertThat(out.err()).contains("cannot be encoded in this locale");
   }
 
   @Test
@@ -224,7 +224,7 @@ class FileCommandsTest {
             Map.of("LC_ALL", "C.UTF-8"),
             "mkdir tree; echo 1 > tree/$'x\\xe4'; echo 2 > tree/$'x\\xf6'; $S put -q tree /bytes");
     assertThat(run.code()).isEqualTo(ExitCode.DATA.number());
-    assertThat(run.err()).contains("cannot be read in this locale");
+    assertThat(run.err()).contains("cannot be decoded in this locale");
   }
 
   // --- What is copied ---
@@ -236,7 +236,9 @@ class FileCommandsTest {
             Map.of(),
             "mkdir tree; echo a > tree/a; mkfifo tree/fifo; echo z > tree/z; $S put -q tree /odd");
     assertThat(run.code()).isEqualTo(ExitCode.DATA.number());
-    assertThat(run.err()).contains("fifo").contains("neither file, directory nor link");
+    assertThat(run.err())
+        .contains("fifo")
+        .contains("not a regular file, directory or symbolic link");
     assertThat(names("/odd")).containsExactly("a", "z");
   }
 

@@ -60,7 +60,7 @@ class RecoverTest {
       }
       List<String> names = cluster.nodes.names();
       Path left = cluster.nodes.data(names.get(2));
-      assertThat(recover(left.toString()).err()).contains("a node runs on it");
+      assertThat(recover(left.toString()).err()).contains("in use by a running node");
       cluster.nodes.stopAll();
       loseLog(cluster.nodes.data(names.get(0)));
       loseLog(cluster.nodes.data(names.get(1)));
@@ -79,7 +79,7 @@ class RecoverTest {
           .isEqualTo(ExitCode.USAGE.number());
 
       Run done = recover("--alone", left.toString(), "--yes");
-      assertThat(done.out()).contains("is the only member");
+      assertThat(done.out()).contains("is now the only member");
       cluster.nodes.startAll();
       cluster.awaitAll();
       try (SandstoreClient client = cluster.client()) {

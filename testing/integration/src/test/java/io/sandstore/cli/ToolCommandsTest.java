@@ -146,7 +146,7 @@ class ToolCommandsTest {
 
   @Test
   void aPatternThatFitsNothingIsNotFound() {
-    refused(ExitCode.NOT_FOUND, "nothing fits /none*", "rm", "/none*");
+    refused(ExitCode.NOT_FOUND, "no path matches /none*", "rm", "/none*");
     done("rm", "-f", "/none*");
   }
 
@@ -188,8 +188,8 @@ class ToolCommandsTest {
     assertThat(lines("find", "/f", "-maxdepth", "1", "-mindepth", "1"))
         .containsExactly("/f/link", "/f/old", "/f/sub");
     assertThat(run("find", "/f", "-print0", "-type", "l").out()).isEqualTo("/f/link\0");
-    refused(ExitCode.USAGE, "-type takes", "find", "/f", "-type", "x");
-    refused(ExitCode.USAGE, "-size takes", "find", "/f", "-size", "many");
+    refused(ExitCode.USAGE, "-type must be", "find", "/f", "-type", "x");
+    refused(ExitCode.USAGE, "-size must be", "find", "/f", "-size", "many");
     refused(ExitCode.NOT_FOUND, "ENOENT", "find", "/missing");
   }
 
@@ -205,8 +205,8 @@ class ToolCommandsTest {
     done("find", "/f", "-delete");
     assertThat(names("/")).isEmpty();
     client.mkdirs("/kept");
-    refused(ExitCode.USAGE, "where", "find", "-delete");
-    refused(ExitCode.USAGE, "where", "find", "-name", "*", "-delete");
+    refused(ExitCode.USAGE, "explicit path", "find", "-delete");
+    refused(ExitCode.USAGE, "explicit path", "find", "-name", "*", "-delete");
     refused(ExitCode.REFUSED, "--no-preserve-root", "find", "/", "-delete");
     assertThat(names("/")).containsExactly("kept");
   }
@@ -263,7 +263,7 @@ class ToolCommandsTest {
     assertThat(client.stat("/c/sub/run").mode()).isEqualTo(0700);
     done("chmod", "a+r", "/c/link");
     assertThat(client.stat("/c/file").mode() & 0777).isEqualTo(0744);
-    refused(ExitCode.USAGE, "neither octal", "chmod", "-R", "9", "/c");
+    refused(ExitCode.USAGE, "expected octal", "chmod", "-R", "9", "/c");
 
     done("chown", "7:8", "/c/file");
     done("chown", ":9", "/c/file");
@@ -272,8 +272,8 @@ class ToolCommandsTest {
     done("chown", "-R", "5", "/c");
     assertThat(client.stat("/c/sub/run").uid()).isEqualTo(5);
     assertThat(client.stat("/c/file").gid()).isEqualTo(9);
-    refused(ExitCode.USAGE, "as numbers", "chown", "ann", "/c");
-    refused(ExitCode.USAGE, "as numbers", "chown", ":", "/c");
+    refused(ExitCode.USAGE, "expected numeric", "chown", "ann", "/c");
+    refused(ExitCode.USAGE, "expected numeric", "chown", ":", "/c");
   }
 
   @Test
@@ -333,7 +333,7 @@ class ToolCommandsTest {
     assertThat(lines("tail", "/empty")).isEmpty();
     assertThat(lines("head", "-n", "1", "/n", "/open"))
         .containsExactly("==> /n <==", "1", "==> /open <==", "1");
-    refused(ExitCode.USAGE, "-n or -c", "head", "-n", "1", "-c", "1", "/n");
+    refused(ExitCode.USAGE, "-n and -c", "head", "-n", "1", "-c", "1", "/n");
     refused(ExitCode.USAGE, "one file", "tail", "-f", "/n", "/open");
   }
 
@@ -459,7 +459,7 @@ class ToolCommandsTest {
     assertThat(client.stat("/two").inode()).as("a new file took its name").isNotEqualTo(inode);
     done("cp", "-q", "/one", "/two", "/into");
     assertThat(names("/into")).containsExactly("one", "two");
-    refused(ExitCode.NOT_CREATED, "no directory", "cp", "-q", "/one", "/two", "/three");
+    refused(ExitCode.NOT_CREATED, "not a directory", "cp", "-q", "/one", "/two", "/three");
     done("mv", "/on*", "/tw*", "/into");
     assertThat(names("/")).containsExactly("into");
   }
@@ -524,7 +524,7 @@ class ToolCommandsTest {
     client.mkdirs("/s/more/below");
     write("/s/more/below/file", "x");
     client.mkdirs("/s/top/was/a/directory");
-    refused(ExitCode.NOT_CREATED, "another kind", "sync", "-q", tree, "sand:/s");
+    refused(ExitCode.NOT_CREATED, "different file type", "sync", "-q", tree, "sand:/s");
     assertThat(names("/s")).as("nothing was begun").containsExactly("more", "top");
     done("rm", "-r", "/s/top");
     done("sync", "-q", tree, "sand:/s");
@@ -558,7 +558,7 @@ class ToolCommandsTest {
     Files.writeString(outside.resolve("precious"), "x");
     Path back = Files.createDirectories(local.resolve("back"));
     Files.createSymbolicLink(back.resolve("sub"), outside);
-    refused(ExitCode.NOT_CREATED, "another kind", "sync", "-q", "sand:/s", back.toString());
+    refused(ExitCode.NOT_CREATED, "different file type", "sync", "-q", "sand:/s", back.toString());
     done("sync", "-q", "--delete", "sand:/s", back.toString());
     assertThat(outside.resolve("precious")).hasContent("x");
     assertThat(back.resolve("sub")).isDirectory();
@@ -587,14 +587,14 @@ class ToolCommandsTest {
     }
     Path outside = Files.createDirectories(local.resolve("outside"));
     Files.createSymbolicLink(Files.createDirectories(local.resolve("s")).resolve("sub"), outside);
-    refused(ExitCode.NOT_CREATED, "no directory", "get", "-q", "/s", local.toString());
+    refused(ExitCode.NOT_CREATED, "not a directory", "get", "-q", "/s", local.toString());
     assertThat(outside).isEmptyDirectory();
     client.mkdirs("/outside");
     client.mkdirs("/in/s");
     client.symlink("/outside", "/in/s/sub");
-    refused(ExitCode.NOT_CREATED, "no directory", "cp", "-q", "-r", "/s", "/in");
+    refused(ExitCode.NOT_CREATED, "not a directory", "cp", "-q", "-r", "/s", "/in");
     client.rename("/in/s", "/in/tree");
-    refused(ExitCode.NOT_CREATED, "no directory", "put", "-q", from, "/in");
+    refused(ExitCode.NOT_CREATED, "not a directory", "put", "-q", from, "/in");
     assertThat(names("/outside")).isEmpty();
   }
 
@@ -688,7 +688,14 @@ class ToolCommandsTest {
     done("put", "-q", "--in-place", file.toString(), "/file");
     assertThat(read("/file")).isEqualTo("new");
     assertThat(client.stat("/file").inode()).isEqualTo(inode);
-    refused(ExitCode.USAGE, "not both", "put", "--in-place", "--resume", file.toString(), "/file");
+    refused(
+        ExitCode.USAGE,
+        "cannot be combined",
+        "put",
+        "--in-place",
+        "--resume",
+        file.toString(),
+        "/file");
   }
 
   @Test
@@ -698,7 +705,7 @@ class ToolCommandsTest {
     done("get", "-q", "/a*", local.toString());
     assertThat(local.resolve("a1")).hasContent("1");
     assertThat(local.resolve("a2")).hasContent("2");
-    refused(ExitCode.NOT_CREATED, "no directory", "get", "/a*", local.resolve("x").toString());
+    refused(ExitCode.NOT_CREATED, "not a directory", "get", "/a*", local.resolve("x").toString());
   }
 
   @Test

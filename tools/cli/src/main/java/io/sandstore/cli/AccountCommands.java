@@ -36,10 +36,10 @@ final class AccountCommands {
 
   @Command(
       name = "user",
-      description = {
-        "A user has numbers by which modes of files count, and a role. It shows who it is by a",
-        "certificate of its name and role, a token or a key. docs/security.md tells more."
-      },
+      description =
+          "Manage users. A user has a role, and a uid and gids for file permission checks. "
+              + "Users authenticate with a certificate that has their name and role, a token, or "
+              + "an S3 access key. See docs/operations/security.md.",
       subcommands = {AddUser.class, Show.class, Revoke.class})
   static final class Users extends Kind {
     Users() {
@@ -49,7 +49,9 @@ final class AccountCommands {
 
   @Command(
       name = "group",
-      description = "A group is a number with a name; 'user add --group' says who is in it.",
+      description =
+          "Manage groups. A group maps a name to a gid. Add members with 'sandstore user "
+              + "add --group'.",
       subcommands = {AddGroup.class, Show.class, Revoke.class})
   static final class Groups extends Kind {
     Groups() {
@@ -59,10 +61,9 @@ final class AccountCommands {
 
   @Command(
       name = "token",
-      description = {
-        "Who has a token is its user: on the dashboard, and with a guest's certificate and",
-        "SANDSTORE_TOKEN for every command."
-      },
+      description =
+          "Manage access tokens. A token authenticates its user on the dashboard. For "
+              + "commands, set SANDSTORE_TOKEN and use a guest certificate.",
       subcommands = {AddToken.class, Show.class, Revoke.class})
   static final class Tokens extends Kind {
     Tokens() {
@@ -72,7 +73,9 @@ final class AccountCommands {
 
   @Command(
       name = "key",
-      description = "By an access key a user may do at the S3 gateways what it may do with files.",
+      description =
+          "Manage S3 access keys. A key gives its user the same permissions at the S3 "
+              + "gateways as on files.",
       subcommands = {AddKey.class, Show.class, Revoke.class})
   static final class Keys extends Kind {
     Keys() {
@@ -83,47 +86,61 @@ final class AccountCommands {
   @Command(
       name = "add",
       description =
-          "Adds a user, or gives one these groups, trees and this role instead of its own.",
+          "Add a user. With --replace, overwrite the role, groups and trees of an existing user.",
       mixinStandardHelpOptions = true)
   static final class AddUser extends FileCommand {
-    @Parameters(paramLabel = "NAME", description = "as in its certificate, if it has one")
+    @Parameters(
+        paramLabel = "NAME",
+        description = "user name; must match the user's certificate, if any")
     String name = "";
 
     @Option(
         names = "--role",
         paramLabel = "ROLE",
-        description = "reader, user (the default), operator or admin")
+        description = "reader, user, operator or admin (default: user)")
     String role = "user";
 
-    @Option(names = "--uid", paramLabel = "N", description = "(default: the cluster chooses one)")
+    @Option(
+        names = "--uid",
+        paramLabel = "N",
+        description = "user id (default: assigned by the cluster)")
     int uid;
 
-    @Option(names = "--gid", paramLabel = "N", description = "(default: its uid)")
+    @Option(names = "--gid", paramLabel = "N", description = "primary group id (default: the uid)")
     int gid;
 
-    @Option(names = "--group", paramLabel = "NAME", split = ",", description = "more groups")
+    @Option(
+        names = "--group",
+        paramLabel = "NAME",
+        split = ",",
+        description = "supplementary groups")
     List<String> groups = new ArrayList<>();
 
     @Option(
         names = "--tree",
         paramLabel = "DIR=ROLE",
-        description = "it is reader or user there; with any of these it is nothing elsewhere")
+        description = "restrict the user to these directories, as reader or user; repeatable")
     Map<String, String> trees = new LinkedHashMap<>();
 
-    @Option(names = "--replace", description = "if it is there; it keeps numbers, tokens and keys")
+    @Option(
+        names = "--replace",
+        description = "update an existing user; keeps its uid, gid, tokens and keys")
     boolean replace;
 
     @Override
     void run(SandstoreClient client) throws IOException {
       AccountBook book = new AccountBook(client);
       if (!replace && book.find(KindCase.USER, name).isPresent()) {
-        throw new IllegalArgumentException(name + " is there: --replace says anew all that it may");
+        throw new IllegalArgumentException(
+            "user "
+                + name
+                + " already exists; use --replace to overwrite its role, groups and trees");
       }
       Account.User.Builder user =
           Account.User.newBuilder().setRole(role).setUid(uid).setGid(gid).addAllGroups(groups);
       for (Map.Entry<String, String> tree : trees.entrySet()) {
         if (!List.of("reader", "user").contains(tree.getValue())) {
-          throw new IllegalArgumentException("--tree is DIR=reader or DIR=user, not " + tree);
+          throw new IllegalArgumentException("--tree must be DIR=reader or DIR=user, not " + tree);
         }
         user.addTrees(book.tree(absolute(tree.getKey()), tree.getValue().equals("user")));
       }
@@ -132,12 +149,15 @@ final class AccountCommands {
     }
   }
 
-  @Command(name = "add", description = "Adds a group.", mixinStandardHelpOptions = true)
+  @Command(name = "add", description = "Add a group.", mixinStandardHelpOptions = true)
   static final class AddGroup extends FileCommand {
-    @Parameters(paramLabel = "NAME", description = "of the group")
+    @Parameters(paramLabel = "NAME", description = "group name")
     String name = "";
 
-    @Option(names = "--gid", paramLabel = "N", description = "(default: the cluster chooses one)")
+    @Option(
+        names = "--gid",
+        paramLabel = "N",
+        description = "group id (default: assigned by the cluster)")
     int gid;
 
     @Override
@@ -150,19 +170,24 @@ final class AccountCommands {
 
   @Command(
       name = "add",
-      description = "Prints a new token. The cluster keeps its hash, and cannot tell it again.",
+      description =
+          "Create a token and print it. The cluster stores only its hash, so it cannot be "
+              + "shown again.",
       mixinStandardHelpOptions = true)
   static final class AddToken extends FileCommand {
-    @Parameters(paramLabel = "USER", description = "whose it is")
+    @Parameters(paramLabel = "USER", description = "user that the token authenticates")
     String user = "";
 
-    @Option(names = "--days", paramLabel = "N", description = "how long it lasts (default: 90)")
+    @Option(
+        names = "--days",
+        paramLabel = "N",
+        description = "days until the token expires (default: 90)")
     int days = 90;
 
     @Override
     void run(SandstoreClient client) throws IOException {
       if (days < 1) {
-        throw new IllegalArgumentException("--days must be 1 at least");
+        throw new IllegalArgumentException("--days must be at least 1, not " + days);
       }
       Instant until = Instant.now().truncatedTo(ChronoUnit.SECONDS).plus(Duration.ofDays(days));
       System.out.println(new AccountBook(client).addToken(user, until).text());
@@ -172,11 +197,11 @@ final class AccountCommands {
   @Command(
       name = "add",
       description =
-          "Prints a new access key and its secret. It counts at gateways that have the first of"
-              + " the keys that are given here.",
+          "Create an access key and print it with its secret. It is valid at every gateway "
+              + "that has the first key of --keys.",
       mixinStandardHelpOptions = true)
   static final class AddKey extends FileCommand {
-    @Parameters(paramLabel = "USER", description = "whose it is")
+    @Parameters(paramLabel = "USER", description = "user that the key authenticates")
     String user = "";
 
     @Mixin final S3Command.OwnKeys own = new S3Command.OwnKeys();
@@ -190,12 +215,12 @@ final class AccountCommands {
 
   @Command(
       name = "list",
-      description = "Shows all, without secrets.",
+      description = "List all entries, without secrets.",
       mixinStandardHelpOptions = true)
   static final class Show extends FileCommand {
     @ParentCommand Kind of = new Users();
 
-    @Option(names = "--json", description = "for programs")
+    @Option(names = "--json", description = "print JSON")
     boolean json;
 
     @Override
@@ -212,12 +237,13 @@ final class AccountCommands {
   @Command(
       name = "revoke",
       description =
-          "Removes one: within a second no node takes it. Tokens and keys go with a user.",
+          "Revoke an entry. All nodes reject it within a second. Revoking a user also "
+              + "revokes its tokens and keys.",
       mixinStandardHelpOptions = true)
   static final class Revoke extends FileCommand {
     @ParentCommand Kind of = new Users();
 
-    @Parameters(paramLabel = "NAME", description = "as 'list' shows it")
+    @Parameters(paramLabel = "NAME", description = "name as shown by 'list'")
     String name = "";
 
     @Override
@@ -227,7 +253,9 @@ final class AccountCommands {
       book.revoke(of.kind, name);
       if (List.of("admin", "operator").contains(role)) {
         System.err.println(
-            "a certificate of an " + role + " counts until 'sandstore certs revoke'");
+            "warning: a certificate with role "
+                + role
+                + " stays valid until you run 'sandstore certs revoke'");
       }
     }
   }

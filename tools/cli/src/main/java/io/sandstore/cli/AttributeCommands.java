@@ -26,7 +26,7 @@ final class AttributeCommands {
         description = "paths or patterns")
     List<String> paths = List.of();
 
-    @Option(names = "-R", description = "directories with all that is in them")
+    @Option(names = "-R", description = "change directories recursively")
     boolean recursive;
 
     /** Looks at the words before anything is changed. */
@@ -52,14 +52,17 @@ final class AttributeCommands {
 
   @Command(
       name = "chmod",
-      description = {
-        "MODE is octal, set-id and sticky bits included, or like u+rwx,go-w: [ugoa][-+=][rwxXst].",
-        "Where it names nobody (+w), the group's and others' right to write stay as they are.",
-        "A link stands for what it names; with -R, links in the tree are left out."
-      },
+      description =
+          "MODE is octal, including the setuid, setgid and sticky bits, or symbolic, such "
+              + "as u+rwx,go-w: [ugoa][-+=][rwxXst]. Without u, g, o or a (as in +w), the write "
+              + "bits of group and others are unchanged. Symbolic links given as arguments are "
+              + "followed; -R skips those inside the tree.",
       mixinStandardHelpOptions = true)
   static final class Chmod extends Change {
-    @Parameters(index = "0", paramLabel = "MODE", description = "0 to 7777, or like u+rwx,go-w")
+    @Parameters(
+        index = "0",
+        paramLabel = "MODE",
+        description = "octal (0 to 7777) or symbolic (u+rwx,go-w)")
     String mode = "";
 
     @Override
@@ -81,10 +84,9 @@ final class AttributeCommands {
 
   @Command(
       name = "chown",
-      description = {
-        "Owners are numbers: UID, UID:GID or :GID.",
-        "A link stands for what it names; with -R, links in the tree are left out."
-      },
+      description =
+          "OWNER is numeric: UID, UID:GID or :GID. Symbolic links given as arguments are "
+              + "followed; -R skips those inside the tree.",
       mixinStandardHelpOptions = true)
   static final class Chown extends Change {
     private static final Pattern OWNER = Pattern.compile("(\\d{1,9})?(?::(\\d{1,9}))?");
@@ -92,7 +94,9 @@ final class AttributeCommands {
     @Parameters(index = "0", paramLabel = "OWNER", description = "UID, UID:GID or :GID")
     String owner = "";
 
-    @Option(names = "--no-dereference", description = "of a symbolic link: the link itself")
+    @Option(
+        names = "--no-dereference",
+        description = "change symbolic links instead of their targets")
     boolean link;
 
     @Override
@@ -104,7 +108,7 @@ final class AttributeCommands {
       Matcher matcher = OWNER.matcher(owner);
       if (!matcher.matches() || (matcher.group(1) == null && matcher.group(2) == null)) {
         throw new IllegalArgumentException(
-            "owner '" + owner + "' is none: UID, UID:GID or :GID, as numbers");
+            "invalid owner '" + owner + "': expected numeric UID, UID:GID or :GID");
       }
       return matcher;
     }

@@ -17,22 +17,21 @@ import picocli.CommandLine.Parameters;
 /** Writes a tree, as it is at one moment, to a place of backups; and looks at what is there. */
 @Command(
     name = "backup",
-    description = {
-      "What is in directory SOURCE of the cluster, / for all, is written to PLACE as it is at one",
-      "moment, whatever others do meanwhile: a directory of this machine, or s3://BUCKET/PREFIX.",
-      "The next backup to the same place brings only what is new, and one that broke off is gone on",
-      "with. For the moment itself the cluster waits, some 4 ms for each 1,000 files."
-    },
+    description =
+        "Write a point-in-time copy of the cluster directory SOURCE (/ for everything) to "
+            + "PLACE, a local directory or s3://BUCKET/PREFIX. Clients can keep writing. Later "
+            + "backups to the same PLACE are incremental, and an interrupted backup resumes. "
+            + "Taking the snapshot pauses the cluster for about 4 ms per 1,000 files.",
     mixinStandardHelpOptions = true)
 final class BackupCommand extends BackupPlaces {
 
   @Parameters(
       arity = "1..2",
       paramLabel = "PATH",
-      description = "SOURCE and PLACE; with --check or --list only PLACE")
+      description = "SOURCE and PLACE; only PLACE with --check or --list")
   List<String> paths = List.of();
 
-  @Option(names = "--check", description = "read all that is in PLACE and compare its sums")
+  @Option(names = "--check", description = "read everything in PLACE and verify its checksums")
   boolean check;
 
   @Option(
@@ -43,11 +42,11 @@ final class BackupCommand extends BackupPlaces {
   @Option(
       names = "--large",
       description =
-          "also a tree of over about 100,000 files, up to 800,000, though others may wait for "
-              + "seconds; not for a cluster of profile chain")
+          "allow a tree of more than about 100,000 files, up to 800,000; can pause other "
+              + "clients for seconds; not for profile chain")
   boolean large;
 
-  @Option(names = "--anew", description = "read every block, whatever PLACE has already")
+  @Option(names = "--anew", description = "read every block again, even if PLACE already has it")
   boolean anew;
 
   @Override
@@ -61,7 +60,7 @@ final class BackupCommand extends BackupPlaces {
     if (list) {
       for (Backups.Summary backup : Backups.list(place)) {
         System.out.printf(
-            "%s  %s  %d names  %s%n",
+            "%s  %s  %d entries  %s%n",
             backup.name(), backup.time(), backup.names(), backup.source());
       }
     }
@@ -74,7 +73,9 @@ final class BackupCommand extends BackupPlaces {
   private void requirePaths(int count) {
     if (paths.size() != count) {
       throw new IllegalArgumentException(
-          count == 1 ? "--check and --list take PLACE alone" : "SOURCE and PLACE are needed");
+          count == 1
+              ? "--check and --list take one argument, PLACE"
+              : "backup takes two arguments, SOURCE and PLACE");
     }
   }
 
@@ -85,7 +86,8 @@ final class BackupCommand extends BackupPlaces {
     }
     damaged.forEach(System.out::println);
     if (!damaged.isEmpty()) {
-      throw new NotCopiedException(paths.getFirst(), "is damaged");
+      throw new NotCopiedException(
+          paths.getFirst(), "backup is corrupt; see the problems listed on standard output");
     }
   }
 

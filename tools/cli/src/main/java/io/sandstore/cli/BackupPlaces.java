@@ -19,23 +19,25 @@ abstract class BackupPlaces extends FileCommand {
   @Option(
       names = "--parallel",
       paramLabel = "FILES",
-      description = "so many at a time, 1 to 256 (default: ${DEFAULT-VALUE})")
+      description = "files to copy concurrently, 1 to 256 (default: ${DEFAULT-VALUE})")
   int parallel = 16;
 
   @Option(
       names = {"-q", "--quiet"},
-      description = "no progress bar")
+      description = "do not show a progress bar")
   boolean quiet;
 
-  @Option(names = "--json", description = "print what was done at the end")
+  @Option(names = "--json", description = "print a JSON summary at the end")
   boolean json;
 
   BackupPlace place(String text) {
     if (parallel < 1 || parallel > PARALLEL_MAX) {
-      throw new IllegalArgumentException("--parallel takes a number from 1 to " + PARALLEL_MAX);
+      throw new IllegalArgumentException(
+          "--parallel must be from 1 to " + PARALLEL_MAX + ", not " + parallel);
     }
     if (text.isEmpty()) {
-      throw new IllegalArgumentException("empty PLACE");
+      throw new IllegalArgumentException(
+          "PLACE is empty: give a local directory or s3://BUCKET/PREFIX");
     }
     return text.startsWith(S3)
         ? new BackupBucket(BackupBucket.Access.of(System.getenv()), text.substring(S3.length()))

@@ -27,10 +27,10 @@ import picocli.CommandLine.Option;
 @Command(
     name = "bench",
     description =
-        "Measures a cluster from here, after this machine itself: a phase for each kind of "
-            + "operation, for a time, with some operations outstanding at once. Latencies are "
-            + "corrected for coordinated omission. The last column compares with what this machine "
-            + "can do by itself, one at a time.",
+        "Measure this machine, then the throughput and latency of the cluster, in one "
+            + "timed phase per operation type. Latencies are corrected for coordinated omission. "
+            + "The last column compares each result with the machine's own limit at concurrency "
+            + "1.",
     mixinStandardHelpOptions = true)
 final class BenchCommand implements Callable<Integer> {
 
@@ -40,14 +40,14 @@ final class BenchCommand implements Callable<Integer> {
       names = "--phases",
       split = ",",
       paramLabel = "PHASE",
-      description = "what to measure, in this order: ${COMPLETION-CANDIDATES} (default: all)")
+      description = "phases to run, in order: ${COMPLETION-CANDIDATES} (default: all)")
   Set<Bench.Phase> phases = EnumSet.allOf(Bench.Phase.class);
 
   @Option(
       names = "--concurrency",
       split = ",",
       paramLabel = "N",
-      description = "operations outstanding at once; several to measure each (default: 8)")
+      description = "operations in flight; a list measures each value (default: 8)")
   List<Integer> concurrencies = List.of(8);
 
   @Option(
@@ -55,51 +55,52 @@ final class BenchCommand implements Callable<Integer> {
       split = ",",
       paramLabel = "N",
       description =
-          "empty files that there are before the phases; several, growing, to measure with each "
+          "empty files to create before the phases; an ascending list measures each count "
               + "(default: 0)")
   List<Long> files = List.of(0L);
 
-  @Option(names = "--duration", description = "seconds a phase (default: ${DEFAULT-VALUE})")
+  @Option(names = "--duration", description = "seconds per phase (default: ${DEFAULT-VALUE})")
   int seconds = 10;
 
   @Option(
       names = "--warm-up",
       description =
-          "seconds before anything is measured, shared by the phases; a Java process needs about "
-              + "90 (default: ${DEFAULT-VALUE})")
+          "total warm-up in seconds, divided among the phases; a JVM needs about 90 "
+              + "(default: ${DEFAULT-VALUE})")
   int warmUpSeconds = 90;
 
   @Option(
       names = "--rate",
       paramLabel = "OPS",
       description =
-          "operations a second, begun when due whatever the others take (default: as many as "
-              + "there can be)")
+          "start this many operations per second, regardless of latency (default: unlimited)")
   int rate;
 
   @Option(
       names = "--block-size",
-      description = "bytes of a write or read (default: ${DEFAULT-VALUE})")
+      description = "bytes per read or write (default: ${DEFAULT-VALUE})")
   int blockBytes = 1 << 20;
 
   @Option(
       names = "--machine-dir",
       paramLabel = "DIR",
       description =
-          "whose disk to measure first, 512 MiB; best that of the nodes (default: "
-              + "${DEFAULT-VALUE})")
+          "directory for the 512 MiB disk measurement, ideally on the nodes' disk "
+              + "(default: ${DEFAULT-VALUE})")
   Path machineDirectory = Path.of(System.getProperty("java.io.tmpdir"));
 
   @Option(
       names = "--csv",
       paramLabel = "FILE",
-      description = "append the figures to this file; the machine's go to FILE.machine.json")
+      description = "append the results to FILE; write the machine's limits to FILE.machine.json")
   Optional<Path> csv = Optional.empty();
 
-  @Option(names = "--label", description = "a column of the CSV (default: none)")
+  @Option(
+      names = "--label",
+      description = "value of the CSV label column, without commas (default: empty)")
   String label = "";
 
-  @Option(names = "--plot", paramLabel = "FILE", description = "draw the latencies, as SVG")
+  @Option(names = "--plot", paramLabel = "FILE", description = "write a latency chart as SVG")
   Optional<Path> plot = Optional.empty();
 
   @Override
@@ -111,7 +112,8 @@ final class BenchCommand implements Callable<Integer> {
         || rate < 0
         || label.indexOf(',') >= 0) {
       throw new IllegalArgumentException(
-          "concurrency, duration and block size must be positive, a label without commas");
+          "--concurrency, --duration and --block-size must be positive, --warm-up and "
+              + "--rate must not be negative, and --label must not contain a comma");
     }
     MachineCeilings machine = MachineCeilings.measure(machineDirectory);
     System.out.print(MachineCommand.describe(machine));

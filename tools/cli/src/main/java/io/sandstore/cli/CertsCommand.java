@@ -19,51 +19,57 @@ import picocli.CommandLine.Parameters;
 /** Certificates of nodes and clients, a directory for each. */
 @Command(
     name = "certs",
-    description = {
-      "Nodes and clients that are given a certificate speak TLS with those of the same cluster, and",
-      "with nobody else: SANDSTORE_CERTS names the directory of each. docs/security.md tells more."
-    },
+    description =
+        "Manage the cluster's certificate authority (CA) and TLS certificates. A node or "
+            + "client with a certificate accepts only peers of the same cluster. Set "
+            + "SANDSTORE_CERTS to its certificate directory. See docs/operations/security.md.",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "(create | show | rotate | revoke)")
 final class CertsCommand {
 
-  private static final String HOME = "where the authority's key is, and a directory for each";
+  private static final String HOME =
+      "CA directory, with the CA key and one subdirectory per certificate";
 
   @Command(
-      description = {
-        "Makes an authority, if there is none, and certificates for nodes and clients. Give each its",
-        "own directory, and keep authority.p12: whoever has it can make more."
-      },
+      description =
+          "Create a CA if DIR has none, and issue node and client certificates. Give each "
+              + "node and client only its own subdirectory. Keep authority.p12 secret: it can "
+              + "issue more certificates.",
       mixinStandardHelpOptions = true)
   int create(
       @Parameters(paramLabel = "DIR", description = HOME) Path home,
       @Option(
               names = "--cluster",
               paramLabel = "NAME",
-              description = "what the cluster is called in certificates (default: by chance)",
+              description = "cluster name in the certificates (default: random)",
               defaultValue = "")
           String cluster,
       @Option(
               names = "--node",
               paramLabel = "NAME",
               split = ",",
-              description = "a node of this SANDSTORE_NAME")
+              description = "issue a node certificate for this SANDSTORE_NAME")
           List<String> nodes,
-      @Option(names = "--client", paramLabel = "NAME", split = ",", description = "a client")
+      @Option(
+              names = "--client",
+              paramLabel = "NAME",
+              split = ",",
+              description = "issue a client certificate with this name")
           List<String> clients,
       @Option(
               names = "--host",
               paramLabel = "NAME",
               split = ",",
-              description = "a host that they name too: etcd needs that, no node")
+              description = "additional host name in the certificates; etcd needs it, nodes do not")
           List<String> hosts,
       @Option(
               names = "--role",
               paramLabel = "ROLE",
               description =
-                  "what the clients may do: read files (reader), change them (user), see and move what"
-                      + " runs, but no file (operator), what a token allows (guest), or all (admin; the default);"
-                      + " readers and users need 'sandstore user add', too",
+                  "role of the clients: reader (read files), user (read and write files), "
+                      + "operator (manage the cluster, no file access), guest (what its token "
+                      + "allows) or admin (everything; the default). Readers and users also need "
+                      + "'sandstore user add'",
               defaultValue = "admin")
           String role)
       throws IOException {
@@ -73,7 +79,7 @@ final class CertsCommand {
             .orElseThrow(
                 () ->
                     new IllegalArgumentException(
-                        "a client is a reader, user, operator, guest or admin, not '"
+                        "--role must be reader, user, operator, guest or admin, not '"
                             + role
                             + "'"));
     Map<String, Role> wanted = new LinkedHashMap<>();
@@ -86,20 +92,23 @@ final class CertsCommand {
       }
     }
     if (wanted.isEmpty()) {
-      throw new IllegalArgumentException("nobody is named: give --node, --client or both");
+      throw new IllegalArgumentException("no certificate requested: give --node, --client or both");
     }
     for (String name : wanted.keySet()) {
       new Subject("any", ofClients, name); // refused before anything is made
       if (Files.exists(home.resolve(name))) {
         throw new FileAlreadyExistsException(
-            home.resolve(name).toString(), null, "is there already; 'certs rotate' replaces it");
+            home.resolve(name).toString(),
+            null,
+            "certificate already exists; replace it with 'sandstore certs rotate'");
       }
     }
     Authority authority =
         Authority.isIn(home) ? Authority.in(home) : Authority.create(home, cluster);
     if (!cluster.isEmpty() && !cluster.equals(authority.cluster())) {
       throw new IllegalArgumentException(
-          "%s is of cluster '%s', not '%s'".formatted(home, authority.cluster(), cluster));
+          "%s belongs to cluster '%s', not '%s'; omit --cluster or use another directory"
+              .formatted(home, authority.cluster(), cluster));
     }
     for (Map.Entry<String, Role> each : wanted.entrySet()) {
       authority.naming(hosts == null ? List.of() : hosts).issue(each.getValue(), each.getKey());
@@ -109,14 +118,13 @@ final class CertsCommand {
   }
 
   @Command(
-      description = {
-        "Shows whom certificates name, until when, and what is wrong with them. Ends with 65 if",
-        "something is."
-      },
+      description =
+          "Show the name, role, cluster, expiry time and any problem of each certificate. "
+              + "Exits with 65 if one is invalid.",
       mixinStandardHelpOptions = true)
   int show(
-      @Parameters(paramLabel = "DIR", description = HOME + "; or the directory of one") Path home,
-      @Option(names = "--json", description = "for programs") boolean json)
+      @Parameters(paramLabel = "DIR", description = HOME + ", or one such subdirectory") Path home,
+      @Option(names = "--json", description = "print JSON") boolean json)
       throws IOException {
     List<Path> members = Authority.isIn(home) ? Authority.in(home).members() : List.of(home);
     List<Map<String, Object>> all = new ArrayList<>();
@@ -144,7 +152,7 @@ final class CertsCommand {
     } else {
       for (Map<String, Object> one : all) {
         System.out.printf(
-            "%-20s %-8s of %-14s until %-22s %s%n",
+            "%-20s %-8s cluster %-14s expires %-22s %s%n",
             one.getOrDefault("name", one.get("directory")),
             one.getOrDefault("role", "?"),
             one.getOrDefault("cluster", "?"),
@@ -156,36 +164,38 @@ final class CertsCommand {
   }
 
   @Command(
-      description = {
-        "Replaces all certificates below a directory by new ones. Nodes and clients look at their",
-        "files again by themselves: copy them to where they are read, nothing needs to be started",
-        "anew.",
-        "An authority is replaced in three steps, each of which has to reach everybody before the",
-        "next: --new-authority, then without an option, then --drop-old-authority."
-      },
+      description =
+          "Reissue all certificates in DIR. Then copy them to the nodes and clients, which "
+              + "reload them without a restart. To replace the CA, run three steps and "
+              + "distribute the files after each: --new-authority, no option, "
+              + "--drop-old-authority.",
       mixinStandardHelpOptions = true)
   int rotate(
       @Parameters(paramLabel = "DIR", description = HOME) Path home,
       @Option(
               names = "--new-authority",
-              description = "make another authority, in which all believe beside the one before")
+              description = "create a new CA that is trusted in addition to the old one")
           boolean more,
       @Option(
               names = "--drop-old-authority",
-              description = "believe in the newest only; refused while a certificate needs another")
+              description =
+                  "trust only the newest CA; fails while a certificate depends on an older one")
           boolean fewer)
       throws IOException {
     if (more && fewer) {
-      throw new IllegalArgumentException("one step after the other: see --help");
+      throw new IllegalArgumentException(
+          "--new-authority and --drop-old-authority are separate steps; see 'sandstore "
+              + "certs rotate --help'");
     }
     Authority authority = Authority.in(home);
     if (more) {
       authority.addAuthority();
       System.out.println(
-          "two authorities; once everybody has ca.pem: sandstore certs rotate " + home);
+          "added a CA; copy ca.pem to every node and client, then run: sandstore certs rotate "
+              + home);
     } else if (fewer) {
       authority.dropOldAuthorities();
-      System.out.println("one authority");
+      System.out.println("only the newest CA is trusted now");
     } else {
       authority.renew();
       System.out.println(authority.members().size() + " new certificates");
@@ -194,16 +204,17 @@ final class CertsCommand {
   }
 
   @Command(
-      description = {
-        "Ends the belief in certificates before their time, and removes their",
-        "directories: 'create' makes new ones of the same names. Copy crl.pem to where",
-        "each node and client has its certificate: nodes end the links of whoever is",
-        "listed there within a second."
-      },
+      description =
+          "Revoke certificates and delete their directories. Then copy crl.pem to the "
+              + "certificate directory of every node and client. Nodes close revoked connections "
+              + "within a second. 'certs create' can reissue the same names.",
       mixinStandardHelpOptions = true)
   int revoke(
       @Parameters(paramLabel = "DIR", description = HOME) Path home,
-      @Parameters(paramLabel = "NAME", arity = "1..*", description = "whose certificate")
+      @Parameters(
+              paramLabel = "NAME",
+              arity = "1..*",
+              description = "names of the certificates to revoke")
           List<String> names)
       throws IOException {
     Authority.in(home).revoke(names);

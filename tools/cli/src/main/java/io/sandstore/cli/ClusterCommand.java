@@ -20,7 +20,7 @@ import picocli.CommandLine.ScopeType;
 /** The local cluster behind {@code make up} and {@code make down}. */
 @Command(
     name = "cluster",
-    description = "Starts and stops three nodes on this machine.",
+    description = "Run a local three-node cluster for development and testing.",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "(up | down)")
 final class ClusterCommand {
@@ -30,15 +30,14 @@ final class ClusterCommand {
   @Option(
       names = "--dir",
       scope = ScopeType.INHERIT,
-      description = "where data and logs go (default: ${DEFAULT-VALUE})",
+      description = "directory for data, logs and certificates (default: ${DEFAULT-VALUE})",
       defaultValue = ".cluster")
   Path directory = Path.of(".cluster");
 
   @Command(
-      description = {
-        "Starts the cluster, or what of it does not run, and waits for a primary. It refuses everybody",
-        "without one of the certificates that are made in its directory; $SANDSTORE_CERTS names one."
-      },
+      description =
+          "Start the nodes that are not running and wait for a primary. Clients need a "
+              + "certificate from the cluster's directory; $SANDSTORE_CERTS selects one.",
       mixinStandardHelpOptions = true)
   int up(
       @Option(
@@ -46,11 +45,12 @@ final class ClusterCommand {
               description = LocalNodes.DESCRIPTION,
               defaultValue = "raft")
           String profile,
-      @Option(names = "--s3", description = "with an S3 gateway at " + LocalGateway.ADDRESS)
+      @Option(names = "--s3", description = "also start an S3 gateway at " + LocalGateway.ADDRESS)
           boolean s3,
       @Option(
               names = "--insecure",
-              description = "without TLS: whoever reaches the nodes may do everything")
+              description =
+                  "disable TLS and authentication: anyone who can connect has full access")
           boolean insecure)
       throws Exception {
     Map<String, String> environment = LocalNodes.environment(profile); // or it is refused
@@ -76,7 +76,8 @@ final class ClusterCommand {
       cluster.secure();
     } else if (Files.exists(LocalCluster.certificates(directory))) {
       throw new IllegalArgumentException(
-          "this cluster has certificates: stop it (sandstore cluster down), and remove "
+          "cannot use --insecure: this cluster has certificates; stop it (sandstore "
+              + "cluster down) and delete "
               + LocalCluster.certificates(directory));
     }
     cluster.startAll();
@@ -87,7 +88,7 @@ final class ClusterCommand {
         cluster.seeds(), primary, (System.nanoTime() - begin) / 1e9);
     System.out.println(
         LocalCluster.clientCertificates(directory.toAbsolutePath())
-            .map(own -> "by TLS only; a client's certificate: SANDSTORE_CERTS=" + own)
+            .map(own -> "TLS required; client certificate: SANDSTORE_CERTS=" + own)
             .orElse(Certificates.NONE));
     System.out.println("dashboard: " + cluster.dashboard(primary));
     if (s3) {
@@ -106,18 +107,20 @@ final class ClusterCommand {
         String runs = node.getStatus().getProfile();
         if (!runs.equals(profile)) {
           throw new IllegalArgumentException(
-              "%s runs with profile '%s', not '%s': stop the nodes first, and give the others a"
+              "%s is running with profile '%s', not '%s': stop the cluster, then use another --dir"
                       .formatted(node.getName(), runs, profile)
-                  + " directory of their own or wipe this one (sandstore cluster down --wipe)");
+                  + " or delete its data (sandstore cluster down --wipe)");
         }
       }
     }
   }
 
   @Command(
-      description = "Stops the cluster; its data stays unless --wipe is given.",
+      description = "Stop the cluster. Its data is kept unless --wipe is given.",
       mixinStandardHelpOptions = true)
-  int down(@Option(names = "--wipe", description = "remove data and logs") boolean wipe)
+  int down(
+      @Option(names = "--wipe", description = "also delete data, logs and certificates")
+          boolean wipe)
       throws Exception {
     if (!Files.isDirectory(directory)) {
       System.out.println("there is no cluster in " + directory);
@@ -135,7 +138,9 @@ final class ClusterCommand {
       Path data = cluster.data(name);
       if (Files.isDirectory(data) && NodeCommand.isInUse(data)) {
         throw new FileSystemException(
-            data.toString(), null, "a node runs on it that was not started by this: end it first");
+            data.toString(),
+            null,
+            "in use by a node that 'sandstore cluster up' did not start; stop that process first");
       }
     }
     if (wipe) {
@@ -144,7 +149,8 @@ final class ClusterCommand {
       cluster.wipe();
     }
     boolean kept = Files.exists(directory);
-    System.out.println(kept ? "stopped; the data is in " + directory : "stopped; nothing is left");
+    System.out.println(
+        kept ? "stopped; the data is in " + directory : "stopped; the data was deleted");
     return 0;
   }
 }

@@ -22,143 +22,218 @@ final class Commands {
     }
   }
 
+  /** Commands with a common purpose, listed under one heading of the help. */
+  record Group(String title, List<Entry> entries) {}
+
   private Commands() {}
 
-  static final List<Entry> ALL =
+  static final List<Group> GROUPS =
       List.of(
-          new Entry(
-              "ls",
-              "Lists directories.",
-              "sandstore ls -l /pictures",
-              "sandstore ls '/pictures/2024-*/*.jpg'"),
-          new Entry("stat", "Shows the attributes of files.", "sandstore stat --json /pictures"),
-          new Entry("cat", "Writes files to standard output.", "sandstore cat /notes | less"),
-          new Entry("head", "Shows the beginning of files.", "sandstore head -n 3 /log"),
-          new Entry(
-              "tail",
-              "Shows the end of files, and with -f what is added.",
-              "sandstore tail -n 100 /log",
-              "sandstore tail -f /log"),
-          new Entry(
-              "put",
-              "Copies files and trees into the cluster.",
-              "sandstore put ~/Pictures /pictures",
-              "tar c . | sandstore put - /backup.tar"),
-          new Entry(
-              "get",
-              "Copies files and trees out of the cluster.",
-              "sandstore get /pictures /tmp/back",
-              "sandstore get --resume /backup.tar ."),
-          new Entry(
-              "sync",
-              "Makes one tree like another, one way.",
-              "sandstore sync ~/Pictures sand:/pictures",
-              "sandstore sync --delete --dry-run sand:/pictures /tmp/back"),
-          new Entry(
-              "backup",
-              "Writes a tree, as it is at one moment, to a directory or bucket.",
-              "sandstore backup / /mnt/disk/backups",
-              "sandstore backup --check /mnt/disk/backups"),
-          new Entry(
-              "restore",
-              "Brings a backup into a cluster.",
-              "sandstore restore /mnt/disk/backups /back"),
-          new Entry("cp", "Copies within the cluster.", "sandstore cp -r -p /pictures /copy"),
-          new Entry("mv", "Moves or renames, atomically.", "sandstore mv /draft /final"),
-          new Entry(
-              "rm",
-              "Removes files, and with -r directories.",
-              "sandstore rm -r /pictures/old",
-              "sandstore rm '/logs/*.gz'"),
-          new Entry("mkdir", "Makes directories.", "sandstore mkdir -p /a/b/c"),
-          new Entry(
-              "mktemp",
-              "Makes a file or directory of a new name.",
-              "sandstore mktemp -d /tmp/job.XXXXXX"),
-          new Entry("ln", "Makes links.", "sandstore ln -s ../shared/config /app/config"),
-          new Entry("touch", "Sets times; makes files.", "sandstore touch -d 2024-05-01 /stamp"),
-          new Entry(
-              "chmod",
-              "Changes modes.",
-              "sandstore chmod -R u=rwX,go=rX /site",
-              "sandstore chmod 2775 /team"),
-          new Entry("chown", "Changes owners, by number.", "sandstore chown -R 1000:100 /home/ann"),
-          new Entry(
-              "truncate", "Cuts a file or extends it with zeros.", "sandstore truncate -s 0 /log"),
-          new Entry(
-              "find",
-              "Finds files by name, type, size and time.",
-              "sandstore find /logs -name '*.gz' -mtime +30 -delete",
-              "sandstore find / -type f -size +1G"),
-          new Entry("du", "Sums the sizes below directories.", "sandstore du -h -d 1 /"),
-          new Entry(
-              "watch",
-              "Shows what changes in a directory.",
-              "sandstore watch -r /inbox",
-              "sandstore watch --json --after 4711.1 /inbox"),
-          new Entry(
-              "mount",
-              "Makes the cluster a directory of this machine (Linux).",
-              "sandstore mount /mnt/sand --target host:9070",
-              "sandstore mount --cache --allow-other /mnt/sand"),
-          new Entry(
-              "s3",
-              "Serves the cluster's directories as buckets of S3.",
-              "sandstore s3 --keys ~/.s3-keys",
-              "sandstore s3 --keys keys --listen 0.0.0.0:9000 --root /buckets"),
-          new Entry("umount", "Takes that away again.", "sandstore umount /mnt/sand"),
-          new Entry("df", "Shows space and counts.", "sandstore df"),
-          new Entry("status", "Shows the nodes.", "sandstore status --watch"),
-          new Entry("smoke", "Tries what a file store must do.", "sandstore smoke -t host:9070"),
-          new Entry("bench", "Measures a cluster from here.", "sandstore bench --duration 10"),
-          new Entry(
-              "ratios",
-              "Compares two labels of what bench wrote.",
-              "sandstore ratios bench.csv --of new --over old"),
-          new Entry("machine", "Measures this machine itself.", "sandstore machine --dir /data"),
-          new Entry("demo", "Shows it all: three nodes, copies, a kill.", "sandstore demo"),
-          new Entry(
-              "failover",
-              "Measures what the loss of a node costs.",
-              "sandstore failover --profile chain --times 20"),
-          new Entry(
-              "cluster", "Starts and stops three nodes on this machine.", "sandstore cluster up"),
-          new Entry(
-              "node",
-              "Runs a node, configured by environment variables.",
-              "sandstore node --variables"),
-          new Entry(
-              "certs",
-              "Makes, shows and replaces certificates for TLS.",
-              "sandstore certs create /etc/sandstore/certs --node a,b,c --client ann",
-              "sandstore certs rotate /etc/sandstore/certs"),
-          new Entry(
-              "user",
-              "Adds, lists and revokes users.",
-              "sandstore user add ann --group lab --tree /data=reader --tree /home/ann=user",
-              "sandstore user revoke ann"),
-          new Entry("group", "Adds, lists and revokes groups.", "sandstore group add lab"),
-          new Entry(
-              "token",
-              "Adds, lists and revokes access tokens.",
-              "sandstore token add ann --days 7"),
-          new Entry(
-              "key",
-              "Adds, lists and revokes users' keys for S3.",
-              "sandstore key add ann --keys ~/.s3-keys"),
-          new Entry(
-              "profile",
-              "Shows profiles: what each is made of and promises.",
-              "sandstore profile explain raft ../mine.conf",
-              "sandstore profile check mine.conf"),
-          new Entry(
-              "recover",
-              "Shows what the disks of stopped nodes hold.",
-              "sandstore recover .cluster/sandstore-*/data"),
-          new Entry(
-              "completion",
-              "Prints what completes commands and options in a shell.",
-              "source <(sandstore completion bash)"));
+          new Group(
+              "Run a cluster",
+              List.of(
+                  new Entry(
+                      "demo",
+                      "Start three nodes, copy files, kill the primary, clean up.",
+                      "sandstore demo"),
+                  new Entry(
+                      "cluster",
+                      "Start or stop a local three-node cluster.",
+                      "sandstore cluster up"),
+                  new Entry(
+                      "node",
+                      "Run a node, configured by environment variables.",
+                      "sandstore node --variables"),
+                  new Entry(
+                      "status",
+                      "Show the role and health of each node.",
+                      "sandstore status --watch"),
+                  new Entry(
+                      "df",
+                      "Show capacity, free space, and file and block counts.",
+                      "sandstore df"),
+                  new Entry(
+                      "profile",
+                      "List, check and compare profiles and their guarantees.",
+                      "sandstore profile explain raft ../mine.conf",
+                      "sandstore profile check mine.conf"))),
+          new Group(
+              "Transfer files",
+              List.of(
+                  new Entry(
+                      "put",
+                      "Copy files and directories into the cluster.",
+                      "sandstore put ~/Pictures /pictures",
+                      "tar c . | sandstore put - /backup.tar"),
+                  new Entry(
+                      "get",
+                      "Copy files and directories out of the cluster.",
+                      "sandstore get /pictures /tmp/back",
+                      "sandstore get --resume /backup.tar ."),
+                  new Entry(
+                      "sync",
+                      "Synchronize a directory to or from the cluster, one way.",
+                      "sandstore sync ~/Pictures sand:/pictures",
+                      "sandstore sync --delete --dry-run sand:/pictures /tmp/back"))),
+          new Group(
+              "Mount and S3",
+              List.of(
+                  new Entry(
+                      "mount",
+                      "Mount the cluster on a local directory (Linux, FUSE).",
+                      "sandstore mount /mnt/sand --target host:9070",
+                      "sandstore mount --cache --allow-other /mnt/sand"),
+                  new Entry("umount", "Unmount a mounted cluster.", "sandstore umount /mnt/sand"),
+                  new Entry(
+                      "s3",
+                      "Run an S3 gateway that serves directories as buckets.",
+                      "sandstore s3 --keys ~/.s3-keys",
+                      "sandstore s3 --keys keys --listen 0.0.0.0:9000 --root /buckets"))),
+          new Group(
+              "Read and search files",
+              List.of(
+                  new Entry(
+                      "ls",
+                      "List directories.",
+                      "sandstore ls -l /pictures",
+                      "sandstore ls '/pictures/2024-*/*.jpg'"),
+                  new Entry("stat", "Show file attributes.", "sandstore stat --json /pictures"),
+                  new Entry(
+                      "cat", "Write files to standard output.", "sandstore cat /notes | less"),
+                  new Entry("head", "Print the first lines of files.", "sandstore head -n 3 /log"),
+                  new Entry(
+                      "tail",
+                      "Print the last lines of files, or follow a file with -f.",
+                      "sandstore tail -n 100 /log",
+                      "sandstore tail -f /log"),
+                  new Entry(
+                      "find",
+                      "Find files by name, type, size and time.",
+                      "sandstore find /logs -name '*.gz' -mtime +30 -delete",
+                      "sandstore find / -type f -size +1G"),
+                  new Entry(
+                      "du", "Show the total file size of directories.", "sandstore du -h -d 1 /"),
+                  new Entry(
+                      "watch",
+                      "Print changes to a directory as they happen.",
+                      "sandstore watch -r /inbox",
+                      "sandstore watch --json --after 4711.1 /inbox"))),
+          new Group(
+              "Change files",
+              List.of(
+                  new Entry(
+                      "cp", "Copy files within the cluster.", "sandstore cp -r -p /pictures /copy"),
+                  new Entry("mv", "Move or rename files atomically.", "sandstore mv /draft /final"),
+                  new Entry(
+                      "rm",
+                      "Remove files, or directories with -r.",
+                      "sandstore rm -r /pictures/old",
+                      "sandstore rm '/logs/*.gz'"),
+                  new Entry("mkdir", "Create directories.", "sandstore mkdir -p /a/b/c"),
+                  new Entry(
+                      "mktemp",
+                      "Create a file or directory with a unique name.",
+                      "sandstore mktemp -d /tmp/job.XXXXXX"),
+                  new Entry(
+                      "ln",
+                      "Create hard or symbolic links.",
+                      "sandstore ln -s ../shared/config /app/config"),
+                  new Entry(
+                      "touch",
+                      "Set file timestamps, creating missing files.",
+                      "sandstore touch -d 2024-05-01 /stamp"),
+                  new Entry(
+                      "chmod",
+                      "Change file permissions.",
+                      "sandstore chmod -R u=rwX,go=rX /site",
+                      "sandstore chmod 2775 /team"),
+                  new Entry(
+                      "chown",
+                      "Change the numeric owner and group of files.",
+                      "sandstore chown -R 1000:100 /home/ann"),
+                  new Entry(
+                      "truncate",
+                      "Shrink a file or extend it with zeros.",
+                      "sandstore truncate -s 0 /log"))),
+          new Group(
+              "Back up and recover",
+              List.of(
+                  new Entry(
+                      "backup",
+                      "Write a point-in-time backup to a directory or S3 bucket.",
+                      "sandstore backup / /mnt/disk/backups",
+                      "sandstore backup --check /mnt/disk/backups"),
+                  new Entry(
+                      "restore",
+                      "Restore a backup into a cluster.",
+                      "sandstore restore /mnt/disk/backups /back"),
+                  new Entry(
+                      "recover",
+                      "Inspect stopped nodes, or recover from a lost quorum.",
+                      "sandstore recover .cluster/sandstore-*/data"))),
+          new Group(
+              "Manage access",
+              List.of(
+                  new Entry(
+                      "certs",
+                      "Create, show, rotate and revoke TLS certificates.",
+                      "sandstore certs create /etc/sandstore/certs --node a,b,c --client ann",
+                      "sandstore certs rotate /etc/sandstore/certs"),
+                  new Entry(
+                      "user",
+                      "Add, list and revoke users.",
+                      "sandstore user add ann --group lab --tree /data=reader --tree "
+                          + "/home/ann=user",
+                      "sandstore user revoke ann"),
+                  new Entry("group", "Add, list and revoke groups.", "sandstore group add lab"),
+                  new Entry(
+                      "token",
+                      "Add, list and revoke access tokens.",
+                      "sandstore token add ann --days 7"),
+                  new Entry(
+                      "key",
+                      "Add, list and revoke S3 access keys.",
+                      "sandstore key add ann --keys ~/.s3-keys"))),
+          new Group(
+              "Test and benchmark",
+              List.of(
+                  new Entry(
+                      "smoke",
+                      "Run a smoke test against a cluster.",
+                      "sandstore smoke -t host:9070"),
+                  new Entry(
+                      "bench",
+                      "Measure a cluster's throughput and latency.",
+                      "sandstore bench --duration 10"),
+                  new Entry(
+                      "ratios",
+                      "Compare two labeled sets of benchmark results.",
+                      "sandstore ratios bench.csv --of new --over old"),
+                  new Entry(
+                      "machine",
+                      "Measure this machine's disk and loopback limits.",
+                      "sandstore machine --dir /data"),
+                  new Entry(
+                      "failover",
+                      "Measure failover and recovery times on a temporary cluster.",
+                      "sandstore failover --profile chain --times 20"))),
+          new Group(
+              "Shell",
+              List.of(
+                  new Entry(
+                      "completion",
+                      "Print a shell completion script.",
+                      "source <(sandstore completion bash)"))));
+
+  static final List<Entry> ALL = entries();
+
+  private static List<Entry> entries() {
+    List<Entry> all = new ArrayList<>();
+    for (Group group : GROUPS) {
+      all.addAll(group.entries());
+    }
+    return List.copyOf(all);
+  }
 
   /** A new object of a command; its class is loaded here. */
   private static Object make(String name) {

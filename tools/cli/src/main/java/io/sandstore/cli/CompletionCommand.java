@@ -10,8 +10,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "completion",
     description = {
-      "For bash: source <(sandstore completion bash), in ~/.bashrc for good.",
-      "For zsh: source <(sandstore completion zsh), in ~/.zshrc for good."
+      "For bash, add 'source <(sandstore completion bash)' to ~/.bashrc.",
+      "For zsh, add 'source <(sandstore completion zsh)' to ~/.zshrc."
     },
     mixinStandardHelpOptions = true)
 final class CompletionCommand implements Callable<Integer> {

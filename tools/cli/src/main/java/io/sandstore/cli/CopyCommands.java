@@ -27,25 +27,28 @@ final class CopyCommands {
     @Option(
         names = "--parallel",
         paramLabel = "FILES",
-        description = "files at a time, 1 to 256 (default: ${DEFAULT-VALUE})")
+        description = "files to copy concurrently, 1 to 256 (default: ${DEFAULT-VALUE})")
     int parallel = 8;
 
     @Option(
         names = {"-q", "--quiet"},
-        description = "no progress bar")
+        description = "do not show a progress bar")
     boolean quiet;
 
     @Option(
         names = "-p",
-        description = "keep owners, set-id bits and times of access, too, also of links")
+        description =
+            "also preserve owners, setuid and setgid bits and access times, including "
+                + "those of symbolic links")
     boolean keep;
 
-    @Option(names = "--json", description = "print bytes, files and seconds at the end")
+    @Option(names = "--json", description = "print bytes, files and seconds as JSON at the end")
     boolean json;
 
     void check() {
       if (parallel < 1 || parallel > PARALLEL_MAX) {
-        throw new IllegalArgumentException("--parallel takes a number from 1 to " + PARALLEL_MAX);
+        throw new IllegalArgumentException(
+            "--parallel must be from 1 to " + PARALLEL_MAX + ", not " + parallel);
       }
     }
 
@@ -56,7 +59,8 @@ final class CopyCommands {
     /** Where one of several goes. */
     static PosixException noDirectory(String goal) {
       return new PosixException(
-          Errno.ENOTDIR, goal + " is no directory, and several go only into one");
+          Errno.ENOTDIR,
+          goal + " is not a directory; copying several sources needs a target directory");
     }
 
     ProgressBar bar(String title, TreeCopy.Plan plan) {
@@ -70,7 +74,7 @@ final class CopyCommands {
       if (!plan.skipped().isEmpty()) {
         throw new NotCopiedException(
             String.join(", ", plan.skipped()),
-            "neither file, directory nor link: not copied, unlike everything else");
+            "skipped: not a regular file, directory or symbolic link; everything else was copied");
       }
     }
 
@@ -87,19 +91,20 @@ final class CopyCommands {
     @Option(
         names = "--resume",
         description =
-            "go on with a copy begun with --resume that broke off: what is there is compared, and "
-                + "only the rest copied")
+            "make the copy resumable, or continue one that was started with --resume: "
+                + "compare the existing data and copy only the rest")
     boolean resume;
 
     @Option(
         names = "--in-place",
-        description = "write files themselves: one that broke off is neither old nor new")
+        description =
+            "write directly to the target files; an interrupted copy leaves them partly written")
     boolean inPlace;
 
     TreeCopy copy(SandstoreClient client) {
       check();
       if (resume && inPlace) {
-        throw new IllegalArgumentException("--resume or --in-place, not both");
+        throw new IllegalArgumentException("--resume and --in-place cannot be combined");
       }
       TreeCopy.Way way =
           resume ? TreeCopy.Way.RESUME : inPlace ? TreeCopy.Way.IN_PLACE : TreeCopy.Way.REPLACE;
@@ -109,13 +114,13 @@ final class CopyCommands {
 
   @Command(
       name = "put",
-      description = {
-        "What was copied is durable.",
-        "Like cp -r: an existing directory as target takes the source under its own name.",
-        "A file is new or replaced as a whole: until then its content is beside it, in",
-        ".sandstore-put-*, which a copy that was killed leaves there. Permissions and times of",
-        "change are kept, and a MiB of zeros is a hole. Each name of a file becomes a file."
-      },
+      description =
+          "Copy SOURCE recursively. If TARGET is an existing directory, SOURCE is copied "
+              + "into it, as with cp -r. The data is durable when the command returns. Each file "
+              + "is written to a temporary .sandstore-put-* file and then renamed, so it is "
+              + "replaced atomically; a killed copy leaves the temporary file behind. "
+              + "Permissions and modification times are preserved, 1 MiB runs of zeros become "
+              + "holes, and hard links become separate files.",
       mixinStandardHelpOptions = true)
   static final class Put extends InOrOut {
     @Parameters(
@@ -164,16 +169,16 @@ final class CopyCommands {
 
   @Command(
       name = "get",
-      description = {
-        "Like cp -r: an existing directory as target takes the source under its own name.",
-        "Permissions and times of change are kept, and a MiB of zeros is a hole."
-      },
+      description =
+          "Copy recursively. If the target is an existing directory, the sources are "
+              + "copied into it, as with cp -r. Permissions and modification times are "
+              + "preserved, and 1 MiB runs of zeros become holes.",
       mixinStandardHelpOptions = true)
   static final class Get extends InOrOut {
     @Parameters(
         arity = "2..*",
         paramLabel = "PATH",
-        description = "paths or patterns in the cluster, then a local path")
+        description = "source paths or patterns in the cluster, then the local target")
     List<String> paths = List.of();
 
     @Override
@@ -200,22 +205,24 @@ final class CopyCommands {
 
   @Command(
       name = "cp",
-      description = {
-        "Like cp: an existing directory as target takes the sources under their own names.",
-        "A file that exists is replaced as a whole. Copies share their blocks: no byte travels.",
-        "With -p they have the modes and times of what was copied, too."
-      },
+      description =
+          "If the target is an existing directory, the sources are copied into it. An "
+              + "existing file is replaced atomically. Copies share blocks with their source, so "
+              + "no data is transferred. -p also preserves permissions and timestamps.",
       mixinStandardHelpOptions = true)
   static final class Cp extends Copy {
-    @Parameters(arity = "2..*", paramLabel = "PATH", description = "paths, the last: where to")
+    @Parameters(
+        arity = "2..*",
+        paramLabel = "PATH",
+        description = "source paths or patterns, then the target")
     List<String> paths = List.of();
 
     @Option(
         names = {"-r", "-R"},
-        description = "directories with all that is in them; links in them stay links")
+        description = "copy directories recursively, without following symbolic links inside them")
     boolean recursive;
 
-    @Option(names = "-n", description = "leave out what exists")
+    @Option(names = "-n", description = "do not overwrite existing files")
     boolean noReplace;
 
     @Override
@@ -241,7 +248,7 @@ final class CopyCommands {
         throw new PosixException(Errno.EISDIR, source + " is a directory; use -r");
       }
       if (goal.equals(source) || isSame(client, stat, goal)) {
-        throw new PosixException(Errno.EINVAL, source + " and " + goal + " are the same");
+        throw new PosixException(Errno.EINVAL, source + " and " + goal + " are the same file");
       }
       if (stat.isDirectory() && (goal + "/").startsWith(source.equals("/") ? "/" : source + "/")) {
         throw new PosixException(Errno.EINVAL, "cannot copy " + source + " into itself");

@@ -5,6 +5,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -27,26 +28,30 @@ import picocli.CommandLine.Option;
 /** Shows the whole thing on real files, on this machine, and leaves nothing behind. */
 @Command(
     name = "demo",
-    description = {
-      "Starts three nodes, copies a real directory tree in and out, compares every byte, kills the",
-      "primary in the middle of another copy, compares again, and removes everything."
-    },
+    description =
+        "Start three nodes, copy a directory tree in and out, and verify every byte. Then "
+            + "kill the primary during a second copy, verify again, and delete everything.",
     mixinStandardHelpOptions = true)
 final class DemoCommand implements Callable<Integer> {
 
   /** What a node of a profile in memory is given unasked. */
   private static final long MEMORY_MB_MAX = 1024;
 
-  @Option(names = "--tree", description = "what to copy (default: this JDK, all of it)")
+  @Option(
+      names = "--tree",
+      description = "directory to copy (default: the JDK that runs this command)")
   Path tree = Path.of(System.getProperty("java.home"));
 
-  @Option(names = "--port", description = "of the S3 gateway; the nodes take the three behind it")
+  @Option(
+      names = "--port",
+      description =
+          "port of the S3 gateway; the nodes use the next three (default: ${DEFAULT-VALUE})")
   int port = 9170;
 
   @Option(names = LocalNodes.OPTION, description = LocalNodes.DESCRIPTION, defaultValue = "raft")
   String profile = "raft";
 
-  @Option(names = "--keep", description = "keep data and logs for a look")
+  @Option(names = "--keep", description = "keep data and logs afterwards")
   boolean keep;
 
   private final StringBuilder table = new StringBuilder();
@@ -85,12 +90,12 @@ final class DemoCommand implements Callable<Integer> {
         LocalCluster.wipe(work);
       }
     } catch (IOException e) {
-      System.err.println("not everything was cleaned up in " + work + ": " + e.getMessage());
+      System.err.println("cannot clean up " + work + ": " + ErrorText.of(e));
     }
   }
 
   private boolean run(LocalCluster cluster, DemoDoors doors, Path work) throws Exception {
-    say("Three nodes, which speak TLS and refuse strangers");
+    say("Start three nodes with mutual TLS");
     long begin = System.nanoTime();
     cluster.secure();
     cluster.startAll();
@@ -116,11 +121,11 @@ final class DemoCommand implements Callable<Integer> {
       say("Metadata: create, stat and remove 500 files");
       measureMetadata(client);
 
-      say("Two doors: a file in and out by other programs");
+      say("Copy a file through a mount and through the S3 gateway");
       doors.copyByMount(client);
       doors.copyByS3(client, "127.0.0.1:" + port, cluster.seeds());
 
-      say("Copy again, and kill the primary half-way");
+      say("Copy again, and kill the primary halfway through");
       boolean survived = copyAndKill(cluster, client, copy, plan);
       if (!survived) {
         return false;
@@ -209,10 +214,10 @@ final class DemoCommand implements Callable<Integer> {
     System.out.printf("the next write succeeded %.0f ms later%n", gapMillis);
     copier.join();
     if (failure.get() != null) {
-      System.out.println("the copy failed: " + Main.describe(failure.get()));
+      System.out.println("the copy failed: " + ErrorText.of(failure.get()));
       return false;
     }
-    System.out.println("the copy went on to the end with two nodes; reading it back");
+    System.out.println("the copy completed on two nodes; reading it back");
     boolean whole = sameAsCluster(client, "/first") && sameAsCluster(client, "/second");
     cluster.start(primary);
     cluster.awaitPrimary(3, Duration.ofSeconds(60));
@@ -240,14 +245,14 @@ final class DemoCommand implements Callable<Integer> {
     try {
       FileStat stat = client.lstat(path);
       if (stat.isSymlink()) {
-        return client.readlink(path).equals(item.linkTarget()) ? "" : "another target";
+        return client.readlink(path).equals(item.linkTarget()) ? "" : "link target differs";
       }
       try (InputStream in = Files.newInputStream(local);
           SandFile file = client.open(path, EnumSet.of(OpenFlag.O_RDONLY), 0)) {
         return difference(in, file);
       }
     } catch (PosixException e) {
-      return e.errno() == Errno.ENOENT ? "missing" : Main.describe(e);
+      return e.errno() == Errno.ENOENT ? "missing" : ErrorText.of(e);
     }
   }
 
@@ -260,7 +265,7 @@ final class DemoCommand implements Callable<Integer> {
       int count = file.read(got);
       byte[] wanted = in.readNBytes(Math.max(1, count));
       if (wanted.length != Math.max(0, count)) {
-        return "another length";
+        return "length differs";
       }
       if (count < 0) {
         return "";

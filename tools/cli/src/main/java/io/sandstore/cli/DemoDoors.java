@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.MountPoint;
+import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,11 +38,11 @@ final class DemoDoors {
           Optional.of(
               FuseMount.mount(client, point, new FuseMount.Options("demo", false, false, false)));
     } catch (IOException | UnsupportedOperationException e) {
-      System.out.println("no mount on this machine: " + e.getMessage());
+      System.out.println("mount skipped: " + ErrorText.of(e));
       return;
     }
     client.mkdir("/by-mount", 0777);
-    copy("cp, on a mount", "cp in mount/by-mount/file && cp mount/by-mount/file out");
+    copy("cp through a mount", "cp in mount/by-mount/file && cp mount/by-mount/file out");
     requireSame(client.readAll("/by-mount/file"));
     close();
   }
@@ -49,7 +50,7 @@ final class DemoDoors {
   void copyByS3(SandstoreClient client, String address, String seeds)
       throws IOException, InterruptedException {
     if (!succeeds("curl --help all | grep aws-sigv4")) {
-      System.out.println("no S3 on this machine: it has no curl that signs requests (7.75)");
+      System.out.println("S3 skipped: signing requests needs curl 7.75 or later");
       return;
     }
     gateway.start(address, seeds);
@@ -64,7 +65,7 @@ final class DemoDoors {
         s3 -T in && s3 -o out
         """
             .formatted(gateway.keys().getFileName(), address);
-    copy("curl, by S3", curl);
+    copy("curl through S3", curl);
     requireSame(client.readAll("/by-s3/file"));
     close();
   }

@@ -15,17 +15,17 @@ import java.nio.file.NotDirectoryException;
 /** How a command ends: the numbers of sysexits.h, and the shell's own. The only table of them. */
 enum ExitCode {
   DONE(0, "done"),
-  REFUSED(1, "refused; the message says why"),
-  USAGE(64, "wrong usage; nothing was done"),
-  DATA(65, "a check found a difference, or something cannot be copied as it is"),
+  REFUSED(1, "operation rejected; see the error message"),
+  USAGE(64, "invalid usage; nothing was changed"),
+  DATA(65, "verification failed, or a file could not be copied"),
   NOT_FOUND(66, "no such file or directory"),
-  UNAVAILABLE(69, "the cluster cannot be reached, does not answer in time, or has no primary"),
-  INTERNAL(70, "a fault of this program"),
-  NOT_CREATED(73, "what is there already is in the way"),
-  IO(74, "bytes could not be read or written: a full disk, a closed file"),
-  TRY_AGAIN(75, "refused for now; try again"),
-  NOT_PERMITTED(77, "not permitted"),
-  OUTPUT_CLOSED(141, "the reader of standard output went away");
+  UNAVAILABLE(69, "the cluster is unreachable, timed out or has no primary"),
+  INTERNAL(70, "internal error"),
+  NOT_CREATED(73, "path exists, has the wrong type or is a non-empty directory"),
+  IO(74, "I/O error, such as a full disk"),
+  TRY_AGAIN(75, "temporary failure; try again"),
+  NOT_PERMITTED(77, "permission denied or authentication failed"),
+  OUTPUT_CLOSED(141, "standard output was closed (broken pipe)");
 
   private final int number;
   private final String meaning;

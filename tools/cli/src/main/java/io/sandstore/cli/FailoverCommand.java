@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.wire.ClusterStatus;
 import java.io.IOException;
@@ -26,10 +27,10 @@ import picocli.CommandLine.Option;
 /** What the loss of a node costs those who write, by what it did for the others. */
 @Command(
     name = "failover",
-    description = {
-      "Starts three nodes of its own, without TLS, kills each (kill -9), starts it again, and says",
-      "how long the next write took, and how long the node took to be ready with all it is to hold."
-    },
+    description =
+        "Start a temporary three-node cluster without TLS, then repeatedly kill (SIGKILL) "
+            + "and restart a node of each role. Report the time until the next write succeeds "
+            + "and until the node has caught up and is ready.",
     mixinStandardHelpOptions = true)
 final class FailoverCommand implements Callable<Integer> {
 
@@ -38,18 +39,20 @@ final class FailoverCommand implements Callable<Integer> {
   private static final int FILE_BYTES = 4 << 20;
   private static final int LOAD_FILES = 100;
 
-  @Option(names = "--times", description = "kills of each kind (default: ${DEFAULT-VALUE})")
+  @Option(names = "--times", description = "kills per role (default: ${DEFAULT-VALUE})")
   int times = 5;
 
   @Option(
       names = "--fill",
       paramLabel = "MB",
       description =
-          "megabytes of files that are there first; then others are written all the time, too"
-              + " (default: ${DEFAULT-VALUE})")
+          "MiB of files to write first; above 0, also run a background write load "
+              + "(default: ${DEFAULT-VALUE})")
   int fill;
 
-  @Option(names = "--port", description = "the nodes take the three ports behind this one")
+  @Option(
+      names = "--port",
+      description = "base port; the nodes use the next three (default: ${DEFAULT-VALUE})")
   int port = 9270;
 
   @Option(names = LocalNodes.OPTION, description = LocalNodes.DESCRIPTION, defaultValue = "raft")
@@ -93,7 +96,7 @@ final class FailoverCommand implements Callable<Integer> {
       cluster.stopAll();
       cluster.wipe();
     } catch (IOException e) {
-      System.err.println("not everything was cleaned up: " + e.getMessage());
+      System.err.println("cannot clean up the temporary cluster: " + ErrorText.of(e));
     }
   }
 
@@ -139,7 +142,7 @@ final class FailoverCommand implements Callable<Integer> {
       String role = roles.get(i % roles.size());
       String name = roles(client).get(role);
       if (name == null) {
-        throw new IOException("no node is " + role + " any more");
+        throw new IOException("cannot continue: no node has role " + role);
       }
       Costs of = costs.computeIfAbsent(role, r -> new Costs(new Histogram(3), new Histogram(3)));
       long killed = System.nanoTime();

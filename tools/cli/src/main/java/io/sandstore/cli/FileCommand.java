@@ -36,7 +36,7 @@ abstract class FileCommand implements Callable<Integer> {
    */
   static String absolute(String path) {
     if (path.isEmpty()) {
-      throw new IllegalArgumentException("empty path; the root is /");
+      throw new IllegalArgumentException("path is empty; use / for the root directory");
     }
     String names = path.replaceAll("/+", "/").replaceAll("^/|/$", "");
     return "/" + names;

@@ -7,6 +7,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.testkit.ErrorText;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
@@ -39,10 +40,12 @@ final class FileCommands {
         description = "directories, files or patterns (default: /)")
     List<String> paths = List.of("/");
 
-    @Option(names = "-l", description = "with mode, size and time")
+    @Option(
+        names = "-l",
+        description = "show permissions, link count, owner, size and modification time")
     boolean longer;
 
-    @Option(names = "--json", description = "one JSON object a line")
+    @Option(names = "--json", description = "print one JSON object per line")
     boolean json;
 
     @Override
@@ -107,7 +110,7 @@ final class FileCommands {
     @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
     List<String> paths = List.of();
 
-    @Option(names = "--json", description = "one JSON object a line")
+    @Option(names = "--json", description = "print one JSON object per line")
     boolean json;
 
     @Override
@@ -147,10 +150,10 @@ final class FileCommands {
 
   @Command(name = "mkdir", mixinStandardHelpOptions = true)
   static final class Mkdir extends FileCommand {
-    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
+    @Parameters(arity = "1..*", paramLabel = "PATH", description = "directories to create")
     List<String> paths = List.of();
 
-    @Option(names = "-p", description = "with those above; existing ones are fine")
+    @Option(names = "-p", description = "create missing parents; no error if the directory exists")
     boolean parents;
 
     @Override
@@ -167,10 +170,15 @@ final class FileCommands {
 
   @Command(
       name = "mv",
-      description = "A file that exists at the new path is replaced; a directory takes it inside.",
+      description =
+          "An existing target file is replaced. If the target is a directory, the sources "
+              + "are moved into it.",
       mixinStandardHelpOptions = true)
   static final class Mv extends FileCommand {
-    @Parameters(arity = "2..*", paramLabel = "PATH", description = "paths, the last: where to")
+    @Parameters(
+        arity = "2..*",
+        paramLabel = "PATH",
+        description = "source paths or patterns, then the target")
     List<String> paths = List.of();
 
     @Option(names = "-n", description = "do not replace an existing file")
@@ -182,7 +190,9 @@ final class FileCommands {
       List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
       boolean into = isDirectory(client, goal);
       if (sources.size() > 1 && !into) {
-        throw new PosixException(Errno.ENOTDIR, goal + " is no directory; several go into one");
+        throw new PosixException(
+            Errno.ENOTDIR,
+            goal + " is not a directory; moving several sources needs a target directory");
       }
       for (String source : sources) {
         if (!into) {
@@ -195,19 +205,19 @@ final class FileCommands {
 
   @Command(
       name = "rm",
-      description = "What has the very name is meant, else those that a pattern fits.",
+      description = "A PATH that exists is taken literally; otherwise it is expanded as a pattern.",
       mixinStandardHelpOptions = true)
   static final class Rm extends FileCommand {
     @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
     List<String> paths = List.of();
 
-    @Option(names = "-r", description = "directories with all that is in them")
+    @Option(names = "-r", description = "remove directories recursively")
     boolean recursive;
 
-    @Option(names = "-f", description = "missing ones are fine")
+    @Option(names = "-f", description = "ignore missing paths")
     boolean force;
 
-    @Option(names = "--no-preserve-root", description = "with -r, empty the root if it is named")
+    @Option(names = "--no-preserve-root", description = "allow -r to remove everything in /")
     boolean noPreserveRoot;
 
     @Override
@@ -229,7 +239,7 @@ final class FileCommands {
           if (!force || e.errno() != Errno.ENOENT) {
             // The others go all the same, as rm has it: the last of those that do not is the
             // outcome.
-            failure.ifPresent(before -> System.err.println("sandstore: " + Main.describe(before)));
+            failure.ifPresent(before -> System.err.println("sandstore: " + ErrorText.of(before)));
             failure = Optional.of(e);
           }
         }
@@ -255,7 +265,7 @@ final class FileCommands {
 
     private static PosixException preserved() {
       return new PosixException(
-          Errno.EINVAL, "this would remove everything; if you mean it, --no-preserve-root");
+          Errno.EINVAL, "refusing to remove everything in /; use --no-preserve-root to override");
     }
   }
 
@@ -267,7 +277,7 @@ final class FileCommands {
         description = "new size in bytes")
     long size;
 
-    @Parameters(description = "path")
+    @Parameters(description = "file to resize")
     String path = "";
 
     @Override
@@ -278,7 +288,7 @@ final class FileCommands {
 
   @Command(name = "df", mixinStandardHelpOptions = true)
   static final class Df extends FileCommand {
-    @Option(names = "--json", description = "for programs")
+    @Option(names = "--json", description = "print JSON")
     boolean json;
 
     @Override

@@ -80,7 +80,8 @@ final class LocalGateway {
     while (!Files.readString(file("log")).contains(READY)) {
       if (process.waitFor(Duration.ofMillis(50))
           || System.nanoTime() - begin > STARTS_WITHIN.toNanos()) {
-        throw new IOException("no S3 gateway: " + Files.readString(file("log")).strip());
+        throw new IOException(
+            "cannot start the S3 gateway: " + Files.readString(file("log")).strip());
       }
     }
   }

@@ -11,7 +11,7 @@ final class LocalNodes {
 
   static final String OPTION = "--profile";
   static final String DESCRIPTION =
-      "how the nodes are wired: a name that 'sandstore profile list' shows, or a file such as "
+      "profile of the nodes: a name from 'sandstore profile list', or a file such as "
           + "mine.conf (default: ${DEFAULT-VALUE})";
 
   private static final String MEMORY = "SANDSTORE_MEMORY_MB";

@@ -12,17 +12,18 @@ import picocli.CommandLine.Option;
 @Command(
     name = "machine",
     description =
-        "Measures what this machine can do by itself, for some seconds: durable writes, disk, "
-            + "loopback. 'bench' does the same first and shows its figures as shares of these.",
+        "Measure this machine's fsync rate, disk throughput, and loopback throughput and "
+            + "latency. Takes a few seconds. 'sandstore bench' reports its results as "
+            + "percentages of these limits.",
     mixinStandardHelpOptions = true)
 final class MachineCommand implements Callable<Integer> {
 
   @Option(
       names = "--dir",
-      description = "where to write 512 MiB for a moment (default: ${DEFAULT-VALUE})")
+      description = "directory for a temporary 512 MiB file (default: ${DEFAULT-VALUE})")
   Path directory = Path.of(System.getProperty("java.io.tmpdir"));
 
-  @Option(names = "--json", description = "for programs")
+  @Option(names = "--json", description = "print JSON")
   boolean json;
 
   @Override
@@ -38,9 +39,9 @@ final class MachineCommand implements Callable<Integer> {
         java.util.Locale.ROOT,
         """
         machine       %s, %d cores, %s, %s
-        4 KiB + force %.0f/s, p50 %.3f ms (%s)
+        disk fsync    %.0f/s of 4 KiB, p50 %.3f ms (%s)
         disk write    %.0f MB/s
-        loopback      %.0f MB/s, of a cached file %.0f MB/s; %.0f round trips/s, p50 %.3f ms
+        loopback      %.0f MB/s, from the page cache %.0f MB/s; %.0f round trips/s, p50 %.3f ms
         """,
         m.cpu(),
         m.cores(),

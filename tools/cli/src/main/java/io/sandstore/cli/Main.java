@@ -1,7 +1,7 @@
 package io.sandstore.cli;
 
 import io.sandstore.node.Node;
-import io.sandstore.rpc.PosixException;
+import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.util.List;
@@ -63,7 +63,7 @@ public final class Main {
     if (String.valueOf(failure.getMessage()).contains("Broken pipe")) {
       return ExitCode.OUTPUT_CLOSED.number();
     }
-    System.err.println("sandstore: standard output: " + failure.getMessage());
+    System.err.println("sandstore: cannot write to standard output: " + failure.getMessage());
     return ExitCode.IO.number();
   }
 
@@ -109,19 +109,10 @@ public final class Main {
     if (code == ExitCode.INTERNAL) {
       e.printStackTrace(line.getErr());
     }
-    line.getErr().println("sandstore: " + describe(e));
+    // An error of the local file system names only a path, so add the operation.
+    String operation = e instanceof FileSystemException ? line.getCommandName() + ": " : "";
+    line.getErr().println("sandstore: " + operation + ErrorText.of(e));
     return code.number();
-  }
-
-  static String describe(Exception e) {
-    return switch (e) {
-      case PosixException posix -> posix.errno() + ": " + posix.getMessage();
-      case FileSystemException local ->
-          local.getFile()
-              + ": "
-              + (local.getReason() == null ? local.getClass().getSimpleName() : local.getReason());
-      default -> String.valueOf(e.getMessage());
-    };
   }
 
   /** The version of every part. */

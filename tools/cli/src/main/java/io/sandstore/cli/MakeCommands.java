@@ -32,40 +32,40 @@ final class MakeCommands {
 
   @Command(
       name = "ln",
-      description = {
-        "One more name of a file, or with -s a link to a path, which is kept as it is written,",
-        "whether there is such a file or not."
-      },
+      description =
+          "Create a hard link, or with -s a symbolic link. The target of a symbolic link "
+              + "is stored as given and does not have to exist.",
       mixinStandardHelpOptions = true)
   static final class Ln extends FileCommand {
     @Option(
         names = {"-s", "--symbolic"},
-        description = "make a symbolic link")
+        description = "create a symbolic link")
     boolean symbolic;
 
     @Option(
         names = {"-f", "--force"},
-        description = "replace a file or link that has the name")
+        description = "replace an existing file or link")
     boolean force;
 
     @Option(
         names = {"-n", "--no-dereference"},
-        description = "a link to a directory is a name to take, not a directory to go into")
+        description = "if LINK is a symbolic link to a directory, treat it as a file")
     boolean noDereference;
 
-    @Parameters(index = "0", paramLabel = "TARGET", description = "what the link names")
+    @Parameters(index = "0", paramLabel = "TARGET", description = "path that the link refers to")
     String to = "";
 
     @Parameters(
         index = "1",
         paramLabel = "LINK",
-        description = "the link; a directory takes it inside, under the target's name")
+        description = "path of the new link, or a directory to create it in")
     String link = "";
 
     @Override
     void run(SandstoreClient client) throws IOException {
       if (to.isEmpty()) {
-        throw new IllegalArgumentException("an empty target; what shall the link name?");
+        throw new IllegalArgumentException(
+            "TARGET is empty: give the path that the link refers to");
       }
       String path = absolute(link);
       if (isDirectory(client, path) && !(noDereference && client.lstat(path).isSymlink())) {
@@ -113,43 +113,43 @@ final class MakeCommands {
 
   @Command(
       name = "touch",
-      description = {
-        "A file that is not there is made, unless -c. Without -d and -r it is now, by this",
-        "machine's clock."
-      },
+      description =
+          "Missing files are created unless -c is given. Without -d or -r, the timestamps "
+              + "are set to this machine's current time.",
       mixinStandardHelpOptions = true)
   static final class Touch extends FileCommand {
     @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
     List<String> paths = List.of();
 
-    @Option(names = "-a", description = "the time of access only")
+    @Option(names = "-a", description = "change only the access time")
     boolean accessOnly;
 
-    @Option(names = "-m", description = "the time of modification only")
+    @Option(names = "-m", description = "change only the modification time")
     boolean modificationOnly;
 
     @Option(
         names = {"-c", "--no-create"},
-        description = "make nothing")
+        description = "do not create missing files")
     boolean noCreate;
 
     @Option(
         names = {"-d", "--date"},
         paramLabel = "TIME",
         description =
-            "2024-05-01, 2024-05-01T12:30[:15[.5]] (both local), with Z or +02:00, or @SECONDS")
+            "use this time: 2024-05-01 or 2024-05-01T12:30[:15[.5]] (local), the latter "
+                + "with Z or +02:00, or @SECONDS since the epoch")
     @Nullable String date;
 
     @Option(
         names = {"-r", "--reference"},
         paramLabel = "PATH",
-        description = "the times of this file")
+        description = "use the timestamps of this file")
     @Nullable String reference;
 
     @Override
     void run(SandstoreClient client) throws IOException {
       if (date != null && reference != null) {
-        throw new IllegalArgumentException("-d or -r, not both");
+        throw new IllegalArgumentException("-d and -r cannot be combined");
       }
       Instant atime = Clock.systemUTC().instant();
       Instant mtime = atime;
@@ -189,7 +189,7 @@ final class MakeCommands {
         return List.of();
       }
       if (Patterns.isPattern(absolute)) {
-        throw new PosixException(Errno.ENOENT, "nothing fits " + absolute);
+        throw new PosixException(Errno.ENOENT, "no path matches " + absolute);
       }
       client.open(absolute, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644).close();
       return List.of(absolute);
@@ -204,7 +204,10 @@ final class MakeCommands {
             .with(ChronoField.NANO_OF_SECOND, time.getLong(ChronoField.NANO_OF_SECOND));
       } catch (DateTimeException | ArithmeticException | NumberFormatException e) {
         throw new IllegalArgumentException(
-            "time '" + text + "' is none: 2024-05-01, 2024-05-01T12:30, with Z or +02:00, or @0",
+            "invalid time '"
+                + text
+                + "': expected 2024-05-01, 2024-05-01T12:30 (optionally with Z or +02:00) or "
+                + "@SECONDS",
             e);
       }
     }
@@ -225,10 +228,10 @@ final class MakeCommands {
 
   @Command(
       name = "mktemp",
-      description = {
-        "The last run of at least three X in the template's last name is replaced. A file is",
-        "for its owner only (0600), a directory too (0700)."
-      },
+      description =
+          "Replace the last run of three or more X in the template's file name with random "
+              + "characters, create the file (mode 0600) or directory (mode 0700), and print its "
+              + "path.",
       mixinStandardHelpOptions = true)
   static final class Mktemp extends FileCommand {
     private static final Pattern PLACE = Pattern.compile("(.*?)(X{3,})([^X/]*)");
@@ -236,20 +239,21 @@ final class MakeCommands {
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
     private static final int TRIES = 100;
 
-    @Option(names = "-d", description = "a directory")
+    @Option(names = "-d", description = "create a directory instead of a file")
     boolean directory;
 
     @Parameters(
         arity = "0..1",
         paramLabel = "TEMPLATE",
-        description = "default: ${DEFAULT-VALUE}; its directory must be there")
+        description = "path template in an existing directory (default: ${DEFAULT-VALUE})")
     String template = "/tmp.XXXXXXXXXX";
 
     @Override
     void run(SandstoreClient client) throws IOException {
       Matcher place = PLACE.matcher(absolute(template));
       if (!place.matches()) {
-        throw new IllegalArgumentException("the last name of " + template + " has no XXX");
+        throw new IllegalArgumentException(
+            "invalid template " + template + ": the file name must contain XXX");
       }
       for (int i = 0; i < TRIES; i++) {
         String path = place.group(1) + letters(place.group(2).length()) + place.group(3);
@@ -270,7 +274,8 @@ final class MakeCommands {
         }
       }
       throw new PosixException(
-          Errno.EEXIST, "all names of " + template + " that were tried are taken; use more X");
+          Errno.EEXIST,
+          "cannot find an unused name for " + template + "; add more X to the template");
     }
 
     private static String letters(int count) {

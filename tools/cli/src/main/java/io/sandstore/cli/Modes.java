@@ -34,7 +34,7 @@ final class Modes {
   private static int changePart(String part, int mode, boolean directory) {
     if (!part.matches("[ugoa]*([-+=]([rwxXst]*|[ugo]))+")) {
       throw new IllegalArgumentException(
-          "mode '" + part + "' is neither octal (0 to 7777) nor like u+rwx,go-w");
+          "invalid mode '" + part + "': expected octal (0 to 7777) or symbolic (u+rwx,go-w)");
     }
     int at = 0;
     int who = 0;
@@ -81,7 +81,9 @@ final class Modes {
       case 'u' -> ((mode >> 6) & 7) * 0111;
       case 'g' -> ((mode >> 3) & 7) * 0111;
       case 'o' -> (mode & 7) * 0111;
-      default -> throw new IllegalArgumentException(String.format(Locale.ROOT, "mode %c", letter));
+      default ->
+          throw new IllegalArgumentException(
+              String.format(Locale.ROOT, "invalid mode letter %c", letter));
     };
   }
 }

@@ -7,8 +7,10 @@ import io.sandstore.host.jvm.Certificates;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.Kept;
 import io.sandstore.mount.MountPoint;
+import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,11 +26,10 @@ import picocli.CommandLine.Parameters;
 
 @Command(
     name = "mount",
-    description = {
-      "Makes the cluster a directory of this machine, for every program. Returns when it can be used; a",
-      "process serves it in the background until 'sandstore umount DIR', and is replaced if it is killed.",
-      "Needs Linux; without root also fusermount3. What programs can rely on is in docs/mount.md."
-    },
+    description =
+        "Mount the cluster with FUSE and return when the mount is ready. A background "
+            + "process serves it until 'sandstore umount DIR' and is restarted if it is killed. "
+            + "Requires Linux, and fusermount3 unless run as root. See docs/guides/mount.md.",
     mixinStandardHelpOptions = true)
 final class MountCommand implements Callable<Integer> {
 
@@ -42,49 +43,67 @@ final class MountCommand implements Callable<Integer> {
 
   @Mixin final Seeds seeds = new Seeds();
 
-  @Parameters(paramLabel = "DIR", description = "a directory, best an empty one")
+  @Parameters(
+      paramLabel = "DIR",
+      description = "mount point: an existing directory, preferably empty")
   String directory = "";
 
   @Option(
       names = "--timeout",
       paramLabel = "SECONDS",
       description =
-          "how long a call waits for a cluster that does not answer, before EIO (default: 60)")
+          "seconds that a system call waits for an unresponsive cluster before it fails "
+              + "with EIO (default: 60)")
   int timeoutSeconds = 60;
 
   @Option(
       names = "--foreground",
-      description = "serve from this process, which nobody replaces, until Ctrl-C or umount")
+      description = "serve in this process, without automatic restart, until Ctrl-C or umount")
   boolean foreground;
 
-  @Option(names = "--allow-other", description = "other users than the one who mounts may use it")
+  @Option(names = "--allow-other", description = "allow other users to access the mount")
   boolean allowOther;
 
-  @Option(names = "--read-only", description = "nothing can be changed: EROFS")
+  @Option(names = "--read-only", description = "mount read-only; writes fail with EROFS")
   boolean readOnly;
 
   @Option(
       names = "--cache",
       description =
-          "keep bytes in the system's cache, names and attributes for a second: what others change is"
-              + " seen when a file is opened anew")
+          "use the kernel page cache, and cache directory entries and attributes for one "
+              + "second; changes by other clients become visible when a file is reopened")
   boolean cache;
 
-  @Option(names = "--log", paramLabel = "FILE", description = "where the background process logs")
+  @Option(
+      names = "--log",
+      paramLabel = "FILE",
+      description = "log file of the background process (default: a temporary file)")
   String log = "";
 
-  @Option(names = "--kept", hidden = true, description = "started by a mount's keeper")
+  @Option(
+      names = "--kept",
+      hidden = true,
+      description = "internal: started by the mount's supervisor")
   boolean kept;
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    MountPoint point = MountPoint.of(Path.of(directory));
+    MountPoint point = mountPoint();
     if (foreground || kept) {
       serve(point);
     } else {
       startInBackground(point);
     }
     return 0;
+  }
+
+  private MountPoint mountPoint() throws IOException {
+    try {
+      return MountPoint.of(Path.of(directory));
+    } catch (NoSuchFileException e) {
+      throw new NoSuchFileException(
+          directory, null, "no such directory; create the mount point with mkdir -p");
+    }
   }
 
   private void serve(MountPoint point) throws IOException, InterruptedException {
@@ -114,7 +133,7 @@ final class MountCommand implements Callable<Integer> {
       mount.close();
       mount.awaitEnd(ENDS_WITHIN);
     } catch (IOException e) {
-      System.err.println("sandstore: " + e.getMessage());
+      System.err.println("sandstore: " + ErrorText.of(e));
     } catch (InterruptedException e) {
       self.interrupt();
     }
@@ -145,7 +164,7 @@ final class MountCommand implements Callable<Integer> {
     }
     Files.isDirectory(point.directory()); // waits until the first answer
     System.out.println(
-        "%s is on %s, kept by process %d, which logs to %s"
+        "%s mounted on %s, supervised by process %d, log in %s"
             .formatted(seeds.text(), point.directory(), process.pid(), output));
   }
 
@@ -155,10 +174,12 @@ final class MountCommand implements Callable<Integer> {
     long begin = System.nanoTime();
     while (point.mounted().equals(before) || point.mounted().isEmpty()) {
       if (process.waitFor(LOOK_EVERY)) {
-        throw new IOException("not mounted: " + Files.readString(output).strip());
+        throw new IOException("mount failed: " + Files.readString(output).strip());
       }
       if (System.nanoTime() - begin > limit.toNanos()) {
-        throw new IOException("not mounted within %d s".formatted(limit.toSeconds()));
+        throw new IOException(
+            "mount on %s timed out after %d s; see %s"
+                .formatted(point.directory(), limit.toSeconds(), output));
       }
     }
   }

@@ -44,28 +44,30 @@ import picocli.CommandLine.Command;
       "",
       "Environment:",
       "  SANDSTORE_NAME            this node's name",
-      "  SANDSTORE_MEMBERS         all nodes: name=host:port, separated by commas",
-      "  SANDSTORE_DATA_DIR        directory of this node's files",
-      "  SANDSTORE_CERTS           directory of its certificate: 'sandstore certs'",
-      "  and, with defaults, those that 'sandstore node --variables' prints"
+      "  SANDSTORE_MEMBERS         all nodes, as comma-separated name=host:port",
+      "  SANDSTORE_DATA_DIR        this node's data directory",
+      "  SANDSTORE_CERTS           its certificate directory; see 'sandstore certs'",
+      "  'sandstore node --variables' lists all settings and their defaults."
     })
 final class NodeCommand implements Callable<Integer> {
 
   private static final Logger log = LoggerFactory.getLogger(NodeCommand.class);
 
-  @picocli.CommandLine.Option(names = "--variables", description = "print all variables and exit")
+  @picocli.CommandLine.Option(
+      names = "--variables",
+      description = "print all settings with their defaults, and exit")
   boolean variables;
 
   @picocli.CommandLine.Option(
       names = "--check-profile",
       paramLabel = "PROFILE",
       description =
-          "wire a node of this profile, have it lead itself in a directory of its own, exit")
+          "start a temporary single node with this profile, wait until it is ready, and exit")
   String checked = "";
 
   @picocli.CommandLine.Option(
       names = "--insecure",
-      description = "start without certificates, too: whoever reaches the port may do everything")
+      description = "allow starting without certificates: anyone who can connect has full access")
   boolean insecure;
 
   /** Wraps the data directory. The chaos harness injects faults here. */
@@ -87,15 +89,17 @@ final class NodeCommand implements Callable<Integer> {
     NodeConfig config = NodeConfig.of(System.getenv());
     if (config.operations().certificates().isBlank() && !insecure) {
       throw new IllegalArgumentException(
-          "no certificates: set SANDSTORE_CERTS to this node's directory of 'sandstore certs"
-              + " create', or say --insecure, and whoever reaches the port may do everything");
+          "cannot start without certificates: set SANDSTORE_CERTS to this node's directory "
+              + "from 'sandstore certs create', or pass --insecure to give full access to anyone "
+              + "who can connect");
     }
     Path data = Path.of(config.dataDir());
     createPrivately(data);
     try (RandomAccessFile file = new RandomAccessFile(data.resolve("lock").toFile(), "rw")) {
       FileLock lock = lock(file);
       if (lock == null) {
-        throw new IOException(data + " is in use by another node");
+        throw new IOException(
+            data + " is in use by another node; stop it or set another SANDSTORE_DATA_DIR");
       }
       run(config, diskWrapper.apply(new FileDisk(data)));
     }
@@ -134,7 +138,11 @@ final class NodeCommand implements Callable<Integer> {
       Deadline limit = host.clock().deadline(Duration.ofSeconds(30));
       while (!node.status().ofThis().getReady()) {
         if (limit.passed()) {
-          throw new IOException("not ready: " + node.status().ofThis().getNotReadyList());
+          throw new IOException(
+              "profile "
+                  + profile
+                  + ": node not ready after 30 s: "
+                  + node.status().ofThis().getNotReadyList());
         }
         host.clock().sleep(Duration.ofMillis(20));
       }
@@ -150,10 +158,15 @@ final class NodeCommand implements Callable<Integer> {
         own -> {
           if (!own.subject().isNode(config.name())) {
             throw new IllegalArgumentException(
-                "%s has the certificate of %s, and SANDSTORE_NAME is %s"
-                    .formatted(config.operations().certificates(), own.subject(), config.name()));
+                "%s holds the certificate of %s, but SANDSTORE_NAME is %s; set "
+                    + "SANDSTORE_CERTS to this node's own directory"
+                        .formatted(
+                            config.operations().certificates(), own.subject(), config.name()));
           }
-          log.info("all links are by TLS, as {}, until {}", own.subject(), own.until());
+          log.info(
+              "TLS is enabled on all connections, as {}; the certificate expires {}",
+              own.subject(),
+              own.until());
         },
         () -> log.warn(Certificates.NONE));
     return certificates;
@@ -193,7 +206,7 @@ final class NodeCommand implements Callable<Integer> {
     while (true) {
       Running now = Running.begin(config, disk, running::set);
       now.leftOut.await();
-      log.warn("{} begins again, as a new member that knows nothing", config.name());
+      log.warn("{} is restarting as a new member with empty state", config.name());
       now.close();
     }
   }
@@ -230,7 +243,7 @@ final class NodeCommand implements Callable<Integer> {
         node.shutDown();
         services.close();
       } catch (IOException e) {
-        log.warn("not stopped cleanly: {}", e.getMessage());
+        log.warn("shutdown failed: {}", e.getMessage());
       }
     }
 

@@ -16,11 +16,12 @@ final class Overview {
             A distributed file store.
               -h, --help      Show this help message and exit.
               -V, --version   Print version information and exit.
-
-            Commands:
             """);
-    for (Commands.Entry entry : Commands.ALL) {
-      line(text, entry.name(), 12, entry.summary());
+    for (Commands.Group group : Commands.GROUPS) {
+      text.append('\n').append(group.title()).append(":\n");
+      for (Commands.Entry entry : group.entries()) {
+        line(text, entry.name(), 12, entry.summary());
+      }
     }
     text.append("\nExit codes:\n");
     for (ExitCode code : ExitCode.values()) {
@@ -29,9 +30,9 @@ final class Overview {
     return text.append(
             """
 
-            Each command has --help. Paths in the cluster begin with /. In them, *, ? and [a-z]
-            stand for names that fit, unless something has that very name; quote them lest the
-            shell takes them.
+            Run 'sandstore COMMAND --help' for options and examples. Cluster paths start with /
+            and can contain the wildcards *, ? and [a-z]; quote them so that the shell does not
+            expand them. A path that exists is taken literally.
             """)
         .toString();
   }

@@ -45,7 +45,7 @@ final class Patterns {
         fitting = step(client, fitting, names[i], directories || i < names.length - 1);
       }
       if (fitting.isEmpty()) {
-        throw new PosixException(Errno.ENOENT, "nothing fits " + absolute);
+        throw new PosixException(Errno.ENOENT, "no path matches " + absolute);
       }
       all.addAll(fitting);
     }
@@ -137,7 +137,7 @@ final class Patterns {
     try {
       return Pattern.compile(regex.toString(), Pattern.DOTALL);
     } catch (PatternSyntaxException e) {
-      throw new IllegalArgumentException("no pattern: " + pattern, e);
+      throw new IllegalArgumentException("invalid pattern: " + pattern, e);
     }
   }
 

@@ -20,18 +20,18 @@ import picocli.CommandLine.Parameters;
 /** What profiles there are, what they promise, and whether one's own is in order. */
 @Command(
     name = "profile",
-    description = {
-      "A profile is a file that says what a node is made of. One is named, or given by the path of",
-      "its file: mine.conf. docs/profiles.md says how to write one."
-    },
+    description =
+        "A profile is a file that selects a node's log, storage, replication and read "
+            + "strategy. Refer to one by name or by path, such as mine.conf. See "
+            + "docs/guides/custom-profile.md.",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "(list | show | check | explain | env)")
 final class ProfileCommand {
 
-  private static final String OR_FILE = "a profile's name, or the path of its file";
-  private static final String JSON = "for programs";
+  private static final String OR_FILE = "profile name or file";
+  private static final String JSON = "print JSON";
 
-  @Command(description = "Lists the profiles that there are.", mixinStandardHelpOptions = true)
+  @Command(description = "List the available profiles.", mixinStandardHelpOptions = true)
   int list(@Option(names = "--json", description = JSON) boolean json) throws IOException {
     List<Map<String, Object>> all = new ArrayList<>();
     for (String name : Profile.names()) {
@@ -50,7 +50,7 @@ final class ProfileCommand {
     for (Map<String, Object> entry : all) {
       String what =
           entry.containsKey("refused")
-              ? "refused: " + entry.get("refused")
+              ? "invalid: " + entry.get("refused")
               : String.valueOf(entry.get("description"));
       System.out.printf("%-12s %s%n", entry.get("name"), what);
     }
@@ -58,7 +58,7 @@ final class ProfileCommand {
   }
 
   @Command(
-      description = "Shows what a profile is made of, what it promises, and what its keys mean.",
+      description = "Show a profile's components, guarantees and settings.",
       mixinStandardHelpOptions = true)
   int show(
       @Parameters(paramLabel = "PROFILE", description = OR_FILE) String name,
@@ -70,10 +70,10 @@ final class ProfileCommand {
       return ExitCode.DONE.number();
     }
     System.out.println(profile.name() + (blank(profile) ? "" : ": " + profile.description()));
-    System.out.println("\nmade of");
+    System.out.println("\ncomponents");
     profile.parts().forEach(p -> System.out.printf("  %-7s = %s%n", p.key(), p.value()));
-    System.out.printf("  on disks and in clusters it is %s%n", profile.id());
-    System.out.println("\npromises");
+    System.out.printf("  profile id on disk and in the cluster: %s%n", profile.id());
+    System.out.println("\nguarantees");
     for (String promise : profile.promises()) {
       System.out.println("  - " + promise);
     }
@@ -81,7 +81,7 @@ final class ProfileCommand {
     profile.parts().stream()
         .filter(part -> !part.key().equals("log") && !part.key().equals("blocks"))
         .forEach(p -> System.out.printf("  - %s = %s: %s%n", p.key(), p.value(), p.meaning()));
-    System.out.println("\nkeys, and what they are unless the environment says otherwise");
+    System.out.println("\nsettings (environment variables override them)");
     Map<String, String> standards = values(untuned(profile));
     Map<String, String> values = values(profile);
     settings(profile)
@@ -97,7 +97,7 @@ final class ProfileCommand {
     String standard = standards.getOrDefault(key, NOTHING);
     return value.equals(standard)
         ? "%s %s".formatted(value, meaning)
-        : "%s (by default %s) %s".formatted(value, standard, meaning);
+        : "%s (default %s) %s".formatted(value, standard, meaning);
   }
 
   private static boolean blank(Profile profile) {
@@ -107,10 +107,10 @@ final class ProfileCommand {
   private static String losses(Profile profile) {
     String most =
         profile.membersMax() == 1
-            ? "it runs on one node"
-            : "of 3 nodes %d may be lost, of 5 %d: the others go on"
+            ? "runs on a single node"
+            : "tolerates the loss of %d of 3 nodes, or %d of 5"
                 .formatted(profile.mayLose(3), profile.mayLose(5));
-    return profile.needsViews() ? most + "; nodes need etcd to agree on who is lost" : most;
+    return profile.needsViews() ? most + "; needs etcd to agree on membership" : most;
   }
 
   private static String unit(Settings.Key key) {
@@ -119,8 +119,8 @@ final class ProfileCommand {
 
   @Command(
       description =
-          "Says whether profiles' files are in order, and if one is not, which line it is and what"
-              + " to write instead. Exits with 1 if one is refused.",
+          "Validate profile files. For an invalid one, print the line and how to fix it, "
+              + "and exit with 1.",
       mixinStandardHelpOptions = true)
   int check(
       @Parameters(arity = "1..*", paramLabel = "FILE", description = OR_FILE) List<String> all)
@@ -128,14 +128,14 @@ final class ProfileCommand {
     ExitCode end = ExitCode.DONE;
     for (String name : all) {
       if (Profile.isFile(name) && !Files.exists(Path.of(name))) {
-        throw new NoSuchFileException(name, null, "no such file");
+        throw new NoSuchFileException(name, null, "no such file or directory");
       }
       try {
         Profile profile = Profile.named(name);
         NodeConfig.environment(profile);
-        System.out.printf("%s: in order; %s%n", name, profile.line());
+        System.out.printf("%s: valid; %s%n", name, profile.line());
       } catch (IllegalArgumentException e) {
-        System.out.printf("%s: refused%n  %s%n", name, describe(e));
+        System.out.printf("%s: invalid%n  %s%n", name, describe(e));
         end = ExitCode.REFUSED;
       }
     }
@@ -147,7 +147,7 @@ final class ProfileCommand {
   }
 
   @Command(
-      description = "Says how two profiles differ, and what that means for those who use them.",
+      description = "Show how two profiles differ in components, guarantees and settings.",
       mixinStandardHelpOptions = true)
   int explain(
       @Parameters(paramLabel = "A", description = OR_FILE) String first,
@@ -173,12 +173,12 @@ final class ProfileCommand {
       difference.meaning.forEach(line -> System.out.println("  " + line));
     }
     if (differences.isEmpty()) {
-      System.out.println("they are made of the same, and tuned alike");
+      System.out.println("the profiles have the same components and settings");
     }
     if (!a.id().equals(b.id())) {
       System.out.printf(
-          "%nA disk or a cluster of %s is none of %s: files move from one to the other by copying"
-              + " (sandstore get, sandstore put).%n",
+          "%nData of %s cannot be opened with %s: migrate files by copying them (sandstore "
+              + "get, sandstore put).%n",
           a.name(), b.name());
     }
     return ExitCode.DONE.number();
@@ -199,7 +199,7 @@ final class ProfileCommand {
     Map<String, Profile.Part> ofB = parts(b);
     TreeSet<String> keys = new TreeSet<>(ofA.keySet());
     keys.addAll(ofB.keySet());
-    Profile.Part none = new Profile.Part("", NOTHING, "it is not made of such parts");
+    Profile.Part none = new Profile.Part("", NOTHING, "has no such component");
     for (String key : keys) {
       Profile.Part left = ofA.getOrDefault(key, none);
       Profile.Part right = ofB.getOrDefault(key, none);
@@ -210,14 +210,14 @@ final class ProfileCommand {
         "all lose power",
         outcome(a),
         outcome(b),
-        List.of("what there is of acknowledged files after all nodes stopped at once"));
+        List.of("acknowledged files that survive when all nodes stop at the same time"));
     for (int members : new int[] {3, 5}) {
       add(
           all,
           "may be lost of " + members,
           Integer.toString(a.mayLose(members)),
           Integer.toString(b.mayLose(members)),
-          List.of("nodes, while the others go on"));
+          List.of("node failures that the cluster tolerates"));
     }
     Map<String, String> settings = new LinkedHashMap<>(settings(a));
     settings.putAll(settings(b));
@@ -265,7 +265,7 @@ final class ProfileCommand {
     }
     NodeConfig.keys(profile).stream()
         .filter(key -> profile.ofNodes().containsKey(key.name()))
-        .forEach(key -> meanings.put(key.name(), "of every node: " + key.meaning()));
+        .forEach(key -> meanings.put(key.name(), "node setting: " + key.meaning()));
     return meanings;
   }
 
@@ -276,9 +276,8 @@ final class ProfileCommand {
   }
 
   @Command(
-      description = {
-        "Prints a profile as the variables of a node's environment: for an env file, or a ConfigMap."
-      },
+      description =
+          "Print a profile as node environment variables, for an env file or a ConfigMap.",
       mixinStandardHelpOptions = true)
   int env(@Parameters(paramLabel = "PROFILE", description = OR_FILE) String name) {
     Profile profile = Profile.named(name);

@@ -21,28 +21,36 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "ratios",
     description =
-        "Compares two labels of a file that 'bench --csv' wrote, whose runs were taken in turns: "
-            + "MB/s of the one as a share of the other's where bytes moved, else operations per "
-            + "second, turn by turn.",
+        "Compare alternating runs with two labels in a file written by 'bench --csv'. For "
+            + "each pair of runs, divide the throughput of --of by that of --over: MB/s for data "
+            + "operations, otherwise operations per second.",
     mixinStandardHelpOptions = true)
 final class RatiosCommand implements Callable<Integer> {
 
-  @Parameters(paramLabel = "FILE", description = "the CSV")
+  @Parameters(paramLabel = "FILE", description = "CSV file written by 'bench --csv'")
   Path csv = Path.of("");
 
-  @Option(names = "--of", required = true, paramLabel = "LABEL", description = "compare this")
+  @Option(
+      names = "--of",
+      required = true,
+      paramLabel = "LABEL",
+      description = "label of the numerator")
   String of = "";
 
-  @Option(names = "--over", required = true, paramLabel = "LABEL", description = "with this")
+  @Option(
+      names = "--over",
+      required = true,
+      paramLabel = "LABEL",
+      description = "label of the baseline")
   String over = "";
 
   @Option(
       names = "--at-least",
       paramLabel = "RATIO",
-      description = "exit with 65 when a median is below (default: only show)")
+      description = "exit with 65 if a median ratio is below RATIO (default: no check)")
   Optional<Double> goal = Optional.empty();
 
-  @Option(names = "--plot", paramLabel = "FILE", description = "draw the ratios, as SVG")
+  @Option(names = "--plot", paramLabel = "FILE", description = "write a chart of the ratios as SVG")
   Optional<Path> plot = Optional.empty();
 
   private record Line(String operation, String label, double rate, String ofCeiling) {}
@@ -72,8 +80,8 @@ final class RatiosCommand implements Callable<Integer> {
           "%s has no operation with both labels, %s and %s".formatted(csv, of, over));
     }
     System.out.printf(
-        "rate of %s as a share of %s's, turn by turn%n%-16s %6s %8s %8s %8s  %s%n",
-        of, over, "OPERATION", "TURNS", "MIN", "MEDIAN", "MAX", "OF CEILING (" + of + ")");
+        "throughput of %s relative to %s, per pair of runs%n%-16s %6s %8s %8s %8s  %s%n",
+        of, over, "OPERATION", "RUNS", "MIN", "MEDIAN", "MAX", "OF CEILING (" + of + ")");
     for (Row row : rows) {
       System.out.printf(
           Locale.ROOT,
@@ -99,7 +107,10 @@ final class RatiosCommand implements Callable<Integer> {
   private List<Line> read() throws IOException {
     List<String> text = Files.readAllLines(csv);
     if (text.isEmpty() || !text.getFirst().equals(BenchResult.CSV_HEADER)) {
-      throw new IllegalArgumentException(csv + " is not what 'bench --csv' of this release writes");
+      throw new IllegalArgumentException(
+          csv
+              + " has an unexpected header; expected a file written by 'bench --csv' of this "
+              + "release");
     }
     List<Line> lines = new ArrayList<>();
     for (String line : text.subList(1, text.size())) {
@@ -138,7 +149,7 @@ final class RatiosCommand implements Callable<Integer> {
 
   private String plot(List<Row> rows) {
     return new BarChart(
-            "Rate of %s as a share of %s's".formatted(of, over),
+            "Throughput of %s relative to %s".formatted(of, over),
             "ratio",
             false,
             rows.stream().map(Row::operation).toList(),

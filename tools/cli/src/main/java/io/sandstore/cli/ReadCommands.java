@@ -32,18 +32,18 @@ final class ReadCommands {
     @Option(
         names = {"-n", "--lines"},
         paramLabel = "LINES",
-        description = "so many lines (default: 10)")
+        description = "number of lines (default: 10)")
     long lines = -1;
 
     @Option(
         names = {"-c", "--bytes"},
         paramLabel = "BYTES",
-        description = "so many bytes instead")
+        description = "number of bytes, instead of lines")
     long bytes = -1;
 
     void check() {
       if (lines < -1 || bytes < -1 || (lines >= 0 && bytes >= 0)) {
-        throw new IllegalArgumentException("-n or -c, one of them, and not less than 0");
+        throw new IllegalArgumentException("-n and -c cannot be combined and must not be negative");
       }
       if (lines < 0 && bytes < 0) {
         lines = STANDARD_LINES;
@@ -104,10 +104,10 @@ final class ReadCommands {
 
   @Command(
       name = "tail",
-      description = {
-        "With -f it goes on until interrupted, and shows what is added: asks once a second, begins",
-        "anew when the file is cut or another one has its name, waits when there is none."
-      },
+      description =
+          "With -f, poll the file and print appended data until interrupted. If the file "
+              + "is truncated or replaced, start again from its beginning; if it is removed, "
+              + "wait for it to reappear.",
       mixinStandardHelpOptions = true)
   static final class Tail extends Part {
     @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
@@ -115,13 +115,13 @@ final class ReadCommands {
 
     @Option(
         names = {"-f", "--follow"},
-        description = "show what is added; one file only")
+        description = "print data as it is appended; one file only")
     boolean follow;
 
     @Option(
         names = "--interval",
         paramLabel = "MS",
-        description = "with -f, how long to wait between questions (default: ${DEFAULT-VALUE})")
+        description = "with -f, milliseconds between polls (default: ${DEFAULT-VALUE})")
     int intervalMs = 1000;
 
     private long inode;
@@ -132,7 +132,8 @@ final class ReadCommands {
       check();
       List<String> all = Patterns.expand(client, paths);
       if (follow && (all.size() != 1 || intervalMs < 1)) {
-        throw new IllegalArgumentException("-f takes one file, and an interval of 1 ms at least");
+        throw new IllegalArgumentException(
+            "-f needs exactly one file and an --interval of at least 1 ms");
       }
       for (String path : all) {
         title(all, path);

@@ -25,12 +25,14 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "recover",
     description = {
-      "Shows what the data directories of stopped nodes hold, and changes nothing.",
-      "With --alone one of them becomes the only member of its cluster and goes on with what it has:"
-          + " whatever was acknowledged without it is lost. The others, whose logs are lost, join it"
-          + " when they start; one that has its log must be emptied first, or there are two clusters.",
-      "With --anew, of a profile whose log is in memory, nodes that wait for others are told that"
-          + " those are gone for good, and all that the cluster knew: an empty one begins."
+      "Without options, show the contents of the data directories of stopped nodes and "
+          + "change nothing.",
+      "With --alone, make one node the only member of its cluster. Writes that were "
+          + "acknowledged without that node are lost. Nodes that lost their logs join it when "
+          + "they start. Erase the data of any other node that still has its log first, or there "
+          + "will be two clusters.",
+      "With --anew, for a profile with an in-memory log, tell the waiting nodes that the "
+          + "missing nodes and all data are permanently lost, and bootstrap an empty cluster."
     },
     mixinStandardHelpOptions = true)
 final class RecoverCommand implements Callable<Integer> {
@@ -38,27 +40,31 @@ final class RecoverCommand implements Callable<Integer> {
   @Parameters(arity = "0..*", paramLabel = "DIR", description = "data directories of stopped nodes")
   List<Path> directories = List.of();
 
-  @Option(names = "--alone", description = "make the one directory that is named the only member")
+  @Option(names = "--alone", description = "make the node in DIR the only member of its cluster")
   boolean alone;
 
   @Option(
       names = "--anew",
-      description = "have the nodes at --target that wait begin an empty cluster; they must run")
+      description =
+          "bootstrap an empty cluster from the running nodes at --target that wait for "
+              + "lost members")
   boolean anew;
 
   @Mixin final Target target = new Target();
 
-  @Option(names = "--yes", description = "do it; without this, only say what would be done")
+  @Option(
+      names = "--yes",
+      description = "apply the change; without it, only print what would happen")
   boolean yes;
 
-  @Option(names = "--profile", description = "of the nodes (default: ${DEFAULT-VALUE})")
+  @Option(names = "--profile", description = "profile of the nodes (default: ${DEFAULT-VALUE})")
   String profileName = "raft";
 
   @Override
   public Integer call() throws IOException {
     if (anew == !directories.isEmpty()) {
       throw new IllegalArgumentException(
-          "name the data directories of stopped nodes, or --anew and no directory");
+          "give either the data directories of stopped nodes, or --anew without a directory");
     }
     if (anew) {
       beginAnew();
@@ -66,7 +72,7 @@ final class RecoverCommand implements Callable<Integer> {
     }
     Profile profile = Profile.named(profileName);
     if (alone && directories.size() != 1) {
-      throw new IllegalArgumentException("--alone takes one directory");
+      throw new IllegalArgumentException("--alone takes one directory, not " + directories.size());
     }
     for (Path directory : directories) {
       show(profile, directory);
@@ -84,7 +90,7 @@ final class RecoverCommand implements Callable<Integer> {
       for (ClusterStatus.Entry node : nodes) {
         if (!node.getStatus().getClusterId().isEmpty()) {
           throw new IllegalArgumentException(
-              "%s is in cluster %s: nothing was lost that it has not"
+              "cannot use --anew: %s is still a member of cluster %s, so its data is not lost"
                   .formatted(node.getName(), node.getStatus().getClusterId()));
         }
       }
@@ -92,15 +98,18 @@ final class RecoverCommand implements Callable<Integer> {
           nodes.stream()
               .filter(ClusterStatus.Entry::hasStatus)
               .findFirst()
-              .orElseThrow(() -> new IOException("no node answers at " + target.seeds()));
+              .orElseThrow(() -> new IOException("no node responds at " + target.seeds()));
       if (!yes) {
         System.out.printf(
-            "%s would begin an empty cluster with those that answer; nothing was changed: say --yes to do it%n",
+            "%s would bootstrap an empty cluster with the reachable nodes; nothing was "
+                + "changed: add --yes to proceed%n",
             waiting.getName());
         return;
       }
       client.askToBeginAnew(waiting.getAddress());
-      System.out.printf("%s begins an empty cluster, which the others join%n", waiting.getName());
+      System.out.printf(
+          "%s is bootstrapping an empty cluster; the other nodes will join it%n",
+          waiting.getName());
     }
   }
 
@@ -140,10 +149,11 @@ final class RecoverCommand implements Callable<Integer> {
 
   private static Disk stopped(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
-      throw new FileSystemException(directory.toString(), null, "no directory");
+      throw new FileSystemException(directory.toString(), null, "no such directory");
     }
     if (NodeCommand.isInUse(directory)) {
-      throw new FileSystemException(directory.toString(), null, "a node runs on it: stop it first");
+      throw new FileSystemException(
+          directory.toString(), null, "in use by a running node; stop it first");
     }
     return new FileDisk(directory);
   }
@@ -158,17 +168,19 @@ final class RecoverCommand implements Callable<Integer> {
                     new FileSystemException(
                         directory.toString(),
                         null,
-                        "belongs to no cluster: nothing to go on with"));
+                        "belongs to no cluster, so there is nothing to recover"));
     if (!yes) {
       System.out.printf(
-          "%s would become the only member of cluster %s; nothing was changed: say --yes to do it%n",
+          "%s would become the only member of cluster %s; nothing was changed: add --yes "
+              + "to proceed%n",
           identity.getName(), identity.getClusterId());
       return;
     }
     profile.standAlone(disk, new SecureRandom(), identity);
     System.out.printf(
-        "%s is the only member of cluster %s now: start it, then the others. End mounts, gateways"
-            + " and programs that were there before: files that they have open may be others now%n",
+        "%s is now the only member of cluster %s: start it, then the other nodes. Restart "
+            + "all mounts, gateways and clients: their open handles may now refer to different "
+            + "files%n",
         identity.getName(), identity.getClusterId());
   }
 }

@@ -74,7 +74,7 @@ public final class RepeatedLines extends TurboFilter {
       }
     }
     if (heldBack > 0) {
-      logger.info("held back {} more lines like: {}", heldBack, text);
+      logger.info("suppressed {} more lines like: {}", heldBack, text);
     }
     return FilterReply.NEUTRAL;
   }

@@ -11,15 +11,17 @@ import picocli.CommandLine.Parameters;
 /** Brings a backup into a cluster. */
 @Command(
     name = "restore",
-    description = {
-      "Brings a backup from PLACE, see backup, into directory TARGET of a cluster of any profile,",
-      "with all that the store keeps of files. TARGET is made if it is missing. One that broke off",
-      "goes on when the same is called again."
-    },
+    description =
+        "Restore a backup from PLACE into the directory TARGET, with all file metadata. "
+            + "The cluster can have any profile. TARGET is created if it is missing. To resume "
+            + "an interrupted restore, run the same command again.",
     mixinStandardHelpOptions = true)
 final class RestoreCommand extends BackupPlaces {
 
-  @Parameters(index = "0", paramLabel = "PLACE", description = "directory, or s3://BUCKET/PREFIX")
+  @Parameters(
+      index = "0",
+      paramLabel = "PLACE",
+      description = "backup location: a local directory or s3://BUCKET/PREFIX")
   String from = "";
 
   @Parameters(index = "1", paramLabel = "TARGET", description = "directory in the cluster")
@@ -28,12 +30,12 @@ final class RestoreCommand extends BackupPlaces {
   @Option(
       names = "--backup",
       paramLabel = "NAME",
-      description = "which one, by its name or how that begins (default: the latest)")
+      description = "name or name prefix of the backup (default: the latest)")
   String backup = "";
 
   @Option(
       names = "--overwrite",
-      description = "into a directory that is not empty: what is in the way is replaced")
+      description = "allow a non-empty TARGET and replace conflicting files")
   boolean overwrite;
 
   @Override

@@ -15,10 +15,10 @@ import picocli.CommandLine.Option;
 
 @Command(
     name = "s3",
-    description = {
-      "Serves S3's protocol until it is ended: each directory of the root is a bucket, each file an",
-      "object. Any number of gateways may run. What is supported is in docs/s3.md."
-    },
+    description =
+        "Serve the S3 API until stopped. Each directory in --root is a bucket and each "
+            + "file is an object. Any number of gateways can serve one cluster. See "
+            + "docs/guides/s3.md.",
     mixinStandardHelpOptions = true)
 final class S3Command implements Callable<Integer> {
 
@@ -30,7 +30,7 @@ final class S3Command implements Callable<Integer> {
   @Option(
       names = "--listen",
       paramLabel = "HOST:PORT",
-      description = "where to serve (default: 127.0.0.1:9000)")
+      description = "address to listen on (default: 127.0.0.1:9000)")
   String listen = "127.0.0.1:9000";
 
   @Mixin final OwnKeys keys = new OwnKeys();
@@ -38,19 +38,19 @@ final class S3Command implements Callable<Integer> {
   @Option(
       names = "--root",
       paramLabel = "DIR",
-      description = "directory of the cluster with the buckets (default: /)")
+      description = "cluster directory that contains the buckets (default: /)")
   String root = "/";
 
   @Option(
       names = "--domain",
       paramLabel = "NAME",
-      description = "buckets are hosts of this domain as well: BUCKET.NAME")
+      description = "also accept virtual-hosted-style requests to BUCKET.NAME")
   String domain = "";
 
   @Option(
       names = "--requests",
       paramLabel = "N",
-      description = "at most so many at a time, others get SlowDown (default: 512)")
+      description = "maximum concurrent requests; further ones get SlowDown (default: 512)")
   int requests = 512;
 
   @Override
@@ -75,8 +75,8 @@ final class S3Command implements Callable<Integer> {
         names = "--keys",
         paramLabel = "FILE",
         description =
-            "lines of an access key and its secret, in a file that only its owner can read (default:"
-                + " the lines in $"
+            "file with one access key and its secret per line, readable only by its owner "
+                + "(default: the lines in $"
                 + VARIABLE
                 + ")")
     String keys = "";

@@ -30,7 +30,7 @@ final class Seeds {
   @Option(
       names = "--certs",
       paramLabel = "DIR",
-      description = "directory of this client's certificate (default: $SANDSTORE_CERTS)")
+      description = "this client's certificate directory (default: $SANDSTORE_CERTS)")
   String certs = "";
 
   String text() {

@@ -19,8 +19,8 @@ import picocli.CommandLine.Option;
 @Command(
     name = "smoke",
     description =
-        "Tries what a file store must do, one line a step, and measures everyday operations. Exits "
-            + "with 65 if a step failed.",
+        "Check basic file operations, printing one line per step, then measure their "
+            + "latency. Exits with 65 if a step fails.",
     mixinStandardHelpOptions = true)
 final class SmokeCommand implements Callable<Integer> {
 
@@ -28,15 +28,15 @@ final class SmokeCommand implements Callable<Integer> {
 
   @Mixin final Target target = new Target();
 
-  @Option(names = "--json", description = "for programs")
+  @Option(names = "--json", description = "print JSON")
   boolean json;
 
   @Option(
       names = "--failover",
       paramLabel = "COMMAND",
       description =
-          "then run this shell command, which should kill the primary, under load, and print how "
-              + "long no write was acknowledged")
+          "afterwards, run this shell command (which should kill the primary) under write "
+              + "load, and print the longest write outage")
   Optional<String> failover = Optional.empty();
 
   @Override
@@ -67,7 +67,8 @@ final class SmokeCommand implements Callable<Integer> {
       report.put("failover", outcome);
       if (!json) {
         System.out.printf(
-            "%s  outage %d ms: longest time without an acknowledged write (%d writes, %d errors%s)%n",
+            "%s  outage %d ms: longest time without an acknowledged write (%d writes, %d "
+                + "errors%s)%n",
             passed ? "PASS" : "FAIL",
             outcome.outageMillis(),
             outcome.writes(),

@@ -28,16 +28,17 @@ import picocli.CommandLine.Option;
 @Command(
     name = "status",
     description =
-        "Shows the nodes: role, term, primary, log, blocks, disk. Exits with 69 if there is no primary.",
+        "Show each node's role, readiness, term, log position, blocks and disk usage. "
+            + "Exits with 69 if there is no primary.",
     mixinStandardHelpOptions = true)
 final class StatusCommand implements Callable<Integer> {
 
   @Mixin final Target target = new Target();
 
-  @Option(names = "--json", description = "for programs")
+  @Option(names = "--json", description = "print JSON")
   boolean json;
 
-  @Option(names = "--watch", description = "again every second, until interrupted")
+  @Option(names = "--watch", description = "refresh every second until interrupted")
   boolean watch;
 
   private static final Duration EVERY = Duration.ofSeconds(1);
@@ -100,13 +101,13 @@ final class StatusCommand implements Callable<Integer> {
     for (ClusterStatus.Entry node : all.getNodesList()) {
       if (!node.hasStatus()) {
         System.out.printf(
-            "%-12s " + address + " does not answer%n", node.getName(), node.getAddress());
+            "%-12s " + address + " not responding%n", node.getName(), node.getAddress());
         continue;
       }
       NodeStatus s = node.getStatus();
       List<String> members = new ArrayList<>();
       for (Member member : s.getMembersList()) {
-        members.add(member.getName() + (member.getLearner() ? " (learning)" : ""));
+        members.add(member.getName() + (member.getLearner() ? " (learner)" : ""));
       }
       System.out.printf(
           "%-12s " + address + " %-9s %-5s %6d %9d %5d %7d %7d %9s %9s  %s%n",
@@ -145,7 +146,7 @@ final class StatusCommand implements Callable<Integer> {
         doors.merge(door.getKind() + " " + door.getName(), door.getClients(), Math::max);
       }
     }
-    doors.forEach((door, clients) -> System.out.printf("%s, used by %d%n", door, clients));
+    doors.forEach((door, clients) -> System.out.printf("%s, clients: %d%n", door, clients));
   }
 
   /** The cluster's, and what each node knows while they differ. */
@@ -159,7 +160,7 @@ final class StatusCommand implements Callable<Integer> {
     boolean same = nodes.stream().allMatch(s -> s.getKnownLevel() == level);
     String known =
         nodes.stream()
-            .map(s -> s.getName() + " knows " + s.getKnownLevel())
+            .map(s -> s.getName() + " supports " + s.getKnownLevel())
             .collect(Collectors.joining(", "));
     System.out.printf("feature level %d%s%n", level, same ? "" : ": " + known);
   }
@@ -170,7 +171,8 @@ final class StatusCommand implements Callable<Integer> {
         all.getNodesList().stream().mapToLong(n -> n.getStatus().getGeneration()).max().orElse(0);
     if (generation > 1) {
       System.out.printf(
-          "generation %d: what the one before knew ended with its processes%n", generation);
+          "generation %d: the previous generation's data was lost when its nodes stopped%n",
+          generation);
     }
   }
 

@@ -23,39 +23,45 @@ import picocli.CommandLine.Parameters;
 /** Makes a tree like another. */
 @Command(
     name = "sync",
-    description = {
-      "What is in directory FROM is afterwards in directory TO as well, with mode and time. One of",
-      "both is in the cluster and written sand:/path, the other is on this machine.",
-      "A file that has the same size and time is taken for the same, with --checksum one that has",
-      "the same bytes. What only TO has stays, unless --delete is given."
-    },
+    description =
+        "Copy the contents of directory FROM to directory TO, with permissions and "
+            + "modification times. One of them is in the cluster, written sand:/path; the other "
+            + "is local. Files with the same size and modification time are skipped, or with "
+            + "--checksum, files with the same content. Files that exist only in TO are kept "
+            + "unless --delete is given.",
     mixinStandardHelpOptions = true)
 final class SyncCommand extends CopyCommands.Copy {
 
   private static final String CLUSTER = "sand:";
 
-  @Parameters(index = "0", paramLabel = "FROM", description = "directory, or sand:/directory")
+  @Parameters(
+      index = "0",
+      paramLabel = "FROM",
+      description = "source: a local directory or sand:/directory")
   String from = "";
 
-  @Parameters(index = "1", paramLabel = "TO", description = "directory, or sand:/directory")
+  @Parameters(
+      index = "1",
+      paramLabel = "TO",
+      description = "target: a local directory or sand:/directory")
   String to = "";
 
   @Option(
       names = {"-c", "--checksum"},
-      description = "compare what files of the same size contain, not their times")
+      description = "compare files of equal size by content instead of by time")
   boolean checksum;
 
-  @Option(names = "--delete", description = "remove what only TO has")
+  @Option(names = "--delete", description = "delete files that exist only in TO")
   boolean delete;
 
   @Option(
       names = {"-n", "--dry-run"},
-      description = "only print what would be done")
+      description = "print the changes without making them")
   boolean dryRun;
 
   @Option(
       names = {"-v", "--verbose"},
-      description = "print what is done")
+      description = "print each change")
   boolean verbose;
 
   /** One end of it. */
@@ -138,8 +144,8 @@ final class SyncCommand extends CopyCommands.Copy {
     boolean up = to.startsWith(CLUSTER);
     if (up == from.startsWith(CLUSTER)) {
       throw new IllegalArgumentException(
-          "one of both is in the cluster and begins with sand:, as sand:/pictures; "
-              + "within the cluster, see cp");
+          "exactly one of FROM and TO must be a cluster path, such as sand:/pictures; to "
+              + "copy within the cluster, use cp");
     }
     TreeCopy copy = new TreeCopy(client, parallel, TreeCopy.Way.REPLACE, keep);
     String remote = absolute((up ? to : from).substring(CLUSTER.length()));
@@ -182,7 +188,7 @@ final class SyncCommand extends CopyCommands.Copy {
     if (!source.skipped().isEmpty()) {
       throw new NotCopiedException(
           String.join(", ", source.skipped()),
-          "neither file, directory nor link: not copied, unlike everything else");
+          "skipped: not a regular file, directory or symbolic link; everything else was copied");
     }
   }
 
@@ -235,7 +241,7 @@ final class SyncCommand extends CopyCommands.Copy {
           to
               + ": "
               + work.inTheWay.getFirst().item.path()
-              + " is of another kind there; --delete lets it be replaced");
+              + " has a different file type in the target; use --delete to replace it");
     }
     Collections.reverse(work.inTheWay); // contents first
     Collections.reverse(work.surplus);

@@ -16,15 +16,15 @@ final class Target {
   @Option(
       names = "--timeout",
       paramLabel = "SECONDS",
-      description = "how long one operation may take, retries included (default: 30)")
+      description = "time limit per operation, including retries (default: 30)")
   int timeoutSeconds = 30;
 
   @Option(
       names = "--as",
       paramLabel = "UID[:GID[,GROUP...]]",
       description =
-          "of an admin, on whose behalf: what that one may not do is refused, what it makes is its own "
-              + "(default: $SANDSTORE_AS, else nobody's: all is allowed)")
+          "admins only: act as this user for permission checks and ownership of new files "
+              + "(default: $SANDSTORE_AS, else no permission checks)")
   String as = "";
 
   String seeds() {

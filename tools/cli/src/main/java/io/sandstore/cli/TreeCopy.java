@@ -166,7 +166,9 @@ public final class TreeCopy {
       // The same.
     }
     throw new NotCopiedException(
-        text, "cannot be read in this locale; use one of UTF-8 (LC_ALL=C.UTF-8), or rename it");
+        text,
+        "file name cannot be decoded in this locale; use a UTF-8 locale (LC_ALL=C.UTF-8) "
+            + "or rename the file");
   }
 
   private static Item item(String relative, Path path, String linkTarget) throws IOException {
@@ -211,7 +213,7 @@ public final class TreeCopy {
         }
         FileStat there = directory.path.isEmpty() ? client.stat(path) : client.lstat(path);
         if (!there.isDirectory()) {
-          throw new PosixException(Errno.EEXIST, path + " is there, and no directory");
+          throw new PosixException(Errno.EEXIST, path + " exists and is not a directory");
         }
       }
     }
@@ -511,7 +513,8 @@ public final class TreeCopy {
     for (Item directory : plan.directories) {
       Path path = local(target, directory);
       if (!directory.path.isEmpty() && Files.isSymbolicLink(path)) {
-        throw new FileAlreadyExistsException(path.toString(), null, "is there, and no directory");
+        throw new FileAlreadyExistsException(
+            path.toString(), null, "exists and is not a directory");
       }
       Files.createDirectories(path);
     }
@@ -542,7 +545,7 @@ public final class TreeCopy {
       return Path.of(text);
     } catch (InvalidPathException e) {
       throw new NotCopiedException(
-          text, "cannot be written in this locale; use one of UTF-8 (LC_ALL=C.UTF-8)");
+          text, "file name cannot be encoded in this locale; use a UTF-8 locale (LC_ALL=C.UTF-8)");
     }
   }
 

@@ -10,24 +10,23 @@ import picocli.CommandLine.Parameters;
 
 @Command(
     name = "umount",
-    description = {
-      "Takes a mounted cluster away from a directory. What programs wrote and closed is in the cluster.",
-      "Does not wait for the cluster; takes away also what a killed process left behind."
-    },
+    description =
+        "Unmount DIR without waiting for the cluster. Files that were written and closed "
+            + "are already stored. Also removes a stale mount left by a killed process.",
     mixinStandardHelpOptions = true)
 final class UmountCommand implements Callable<Integer> {
 
-  @Parameters(paramLabel = "DIR", description = "where it is mounted")
+  @Parameters(paramLabel = "DIR", description = "mount point")
   String directory = "";
 
   @Option(
       names = {"-l", "--lazy"},
-      description = "also while programs use it; they can go on")
+      description = "detach even if busy; programs can keep using their open files")
   boolean lazy;
 
   @Option(
       names = {"-f", "--force"},
-      description = "also while programs use it; what they wait for fails with EIO")
+      description = "unmount even if busy; pending calls fail with EIO")
   boolean force;
 
   @Override

@@ -25,10 +25,10 @@ final class WalkCommands {
 
   @Command(
       name = "find",
-      description = {
-        "Prints the paths for which all conditions hold, each directory before what is in it, in",
-        "the order of names. Numbers: N is exactly, +N more than, -N less than."
-      },
+      description =
+          "Print the paths that match all conditions, sorted by name, each directory "
+              + "before its contents. For numbers, N means exactly N, +N more than N, and -N "
+              + "less than N.",
       mixinStandardHelpOptions = true)
   static final class Find extends FileCommand {
     private static final Pattern NUMBER = Pattern.compile("([-+]?)(\\d{1,18})([ckMG]?)");
@@ -36,81 +36,83 @@ final class WalkCommands {
     @Parameters(
         arity = "0..*",
         paramLabel = "PATH",
-        description = "where to begin: paths or patterns (default: /, but not with -delete)")
+        description = "starting paths or patterns (default: /; required with -delete)")
     List<String> paths = List.of();
 
     @Option(
         names = {"-name", "--name"},
         paramLabel = "PATTERN",
-        description = "the name fits this: *, ?, [a-z], [!a-z]")
+        description = "file name matches PATTERN: *, ?, [a-z], [!a-z]")
     @Nullable String name;
 
     @Option(
         names = {"-type", "--type"},
         paramLabel = "TYPE",
-        description = "f: file, d: directory, l: link, p: FIFO, s: socket, c, b: devices")
+        description =
+            "f: file, d: directory, l: symbolic link, p: FIFO, s: socket, c: character "
+                + "device, b: block device")
     @Nullable String type;
 
     @Option(
         names = {"-size", "--size"},
         paramLabel = "N[ckMG]",
-        description = "bytes, or KiB, MiB, GiB, rounded up, of a file")
+        description = "file size in bytes, or rounded up to KiB (k), MiB (M) or GiB (G)")
     @Nullable String size;
 
     @Option(
         names = {"-mtime", "--mtime"},
         paramLabel = "N",
-        description = "whole days since it was changed, by this machine's clock")
+        description = "whole days since the last modification, by this machine's clock")
     @Nullable String mtime;
 
     @Option(
         names = {"-newer", "--newer"},
         paramLabel = "PATH",
-        description = "changed after this one")
+        description = "modified more recently than PATH")
     @Nullable String newer;
 
     @Option(
         names = {"-empty", "--empty"},
-        description = "a file without bytes, or a directory without names")
+        description = "empty file or directory")
     boolean empty;
 
     @Option(
         names = {"-mindepth", "--mindepth"},
         paramLabel = "LEVELS",
-        description = "not those less than so many levels below")
+        description = "skip paths fewer than LEVELS below the starting path")
     int minDepth;
 
     @Option(
         names = {"-maxdepth", "--maxdepth"},
         paramLabel = "LEVELS",
-        description = "not those more than so many levels below")
+        description = "descend at most LEVELS below the starting path")
     int maxDepth = Integer.MAX_VALUE;
 
     @Option(
         names = {"-print0", "--print0"},
-        description = "a zero byte behind each path, for xargs -0")
+        description = "end each path with a NUL byte, for xargs -0")
     boolean print0;
 
     @Option(
         names = {"-delete", "--delete"},
         description =
-            "remove instead of print; what is in a directory first, and it only if it is empty")
+            "delete matches instead of printing them, contents first; a directory must be empty")
     boolean delete;
 
     @Override
     void run(SandstoreClient client) throws IOException {
       if (minDepth < 0 || maxDepth < 0) {
-        throw new IllegalArgumentException("levels are numbers of 0 or more");
+        throw new IllegalArgumentException("-mindepth and -maxdepth must not be negative");
       }
       if (delete && paths.isEmpty()) {
-        throw new IllegalArgumentException("-delete wants to be told where: find PATH... -delete");
+        throw new IllegalArgumentException("-delete needs an explicit path: find PATH... -delete");
       }
       List<Predicate<Walk.Found>> conditions = conditions(client);
       List<String> all = Patterns.expand(client, paths.isEmpty() ? List.of("/") : paths);
       if (delete && conditions.isEmpty() && !empty && minDepth < 2 && all.contains("/")) {
         throw new PosixException(
             Errno.EINVAL,
-            "this would remove everything; if you mean it, rm -r --no-preserve-root /");
+            "refusing to remove everything in /; to do that, use rm -r --no-preserve-root /");
       }
       for (String path : all) {
         Walk.below(
@@ -162,7 +164,9 @@ final class WalkCommands {
               case "s" -> FileStat.Type.SOCKET;
               case "c" -> FileStat.Type.CHARACTER_DEVICE;
               case "b" -> FileStat.Type.BLOCK_DEVICE;
-              default -> throw new IllegalArgumentException("-type takes f, d, l, p, s, c or b");
+              default ->
+                  throw new IllegalArgumentException(
+                      "-type must be f, d, l, p, s, c or b, not '" + type + "'");
             };
         all.add(f -> f.stat().type() == wanted);
       }
@@ -194,7 +198,11 @@ final class WalkCommands {
       Matcher matcher = NUMBER.matcher(text);
       if (!matcher.matches() || (!units && !matcher.group(3).isEmpty())) {
         throw new IllegalArgumentException(
-            option + " takes N, +N or -N" + (units ? ", with k, M or G" : "") + ", not " + text);
+            option
+                + " must be N, +N or -N"
+                + (units ? ", optionally with k, M or G" : "")
+                + ", not "
+                + text);
       }
       return matcher;
     }
@@ -211,24 +219,23 @@ final class WalkCommands {
 
   @Command(
       name = "du",
-      description = {
-        "Bytes of the files below each directory, as long as they are (not what three copies take),",
-        "a file of several names once."
-      })
+      description =
+          "Sum the apparent size of the files below each directory, in bytes. Replicas are "
+              + "not counted, and a file with several hard links is counted once.")
   static final class Du extends FileCommand {
     @Parameters(arity = "0..*", paramLabel = "PATH", description = "paths or patterns (default: /)")
     List<String> paths = List.of("/");
 
-    @Option(names = "-s", description = "only a sum for each path")
+    @Option(names = "-s", description = "print only a total for each path")
     boolean sumOnly;
 
     @Option(
         names = {"-d", "--max-depth"},
         paramLabel = "LEVELS",
-        description = "sums of directories no more than so many levels below")
+        description = "print totals only for directories at most LEVELS deep")
     int maxDepth = Integer.MAX_VALUE;
 
-    @Option(names = "-h", description = "in KiB, MiB, GiB...")
+    @Option(names = "-h", description = "print sizes in KiB, MiB, GiB and so on")
     boolean human;
 
     @Option(names = "--help", usageHelp = true, description = "Show this help message and exit.")
@@ -243,7 +250,8 @@ final class WalkCommands {
     @Override
     void run(SandstoreClient client) throws IOException {
       if (maxDepth < 0 || (sumOnly && maxDepth != Integer.MAX_VALUE)) {
-        throw new IllegalArgumentException("-s or -d, one of them, and not less than 0");
+        throw new IllegalArgumentException(
+            "-s and -d cannot be combined, and -d must not be negative");
       }
       for (String path : Patterns.expand(client, paths)) {
         sums.clear();

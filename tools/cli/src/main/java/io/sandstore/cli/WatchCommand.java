@@ -16,38 +16,38 @@ import picocli.CommandLine.Parameters;
 
 @Command(
     name = "watch",
-    description = {
-      "A line for each change, until interrupted: what happened (added, removed, content, attributes)",
-      "and to which path. A move is removed and added. With --position each line begins with where",
-      "--after goes on, also after this command or a node has ended; the nodes remember the latest",
-      "16,384 changes. What was missed is said, and ends the command."
-    },
+    description =
+        "Print one line per change until interrupted: its type (added, removed, content, "
+            + "attributes) and path. A move appears as removed and added. To resume later, even "
+            + "after a node restart, pass a position printed by --position to --after. Nodes "
+            + "retain the latest 16,384 changes; if any were missed, the command fails with an "
+            + "error.",
     mixinStandardHelpOptions = true)
 final class WatchCommand extends FileCommand {
 
   private static final Duration WAIT = Duration.ofSeconds(1);
 
-  @Parameters(paramLabel = "DIRECTORY", description = "what to watch")
+  @Parameters(paramLabel = "DIRECTORY", description = "directory to watch")
   String directory = "";
 
   @Option(
       names = {"-r", "--recursive"},
-      description = "also everything below it")
+      description = "also watch subdirectories")
   boolean recursive;
 
-  @Option(names = "--after", paramLabel = "POSITION", description = "begin with what came after it")
+  @Option(names = "--after", paramLabel = "POSITION", description = "resume after this position")
   String after = "";
 
-  @Option(names = "--position", description = "show the position of each change")
+  @Option(names = "--position", description = "start each line with the change's position")
   boolean position;
 
-  @Option(names = "--json", description = "a JSON object for each change")
+  @Option(names = "--json", description = "print one JSON object per change")
   boolean json;
 
   @Option(
       names = {"-n", "--count"},
       paramLabel = "N",
-      description = "end after so many changes")
+      description = "exit after N changes")
   long count = Long.MAX_VALUE;
 
   @Override
@@ -55,7 +55,7 @@ final class WatchCommand extends FileCommand {
     String path = absolute(directory);
     ChangeFeed feed =
         after.isEmpty() ? client.watch(path, recursive) : client.watch(path, recursive, after);
-    System.err.println("sandstore: watching " + path + " from " + feed.position() + " on");
+    System.err.println("sandstore: watching " + path + " from position " + feed.position());
     long shown = 0;
     while (shown < count && !System.out.checkError()) {
       for (FileChange change : next(feed, path)) {

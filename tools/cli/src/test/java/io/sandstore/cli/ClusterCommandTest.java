@@ -39,7 +39,7 @@ class ClusterCommandTest {
       assertThat(running.isValid()).isTrue();
       assertThat(code).as(err.toString()).isNotZero();
     }
-    assertThat(err.toString()).contains("a node runs on it");
+    assertThat(err.toString()).contains("in use by a node");
     assertThat(block).exists();
   }
 
@@ -50,7 +50,7 @@ class ClusterCommandTest {
       LocalCluster cluster = new LocalCluster(directory, other.getLocalPort() - 1, Map.of());
       assertThatThrownBy(() -> cluster.start("sandstore-0"))
           .isInstanceOf(IOException.class)
-          .hasMessageContaining("another program has 127.0.0.1:" + other.getLocalPort());
+          .hasMessageContaining("address 127.0.0.1:" + other.getLocalPort() + " is already in use");
     }
   }
 

@@ -12,6 +12,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +20,7 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import picocli.CommandLine;
@@ -157,6 +159,42 @@ class CommandsTest {
       assertThat(help).containsPattern("(?m)^ +" + entry.name() + " +" + summary + "$");
     }
     assertThat(help.lines()).allMatch(line -> line.length() <= 90);
+  }
+
+  @Test
+  void helpListsEachCommandOnceUnderItsPurpose() {
+    String help = run("--help").out();
+    assertThat(names()).doesNotHaveDuplicates();
+    assertThat(help).contains("\nTransfer files:\n  put ", "\nManage access:\n  certs ");
+    for (Commands.Group group : Commands.GROUPS) {
+      assertThat(help)
+          .containsOnlyOnce("\n" + group.title() + ":\n  " + group.entries().getFirst().name());
+    }
+  }
+
+  @Test
+  void missingMountPointIsReportedWithOperationAndRemedy(@TempDir Path directory) {
+    Path missing = directory.resolve("mnt/sand");
+    Run run = run("mount", missing.toString(), "-t", "127.0.0.1:1");
+    assertThat(run.code()).isEqualTo(ExitCode.NOT_FOUND.number());
+    assertThat(run.err())
+        .isEqualTo(
+            "sandstore: mount: %s: no such directory; create the mount point with mkdir -p\n"
+                .formatted(missing));
+  }
+
+  @Test
+  void missingLocalFileIsReportedWithoutAClassName(@TempDir Path directory) {
+    Path missing = directory.resolve("bench.csv");
+    Run run = run("ratios", missing.toString(), "--of", "a", "--over", "b");
+    assertThat(run.err())
+        .isEqualTo("sandstore: ratios: " + missing + ": no such file or directory\n");
+  }
+
+  @Test
+  void outOfRangeOptionIsReportedWithItsValueAndLimits() {
+    Run run = run("cp", "--parallel", "300", "/a", "/b", "-t", "127.0.0.1:1");
+    assertThat(run.err()).contains("--parallel must be from 1 to 256, not 300");
   }
 
   @Test

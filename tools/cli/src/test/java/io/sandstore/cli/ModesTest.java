@@ -58,7 +58,7 @@ class ModesTest {
   void whatIsNoModeIsRefusedInWords(String change) {
     assertThatThrownBy(() -> Modes.change(change, 0, false))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining("neither octal");
+        .hasMessageContaining("expected octal");
   }
 
   @Test

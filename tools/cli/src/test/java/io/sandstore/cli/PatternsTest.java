@@ -49,7 +49,7 @@ class PatternsTest {
   void aSetThatIsNoneIsRefusedInWords() {
     assertThatThrownBy(() -> Patterns.compile("[z-a]"))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessage("no pattern: [z-a]");
+        .hasMessage("invalid pattern: [z-a]");
   }
 
   @ParameterizedTest

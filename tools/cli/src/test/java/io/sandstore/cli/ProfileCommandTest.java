@@ -69,10 +69,9 @@ class ProfileCommandTest {
     assertThat(done("show", file))
         .startsWith("mine: slow networks\n")
         .contains("log     = raft", "blocks  = files", "reads   = primary", "mine@")
-        .contains("of 3 nodes 1 may be lost, of 5 2")
+        .contains("tolerates the loss of 1 of 3 nodes, or 2 of 5")
         .contains("if all nodes stop or lose power at once, nothing acknowledged is lost")
-        .containsPattern(
-            "SANDSTORE_ELECTION_MS +1500 \\(by default 700\\) milliseconds, from 1 to ")
+        .containsPattern("SANDSTORE_ELECTION_MS +1500 \\(default 700\\) milliseconds, from 1 to ")
         .containsPattern("SANDSTORE_HEARTBEAT_MS +100 milliseconds");
     JsonNode shown = new ObjectMapper().readTree(done("show", "--json", file));
     assertThat(shown.at("/parts/log").asText()).isEqualTo("raft");
@@ -94,9 +93,9 @@ class ProfileCommandTest {
   @Test
   void everyProfileThatThereIsIsShownAndInOrder() {
     for (String name : Profile.names()) {
-      assertThat(done("show", name)).as(name).startsWith(name).contains("promises");
-      assertThat(done("check", name)).startsWith(name + ": in order");
-      assertThat(done("explain", name, name)).contains("made of the same");
+      assertThat(done("show", name)).as(name).startsWith(name).contains("guarantees");
+      assertThat(done("check", name)).startsWith(name + ": valid");
+      assertThat(done("explain", name, name)).contains("have the same components");
     }
   }
 
@@ -104,8 +103,7 @@ class ProfileCommandTest {
   void aFileInOrderIsSaidToBe() throws Exception {
     Path file = mine();
     assertThat(done("check", file))
-        .isEqualTo(
-            file + ": in order; log:raft,store:file,blocks:files,copies:star,reads:primary\n");
+        .isEqualTo(file + ": valid; log:raft,store:file,blocks:files,copies:star,reads:primary\n");
   }
 
   @Test
@@ -115,17 +113,17 @@ class ProfileCommandTest {
             "store = memory", "line 3: store = memory does not go with log = raft",
             "bolcks = files", "line 3: unknown key 'bolcks'",
             "SANDSTORE_BUFFERS = 1", "SANDSTORE_BUFFERS must be a number from 2",
-            "SANDSTORE_ORPHAN_GRACE_S = 3", "SANDSTORE_ORPHAN_GRACE_S must be at least 30");
+            "SANDSTORE_ORPHAN_GRACE_S = 3", "SANDSTORE_ORPHAN_GRACE_S must be at least 30, not 3");
     for (Map.Entry<String, String> reason : reasons.entrySet()) {
       Run run = run("check", mine(reason.getKey()));
       assertThat(run.code).as(run.err).isEqualTo(ExitCode.REFUSED.number());
-      assertThat(run.out).contains("mine.conf: refused", reason.getValue());
+      assertThat(run.out).contains("mine.conf: invalid", reason.getValue());
       assertThat(run("env", directory.resolve("mine.conf")).code)
           .isEqualTo(ExitCode.USAGE.number());
     }
     Run both = run("check", mine("bolcks = files"), "raft");
     assertThat(both.code).isEqualTo(ExitCode.REFUSED.number());
-    assertThat(both.out).contains("raft: in order");
+    assertThat(both.out).contains("raft: valid");
   }
 
   @Test
@@ -144,7 +142,7 @@ class ProfileCommandTest {
     assertThat(done("explain", "raft", file))
         .containsPattern("(?m)^ +raft +mine *$")
         .containsPattern("(?m)^SANDSTORE_ELECTION_MS +700 +1500 *$")
-        .contains("silence after which", "A disk or a cluster of raft is none of mine")
+        .contains("silence after which", "Data of raft cannot be opened with mine")
         .containsPattern("(?m)^SANDSTORE_BUFFERS +6 +3 *$")
         .doesNotContain("SANDSTORE_HEARTBEAT_MS", "reads");
     JsonNode json = new ObjectMapper().readTree(done("explain", "--json", "raft", file));

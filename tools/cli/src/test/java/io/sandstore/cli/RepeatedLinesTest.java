@@ -35,7 +35,7 @@ class RepeatedLinesTest {
     logger.warn("accept failed: {}", "again");
     assertThat(lines.list)
         .extracting(ILoggingEvent::getFormattedMessage)
-        .endsWith("held back 99990 more lines like: accept failed: {}", "accept failed: again");
+        .endsWith("suppressed 99990 more lines like: accept failed: {}", "accept failed: again");
   }
 
   @Test

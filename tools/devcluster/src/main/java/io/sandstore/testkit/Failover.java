@@ -85,10 +85,12 @@ public final class Failover {
     Process process = new ProcessBuilder("sh", "-c", command).inheritIO().start();
     if (!process.waitFor(COMMAND_LIMIT.toSeconds(), TimeUnit.SECONDS)) {
       process.destroyForcibly();
-      throw new IOException("the command did not end: " + command);
+      throw new IOException(
+          "failover command timed out after " + COMMAND_LIMIT.toSeconds() + " s: " + command);
     }
     if (process.exitValue() != 0) {
-      throw new IOException("the command failed with " + process.exitValue() + ": " + command);
+      throw new IOException(
+          "failover command failed with exit code " + process.exitValue() + ": " + command);
     }
   }
 
@@ -103,7 +105,7 @@ public final class Failover {
         acknowledged.add(lastAt);
       } catch (IOException e) {
         errors++;
-        lastError = String.valueOf(e.getMessage());
+        lastError = ErrorText.of(e);
       }
     }
     note(); // an outage that did not end counts as well

@@ -139,7 +139,8 @@ public final class LocalCluster {
     for (String name : NAMES) {
       if (!before && process(name).isPresent()) {
         throw new IllegalArgumentException(
-            "the nodes run without TLS: stop them first (sandstore cluster down), or say --insecure");
+            "cannot enable TLS: the nodes are running without TLS; stop them first "
+                + "(sandstore cluster down), or pass --insecure");
       }
     }
     Authority authority =
@@ -282,9 +283,9 @@ public final class LocalCluster {
       new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1")).close();
     } catch (BindException e) {
       throw new IOException(
-          "%s does not start: another program has %s, of another cluster perhaps, which"
+          "cannot start %s: address %s is already in use; if another local cluster has it,"
                   .formatted(name, address(name))
-              + " 'sandstore cluster down --dir DIR' ends",
+              + " stop that with 'sandstore cluster down --dir DIR'",
           e);
     }
   }
@@ -378,7 +379,7 @@ public final class LocalCluster {
     }
     List<String> said = Files.readAllLines(log(NAMES.getFirst()));
     throw new IOException(
-        "no node runs; the last words of %s: %s"
+        "no node is running; last log line of %s: %s"
             .formatted(NAMES.getFirst(), said.isEmpty() ? "none" : said.getLast()));
   }
 
@@ -403,7 +404,8 @@ public final class LocalCluster {
         }
         if (System.nanoTime() > end) {
           throw new IOException(
-              "no primary within %s; the nodes' logs are %s/*/log".formatted(limit, directory));
+              "timed out after %d s waiting for a primary and %d ready nodes; see the logs "
+                  + "in %s/*/log".formatted(limit.toSeconds(), ready, directory));
         }
         failIfNoneRuns();
         Thread.sleep(Authority.isIn(certificates()) ? 200 : 50); // each look is a handshake

@@ -82,9 +82,8 @@ public final class LocalEtcd {
       process = builder.start();
     } catch (IOException e) {
       throw new IOException(
-          "nodes of this profile agree by an etcd, and there is none on this machine: install it"
-              + " (apt install etcd-server, or brew install etcd), or name one:"
-              + " SANDSTORE_ETCD=http://host:port",
+          "this profile needs etcd, which could not be run: install it (apt install "
+              + "etcd-server, or brew install etcd), or set SANDSTORE_ETCD=http://host:port",
           e);
     }
     running.write(process.toHandle());
@@ -99,14 +98,14 @@ public final class LocalEtcd {
         return;
       } catch (IOException e) {
         if (!process.isAlive() || System.nanoTime() > end) {
-          throw new IOException("etcd does not start; its last words are in " + log, e);
+          throw new IOException("etcd failed to start; see " + log, e);
         }
       }
       try {
         Thread.sleep(20);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
-        throw new IOException("interrupted while etcd started", e);
+        throw new IOException("interrupted while waiting for etcd to start", e);
       }
     }
   }

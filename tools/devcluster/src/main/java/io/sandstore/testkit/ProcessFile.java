@@ -56,7 +56,7 @@ public record ProcessFile(Path file) {
     if (!endsWithin(process, patience)) {
       process.destroyForcibly();
       if (!endsWithin(process, KILLED_WITHIN)) {
-        throw new IOException("process %d cannot be ended".formatted(process.pid()));
+        throw new IOException("process %d is still running after SIGKILL".formatted(process.pid()));
       }
     }
   }
@@ -71,7 +71,8 @@ public record ProcessFile(Path file) {
       throw new IOException(e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new IOException("interrupted while process %d ended".formatted(process.pid()), e);
+      throw new IOException(
+          "interrupted while waiting for process %d to exit".formatted(process.pid()), e);
     }
   }
 

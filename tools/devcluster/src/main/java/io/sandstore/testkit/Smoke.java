@@ -69,7 +69,7 @@ public final class Smoke {
     try {
       check.run();
     } catch (IOException | AssertionError e) {
-      failure = e.toString();
+      failure = ErrorText.of(e);
     }
     Step step = new Step(name, (System.nanoTime() - begin) / 1e6, failure);
     steps.add(step);
@@ -88,7 +88,7 @@ public final class Smoke {
             expect(5L, client.stat(dir + "/a").size());
           }
         });
-    step("fsync made it readable", () -> expect("hello", read(dir + "/a")));
+    step("data is readable after fsync", () -> expect("hello", read(dir + "/a")));
     step(
         "a full buffer is flushed, in order",
         () -> {
@@ -109,7 +109,7 @@ public final class Smoke {
           expect("HELLO", read(dir + "/a"));
         });
     step(
-        "a closed file refuses",
+        "a closed file returns EBADF",
         () -> {
           SandFile file = client.open(dir + "/a", CREATE, 0);
           file.close();
@@ -121,7 +121,7 @@ public final class Smoke {
 
   private void flags() {
     step(
-        "O_EXCL refuses an existing file",
+        "O_EXCL rejects an existing file",
         () ->
             refused(
                 Errno.EEXIST,
@@ -131,13 +131,13 @@ public final class Smoke {
                         EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL),
                         0644)));
     step(
-        "O_TRUNC empties",
+        "O_TRUNC empties a file",
         () -> {
           client.open(dir + "/a", EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_TRUNC), 0).close();
           expect(0L, client.stat(dir + "/a").size());
         });
     step(
-        "O_APPEND writes at the end, whoever else does",
+        "O_APPEND writes at the end with two writers",
         () -> {
           Set<OpenFlag> append = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_APPEND);
           try (SandFile one = client.open(dir + "/a", append, 0);
@@ -151,7 +151,7 @@ public final class Smoke {
           expect("one,two,three", read(dir + "/a"));
         });
     step(
-        "a file open for reading refuses writes",
+        "a read-only file rejects writes",
         () -> {
           try (SandFile file = client.open(dir + "/a", READ, 0)) {
             refused(Errno.EBADF, () -> file.write(bytes("x")));
@@ -176,7 +176,7 @@ public final class Smoke {
           }
         });
     step(
-        "a sparse write reads zeros before it",
+        "a hole in a sparse file reads as zeros",
         () -> {
           try (SandFile file = client.open(dir + "/sparse", CREATE, 0644)) {
             file.write(bytes("end"), 10_000_000);
@@ -188,7 +188,7 @@ public final class Smoke {
           }
         });
     step(
-        "an overwrite in the middle changes only that",
+        "an overwrite changes only its own range",
         () -> {
           byte[] data = random(9 << 20, 1);
           byte[] patch = random(100_000, 2);
@@ -199,7 +199,7 @@ public final class Smoke {
           expectBytes(data, readAll(dir + "/big"));
         });
     step(
-        "truncate cuts and extends",
+        "truncate shrinks and extends a file",
         () -> {
           client.truncate(dir + "/a", 3);
           expect("one", read(dir + "/a"));
@@ -217,7 +217,7 @@ public final class Smoke {
           expect("one\0\0", read(dir + "/b"));
         });
     step(
-        "rename of an open file: it goes on",
+        "an open file stays usable after rename",
         () -> {
           try (SandFile file = client.open(dir + "/b", CREATE, 0)) {
             client.rename(dir + "/b", dir + "/c");
@@ -245,7 +245,7 @@ public final class Smoke {
         });
     step("remove a closed file", () -> client.unlink(dir + "/sparse"));
     step(
-        "a symbolic link leads to its target",
+        "a symbolic link resolves to its target",
         () -> {
           write(dir + "/target", "there");
           client.symlink("target", dir + "/link");
@@ -284,7 +284,7 @@ public final class Smoke {
           expect(true, page.more());
         });
     step(
-        "rmdir refuses a directory with files",
+        "rmdir rejects a non-empty directory",
         () -> refused(Errno.ENOTEMPTY, () -> client.rmdir(dir + "/sub")));
     step(
         "a directory cannot move into itself",
@@ -351,6 +351,6 @@ public final class Smoke {
       expect(errno, e.errno());
       return;
     }
-    throw new AssertionError("should have been refused with " + errno);
+    throw new AssertionError("the operation succeeded; expected " + errno);
   }
 }

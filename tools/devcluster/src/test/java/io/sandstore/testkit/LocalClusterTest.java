@@ -1,9 +1,11 @@
 package io.sandstore.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -16,6 +18,15 @@ class LocalClusterTest {
     Path file = directory.resolve(name);
     Files.createDirectories(file.resolveSibling("."));
     return Files.writeString(file, "");
+  }
+
+  @Test
+  void timeoutIsReportedInSecondsNotAsIsoDuration() {
+    LocalCluster neverStarted = new LocalCluster(directory, 9470, Map.of());
+    assertThatThrownBy(() -> neverStarted.awaitPrimary(3, Duration.ZERO))
+        .hasMessage(
+            "timed out after 0 s waiting for a primary and 3 ready nodes; see the logs in %s/*/log",
+            directory);
   }
 
   @Test
