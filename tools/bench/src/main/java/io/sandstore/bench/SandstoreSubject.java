@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
@@ -89,7 +90,7 @@ public final class SandstoreSubject implements Bench.Subject {
                   for (long left; (left = files - names.get()) > 0; ) {
                     create(0);
                     if (left % 1000 == 0) {
-                      Bench.progress("%,d files to make".formatted(left));
+                      Bench.progress("%,d files left to create".formatted(left));
                     }
                   }
                   return null;
@@ -102,13 +103,14 @@ public final class SandstoreSubject implements Bench.Subject {
         maker.get();
       }
     } catch (ExecutionException e) {
-      throw new IOException("files could not be made: " + e.getCause(), e);
+      Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+      throw new IOException("cannot create the benchmark files: " + cause.getMessage(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("interrupted");
     }
     double seconds = (System.nanoTime() - begin) / 1e9;
-    System.out.printf("with %,d files, made at %,.0f/s:%n", files, missing / seconds);
+    System.out.printf("with %,d files, created at %,.0f/s:%n", files, missing / seconds);
   }
 
   @Override
@@ -176,7 +178,8 @@ public final class SandstoreSubject implements Bench.Subject {
       while (buffer.hasRemaining()) {
         int read = file.read(buffer, at + buffer.position());
         if (read <= 0) {
-          throw new IOException("the file ends at " + (at + buffer.position()));
+          throw new IOException(
+              "unexpected end of the benchmark file at offset " + (at + buffer.position()));
         }
       }
       return bytes;
@@ -191,7 +194,7 @@ public final class SandstoreSubject implements Bench.Subject {
   private long list() throws IOException {
     int size = client.readdir(directory + "/list").size();
     if (size != LISTED) {
-      throw new IOException("%d names instead of %d".formatted(size, LISTED));
+      throw new IOException("readdir returned %d entries, expected %d".formatted(size, LISTED));
     }
     return 0;
   }
@@ -216,7 +219,7 @@ public final class SandstoreSubject implements Bench.Subject {
 
   @Override
   public void close() throws IOException {
-    Bench.progress("removing what was written");
+    Bench.progress("deleting the benchmark files");
     TreeRemoval.remove(client, directory);
     Bench.progress("");
   }

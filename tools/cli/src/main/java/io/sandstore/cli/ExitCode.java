@@ -25,7 +25,7 @@ enum ExitCode {
   IO(74, "I/O error, such as a full disk"),
   TRY_AGAIN(75, "temporary failure; try again"),
   NOT_PERMITTED(77, "permission denied or authentication failed"),
-  OUTPUT_CLOSED(141, "standard output was closed (broken pipe)");
+  OUTPUT_CLOSED(141, "standard output was closed: broken pipe");
 
   private final int number;
   private final String meaning;

@@ -158,10 +158,9 @@ final class NodeCommand implements Callable<Integer> {
         own -> {
           if (!own.subject().isNode(config.name())) {
             throw new IllegalArgumentException(
-                "%s holds the certificate of %s, but SANDSTORE_NAME is %s; set "
-                    + "SANDSTORE_CERTS to this node's own directory"
-                        .formatted(
-                            config.operations().certificates(), own.subject(), config.name()));
+                ("%s holds the certificate of %s, but SANDSTORE_NAME is %s; set "
+                        + "SANDSTORE_CERTS to this node's own directory")
+                    .formatted(config.operations().certificates(), own.subject(), config.name()));
           }
           log.info(
               "TLS is enabled on all connections, as {}; the certificate expires {}",

@@ -404,8 +404,9 @@ public final class LocalCluster {
         }
         if (System.nanoTime() > end) {
           throw new IOException(
-              "timed out after %d s waiting for a primary and %d ready nodes; see the logs "
-                  + "in %s/*/log".formatted(limit.toSeconds(), ready, directory));
+              ("timed out after %d s waiting for a primary and %d ready nodes; see the logs "
+                      + "in %s/*/log")
+                  .formatted(limit.toSeconds(), ready, directory));
         }
         failIfNoneRuns();
         Thread.sleep(Authority.isIn(certificates()) ? 200 : 50); // each look is a handshake

@@ -12,14 +12,18 @@ import picocli.CommandLine.Parameters;
 /** Two experiments side by side: the same pairs, on another day, commit or machine. */
 @Command(
     name = "compare",
-    description = "Shows the rates of two experiments side by side, and what differs around them.",
+    description =
+        "Show the throughput of two experiments side by side, and how their environments differ.",
     mixinStandardHelpOptions = true)
 final class CompareReports implements Callable<Integer> {
 
-  @Parameters(arity = "2", paramLabel = "ID", description = "as their directories are named")
+  @Parameters(
+      arity = "2",
+      paramLabel = "ID",
+      description = "experiment ids (the names of their directories)")
   List<String> ids = List.of();
 
-  @Option(names = "--out", description = "where reports are (default: ${DEFAULT-VALUE})")
+  @Option(names = "--out", description = "directory of the reports (default: ${DEFAULT-VALUE})")
   Path out = Path.of("target/experiments");
 
   private Results results(String id) throws IOException {
@@ -35,7 +39,7 @@ final class CompareReports implements Callable<Integer> {
         .machine()
         .forEach(
             (name, fact) -> {
-              String there = other.plan().machine().getOrDefault(name, "not said");
+              String there = other.plan().machine().getOrDefault(name, "not recorded");
               if (!there.equals(fact)) {
                 System.out.printf("%s: %s | %s%n", name, fact, there);
               }
@@ -64,7 +68,8 @@ final class CompareReports implements Callable<Integer> {
       }
     }
     if (!any) {
-      throw new IllegalArgumentException("they have no pair and operation in common");
+      throw new IllegalArgumentException(
+          "cannot compare: the experiments have no profile, substrate and operation in common");
     }
     return 0;
   }

@@ -45,7 +45,7 @@ final class Disk implements AutoCloseable {
    */
   synchronized void make(Optional<String> whole, long bytes) throws IOException {
     if (gone) {
-      throw new IOException("broken off");
+      throw new IOException("interrupted");
     }
     remove();
     shell.run("mkdir", "-p", mount.toString());

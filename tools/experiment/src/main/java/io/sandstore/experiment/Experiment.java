@@ -1,6 +1,7 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.Bench;
+import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,10 +24,10 @@ import picocli.CommandLine.Option;
 @Command(
     name = "run",
     description =
-        "Measures each profile on each substrate, in turns: a fresh file system, three fresh nodes, "
-            + "warm-up, phases, a killed primary, and all of it taken away again; then the next, "
-            + "and all once more for each round, so that a machine that drifts hurts all alike. "
-            + "What fails is told and the rest goes on.",
+        "Benchmark each profile on each substrate. Each run creates a file system, starts "
+            + "three nodes, warms up, runs the phases, kills the primary and cleans up. Every "
+            + "round runs all combinations, so that drift in machine speed affects them equally. "
+            + "A failed run is reported and the others continue.",
     mixinStandardHelpOptions = true)
 final class Experiment implements Callable<Integer> {
 
@@ -50,25 +51,28 @@ final class Experiment implements Callable<Integer> {
   @Option(
       names = "--where",
       description =
-          "local, or k8s: the cluster of KUBE_CONTEXT, with the images that were pushed to "
-              + "REGISTRY_URL (default: local)")
+          "local, or k8s for the cluster of KUBE_CONTEXT with the images in REGISTRY_URL "
+              + "(default: local)")
   Where where = Where.LOCAL;
 
-  @Option(names = "--profiles", split = ",", description = "(default: ${DEFAULT-VALUE})")
+  @Option(
+      names = "--profiles",
+      split = ",",
+      description = "profiles to measure (default: ${DEFAULT-VALUE})")
   List<String> profiles = List.of("raft");
 
   @Option(
       names = "--substrates",
       split = ",",
       description =
-          "names in substrates/, or files that end with .conf; 'plain' is this disk as it is "
+          "names in substrates/, or .conf files; 'plain' is the existing file system "
               + "(default: ${DEFAULT-VALUE})")
   List<String> substrates = List.of("plain");
 
-  @Option(names = "--rounds", description = "(default: ${DEFAULT-VALUE})")
+  @Option(names = "--rounds", description = "runs per combination (default: ${DEFAULT-VALUE})")
   int rounds = 3;
 
-  @Option(names = "--phases", split = ",", description = "${COMPLETION-CANDIDATES}")
+  @Option(names = "--phases", split = ",", description = "phases to run: ${COMPLETION-CANDIDATES}")
   Set<Bench.Phase> phases =
       EnumSet.of(
           Bench.Phase.CREATE,
@@ -77,60 +81,68 @@ final class Experiment implements Callable<Integer> {
           Bench.Phase.SEQ_WRITE,
           Bench.Phase.SEQ_READ);
 
-  @Option(names = "--concurrency", split = ",", description = "(default: 8)")
+  @Option(
+      names = "--concurrency",
+      split = ",",
+      description = "operations in flight; a list measures each value (default: 8)")
   List<Integer> concurrencies = List.of(8);
 
-  @Option(names = "--duration", description = "seconds a phase (default: ${DEFAULT-VALUE})")
+  @Option(names = "--duration", description = "seconds per phase (default: ${DEFAULT-VALUE})")
   int seconds = 6;
 
-  @Option(names = "--warm-up", description = "seconds a turn (default: ${DEFAULT-VALUE})")
+  @Option(
+      names = "--warm-up",
+      description = "seconds of warm-up per run (default: ${DEFAULT-VALUE})")
   int warmUpSeconds = 30;
 
   @Option(
       names = "--files",
-      description = "empty files that there are before the phases (default: ${DEFAULT-VALUE})")
+      description = "empty files to create before the phases (default: ${DEFAULT-VALUE})")
   long files;
 
   @Option(
       names = "--aged",
-      description = "each substrate is filled to 80 %% and overwritten twice before")
+      description = "age each file system first: fill it to 80 %% and overwrite it twice")
   boolean aged;
 
-  @Option(names = "--disk-size", description = "GiB of an image (default: ${DEFAULT-VALUE})")
+  @Option(
+      names = "--disk-size",
+      description = "size of each disk image in GiB, at least 4 (default: ${DEFAULT-VALUE})")
   int diskGibibytes = 12;
 
   @Option(
       names = "--device",
       paramLabel = "DEVICE",
       description =
-          "a spare partition instead of images. All on it is lost: it is shown what that is, and "
-              + "--yes is needed")
+          "use this spare partition instead of disk images; erases it, and requires --yes")
   Optional<String> device = Optional.empty();
 
-  @Option(names = "--yes", description = "what is on --device may be lost")
+  @Option(names = "--yes", description = "confirm that --device may be erased")
   boolean yes;
 
   @Option(
       names = "--dir",
       description =
-          "where images lie (default: target/experiment-disk; on Kubernetes the directory of "
-              + "the local-path provisioner)")
+          "directory for disk images (default: target/experiment-disk; on Kubernetes, the "
+              + "directory of the local-path provisioner)")
   Optional<Path> images = Optional.empty();
 
-  @Option(names = "--out", description = "where reports go (default: ${DEFAULT-VALUE})")
+  @Option(names = "--out", description = "directory for reports (default: ${DEFAULT-VALUE})")
   Path out = Path.of("target/experiments");
 
-  @Option(names = "--port", description = "nodes take the three ports behind it")
+  @Option(
+      names = "--port",
+      description = "base port; the nodes use the next three (default: ${DEFAULT-VALUE})")
   int port = 9370;
 
-  @Option(names = "--question", description = "the report's title")
+  @Option(names = "--question", description = "title of the report")
   String question = "";
 
   @Option(
       names = "--resume",
       paramLabel = "ID",
       description =
-          "goes on with an experiment that was broken off; of all else only --where, --device, --yes and --dir need be said again")
+          "resume an interrupted experiment; repeat only --where, --device, --yes and --dir")
   Optional<String> resume = Optional.empty();
 
   /** What there is to be taken away if somebody ends us now. */
@@ -150,7 +162,7 @@ final class Experiment implements Callable<Integer> {
             .setCaseInsensitiveEnumValuesAllowed(true)
             .setExecutionExceptionHandler(
                 (e, command, parsed) -> {
-                  command.getErr().println("experiment: " + e.getMessage());
+                  command.getErr().println("experiment: " + ErrorText.of(e));
                   return e instanceof IllegalArgumentException ? 2 : FAILED;
                 });
     System.exit(line.execute(args));
@@ -188,7 +200,7 @@ final class Experiment implements Callable<Integer> {
     String id = resume.orElse(plan.id());
     Path directory = out.resolve(id);
     plan.write(directory);
-    goOn = "; goes on with --resume " + id + (where == Where.K8S ? " --where k8s" : "");
+    goOn = "; continue with --resume " + id + (where == Where.K8S ? " --where k8s" : "");
     run(site, plan, directory);
     if (ending) {
       return INTERRUPTED;
@@ -220,7 +232,8 @@ final class Experiment implements Callable<Integer> {
       String before = plan.machine().getOrDefault(now.getKey(), now.getValue());
       if (!before.equals(now.getValue())) {
         throw new IllegalArgumentException(
-            "%s: so far %s, now %s; it goes on with the same images, --where, --device and --dir only"
+            ("cannot resume: %s was %s and is now %s; use the same images, --where, "
+                    + "--device and --dir")
                 .formatted(now.getKey(), before, now.getValue()));
       }
     }
@@ -230,7 +243,8 @@ final class Experiment implements Callable<Integer> {
   private Plan plan(Site site) throws IOException {
     if (rounds < 1 || seconds < 1 || warmUpSeconds < 0 || diskGibibytes < 4 || files < 0) {
       throw new IllegalArgumentException(
-          "rounds and duration are at least 1, an image has at least 4 GiB");
+          "--rounds and --duration must be at least 1, --disk-size at least 4, and "
+              + "--warm-up and --files must not be negative");
     }
     List<Turn.Pair> pairs = new ArrayList<>();
     List<Substrate> described = new ArrayList<>();
@@ -239,7 +253,9 @@ final class Experiment implements Callable<Integer> {
       described.add(read);
       if (aged && read.isPlain()) {
         throw new IllegalArgumentException(
-            "--aged fills a file system to 80 %, and " + substrate + " is this disk itself");
+            "--aged fills a file system to 80 % and cannot be used with "
+                + substrate
+                + ", which is the host's own file system");
       }
       String name = read.name();
       for (String profile : profiles) {
@@ -288,7 +304,7 @@ final class Experiment implements Callable<Integer> {
     }
     if (!yes) {
       throw new IllegalArgumentException(
-          "all on %s would be lost; say --yes if that is right. It is:%n%s".formatted(name, shown));
+          "this would erase %s; add --yes to confirm. It contains:%n%s".formatted(name, shown));
     }
   }
 
@@ -301,7 +317,7 @@ final class Experiment implements Callable<Integer> {
           continue;
         }
         Substrate substrate = plan.substrate(pair.substrate(), SUBSTRATES);
-        System.out.printf("turn %d of %d: %s%n", turn, plan.rounds() * plan.pairs().size(), pair);
+        System.out.printf("run %d of %d: %s%n", turn, plan.rounds() * plan.pairs().size(), pair);
         Turn taken = take(site, plan, round, pair, substrate);
         if (!ending) {
           Plan.keep(directory, taken);
@@ -344,11 +360,11 @@ final class Experiment implements Callable<Integer> {
         disk.make(device, plan.diskGibibytes() * GIBIBYTE);
         return new PairTurn(plan, disk, nodes).run(round, pair);
       } catch (IOException | IllegalArgumentException e) {
-        problems.add(String.valueOf(e.getMessage()));
+        problems.add(ErrorText.of(e));
         problems.addAll(nodes.lastWords());
       }
     } catch (IOException e) {
-      problems.add(String.valueOf(e.getMessage()));
+      problems.add(ErrorText.of(e));
     }
     return Turn.without(round, pair, String.join("; ", problems), false);
   }
@@ -356,7 +372,7 @@ final class Experiment implements Callable<Integer> {
   /** From now on these are taken away if somebody ends us, in this order. */
   private synchronized void hold(AutoCloseable... things) throws IOException {
     if (ending) {
-      throw new IOException("broken off");
+      throw new IOException("interrupted");
     }
     open = List.of(things);
   }
@@ -368,7 +384,7 @@ final class Experiment implements Callable<Integer> {
       ending = true;
       left = open;
     }
-    System.err.println("experiment: taking away what is there");
+    System.err.println("experiment: cleaning up");
     working.interrupt();
     String problem = takeAway(left);
     long end = System.nanoTime() + TIDY_PATIENCE.toNanos();
@@ -381,11 +397,11 @@ final class Experiment implements Callable<Integer> {
       problem = takeAway(left);
     }
     System.err.println(
-        "experiment: broken off, %s%s"
+        "experiment: interrupted, %s%s"
             .formatted(
                 problem.isEmpty()
                     ? "nothing is left running or mounted"
-                    : "and not all was taken away: " + problem,
+                    : "cleanup failed: " + problem,
                 goOn));
   }
 
@@ -396,7 +412,7 @@ final class Experiment implements Callable<Integer> {
       try {
         thing.close();
       } catch (Exception e) { // whatever a close may throw
-        problem = String.valueOf(e.getMessage());
+        problem = ErrorText.of(e);
       }
     }
     return problem;
@@ -405,7 +421,7 @@ final class Experiment implements Callable<Integer> {
   /** The names below which the commands stand. */
   @Command(
       name = "experiment",
-      description = "Profiles on file systems: measured in turns, reported, compared.",
+      description = "Benchmark profiles on local file systems, and report and compare the results.",
       mixinStandardHelpOptions = true)
   static final class Experiments {}
 }

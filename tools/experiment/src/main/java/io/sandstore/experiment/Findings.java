@@ -70,7 +70,7 @@ final class Findings {
     List<String> parts = new ArrayList<>();
     add(parts, "faster: ", faster);
     add(parts, "slower: ", slower);
-    add(parts, "no difference that stands out of the spread: ", alike);
+    add(parts, "no difference beyond run-to-run variation: ", alike);
     if (!parts.isEmpty()) {
       sentences.add("%s against %s: %s.".formatted(one, other, String.join("; ", parts)));
     }
@@ -85,15 +85,15 @@ final class Findings {
   private void warn() {
     if (results.plan().rounds() < FEWEST_ROUNDS) {
       sentences.add(
-          "Fewer than %d rounds: nothing is claimed of differences.".formatted(FEWEST_ROUNDS));
+          "Fewer than %d rounds: too few to establish differences.".formatted(FEWEST_ROUNDS));
     }
     int disturbed = results.disturbed().size();
     if (disturbed > 0) {
       sentences.add(
           String.format(
               Locale.ROOT,
-              "In %d of %d turns somebody else had more than %.0f %% of the machine: whether the "
-                  + "same figures would come again, this run cannot tell.",
+              "In %d of %d runs CPU steal exceeded %.0f %%, so the results may not be "
+                  + "reproducible.",
               disturbed,
               results.turns().size(),
               Results.MUCH_STOLEN));
@@ -111,7 +111,7 @@ final class Findings {
       for (Turn.Phase phase : turn.phases()) {
         if (phase.errors() > 0) {
           sentences.add(
-              "Round %d, %s: %d operations of %s failed beside %d that did not."
+              "Round %d, %s: %d operations of %s failed and %d succeeded."
                   .formatted(
                       turn.round(), turn.pair(), phase.errors(), phase.name(), phase.operations()));
         }

@@ -14,16 +14,16 @@ import picocli.CommandLine.Parameters;
 /** One operation over all experiments that were kept. */
 @Command(
     name = "history",
-    description = "Shows how fast an operation was in each experiment, with its commit.",
+    description = "Show the throughput of one operation in each experiment, with its commit.",
     mixinStandardHelpOptions = true)
 final class History implements Callable<Integer> {
 
   private static final int WIDTH = 40;
 
-  @Parameters(paramLabel = "OPERATION", description = "as reports name it: 'create x8'")
+  @Parameters(paramLabel = "OPERATION", description = "name as in the reports, such as 'create x8'")
   String phase = "";
 
-  @Option(names = "--out", description = "where reports are (default: ${DEFAULT-VALUE})")
+  @Option(names = "--out", description = "directory of the reports (default: ${DEFAULT-VALUE})")
   Path out = Path.of("target/experiments");
 
   private record Line(String id, String commit, Turn.Pair pair, Range range) {}
@@ -32,7 +32,7 @@ final class History implements Callable<Integer> {
   public Integer call() throws IOException {
     List<Line> lines = lines();
     if (lines.isEmpty()) {
-      throw new IllegalArgumentException("no experiment below " + out + " has '" + phase + "'");
+      throw new IllegalArgumentException("no experiment in " + out + " measured '" + phase + "'");
     }
     double most = lines.stream().mapToDouble(line -> line.range.median()).max().orElse(1);
     for (Line line : lines) {

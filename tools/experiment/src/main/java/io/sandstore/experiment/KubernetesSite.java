@@ -37,7 +37,8 @@ final class KubernetesSite implements Site {
    */
   KubernetesSite(Optional<Path> directory) {
     if (directory.isPresent() && !directory.get().isAbsolute()) {
-      throw new IllegalArgumentException("--dir is a directory of the node: begin it with /");
+      throw new IllegalArgumentException(
+          "--dir must be an absolute path on the Kubernetes node, not " + directory.get());
     }
     this.directory = directory;
   }

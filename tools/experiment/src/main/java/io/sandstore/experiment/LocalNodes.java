@@ -26,7 +26,7 @@ final class LocalNodes implements Nodes {
   public void start() throws IOException, InterruptedException {
     synchronized (this) {
       if (closed) {
-        throw new IOException("broken off");
+        throw new IOException("interrupted");
       }
       cluster.startAll();
     }
@@ -54,7 +54,7 @@ final class LocalNodes implements Nodes {
     String primary = cluster.awaitPrimary(cluster.names().size(), READY);
     return cluster
         .process(primary)
-        .orElseThrow(() -> new IOException(primary + " does not run any more"))
+        .orElseThrow(() -> new IOException(primary + " is no longer running"))
         .pid();
   }
 
@@ -65,7 +65,7 @@ final class LocalNodes implements Nodes {
       Path file = cluster.log(name);
       List<String> log = Files.exists(file) ? Files.readAllLines(file) : List.of();
       if (!log.isEmpty()) {
-        words.add(name + " said last: " + log.getLast());
+        words.add(name + " last logged: " + log.getLast());
       }
     }
     return words;

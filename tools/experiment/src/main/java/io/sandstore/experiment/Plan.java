@@ -63,7 +63,8 @@ record Plan(
   static Plan read(Path directory) throws IOException {
     Path file = directory.resolve(FILE);
     if (!Files.exists(file)) {
-      throw new IllegalArgumentException(directory + " has no experiment (" + FILE + ")");
+      throw new IllegalArgumentException(
+          directory + " contains no experiment (missing " + FILE + ")");
     }
     return JSON.readValue(file.toFile(), Plan.class);
   }

@@ -63,7 +63,7 @@ final class Pods implements Nodes {
   @Override
   public synchronized void start() throws IOException {
     if (closed) {
-      throw new IOException("broken off");
+      throw new IOException("interrupted");
     }
     for (String pod : NAMES) {
       // As the provisioner makes them: the nodes are not root.
@@ -75,7 +75,8 @@ final class Pods implements Nodes {
     certificate = after(CERTIFICATE, said);
     for (String pod : NAMES) {
       if (!field(pod, ".spec.containers[0].image").equals(image)) {
-        throw new IOException("another image was pushed since the experiment began with " + image);
+        throw new IOException(
+            "the image in the registry has changed; the experiment started with " + image);
       }
       String container =
           field(pod, ".status.containerStatuses[0].containerID").replaceFirst(".*/", "");
@@ -90,7 +91,10 @@ final class Pods implements Nodes {
     return said.lines()
         .filter(line -> line.startsWith(words))
         .findFirst()
-        .orElseThrow(() -> new IOException("the deploy did not say '" + words + "': " + said))
+        .orElseThrow(
+            () ->
+                new IOException(
+                    "the deploy output has no line starting with '" + words + "': " + said))
         .substring(words.length());
   }
 
@@ -122,7 +126,7 @@ final class Pods implements Nodes {
           .filter(node -> !node.getPrimary().isEmpty())
           .max(Comparator.comparingLong(NodeStatus::getTerm))
           .map(node -> processes.get(node.getPrimary()))
-          .orElseThrow(() -> new IOException("the nodes have no primary"));
+          .orElseThrow(() -> new IOException("the cluster has no primary"));
     }
   }
 
@@ -130,7 +134,7 @@ final class Pods implements Nodes {
   public List<String> lastWords() throws IOException {
     List<String> words = new ArrayList<>();
     for (String pod : processes.keySet()) {
-      words.add(pod + " said last: " + kubectl.run("logs", "--tail=1", pod));
+      words.add(pod + " last logged: " + kubectl.run("logs", "--tail=1", pod));
     }
     return words;
   }

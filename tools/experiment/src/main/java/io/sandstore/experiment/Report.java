@@ -86,13 +86,12 @@ final class Report {
   private Table ceilings() {
     List<List<String>> rows = new ArrayList<>();
     rows.add(control("sequential write, MB/s", "seq-write", Turn.Control::megabytes));
-    rows.add(control("sequential read past the cache, MB/s", "seq-read", Turn.Control::megabytes));
-    rows.add(
-        control("random reads of 4 KiB past the cache, /s", "random-read", Turn.Control::rate));
-    rows.add(control("writes of 4 KiB with fsync, one at a time, /s", "fsync", Turn.Control::rate));
+    rows.add(control("sequential read, direct I/O, MB/s", "seq-read", Turn.Control::megabytes));
+    rows.add(control("random 4 KiB reads, direct I/O, /s", "random-read", Turn.Control::rate));
+    rows.add(control("4 KiB writes with fsync, concurrency 1, /s", "fsync", Turn.Control::rate));
     rows.add(
         row(
-            "what the store writes of a long file, three copies counted, as a share of the first row",
+            "Sand Store sequential write (three replicas) relative to the first row",
             pair -> {
               Range store = results.range(pair, "seq-write x1", Turn.Phase::megabytes);
               Range disk = results.control(pair, "seq-write", Turn.Control::megabytes);
@@ -101,7 +100,7 @@ final class Report {
                   : Math.round(300 * store.median() / disk.median()) + " %";
             }));
     rows.removeIf(row -> row.stream().skip(1).allMatch(String::isEmpty));
-    return new Table("What the substrate does by itself (fio)", head("Control"), rows);
+    return new Table("Substrate baseline (fio)", head("Control"), rows);
   }
 
   private List<String> control(String title, String name, ToDoubleFunction<Turn.Control> figure) {
@@ -110,10 +109,10 @@ final class Report {
 
   private Table others() {
     return new Table(
-        "Beginnings and ends",
+        "Startup and failover",
         head(""),
         List.of(
-            row("from nothing to three nodes that serve, ms", pair -> text(results.start(pair))),
+            row("time to start three nodes, ms", pair -> text(results.start(pair))),
             row(
                 "longest time without an acknowledged write, primary killed, ms",
                 pair -> text(results.outage(pair)))));
@@ -127,17 +126,17 @@ final class Report {
     tables.add(others());
     tables.add(
         phases(
-            "Bytes written to the device for each byte of a file (three copies are 3)",
+            "Write amplification: device bytes per file byte (3 for three replicas)",
             phase -> "",
             Turn.Phase::amplification));
     tables.add(
         phases(
-            "Flushes of the device for each operation",
+            "Device flushes per operation",
             phase -> "",
             phase -> (double) phase.flushes() / phase.operations()));
     tables.add(
         phases(
-            "Processor time of the three nodes for each operation, µs",
+            "CPU time of the three nodes per operation, µs",
             phase -> "",
             Turn.Phase::processorMicros));
     tables.add(ceilings());
@@ -151,7 +150,7 @@ final class Report {
     Map<String, String> all = new LinkedHashMap<>(plan.machine());
     all.put(
         "turns",
-        "%d rounds of %d pairs; %d s a phase after %d s of warm-up"
+        "%d rounds of %d combinations; %d s per phase after %d s of warm-up"
             .formatted(plan.rounds(), plan.pairs().size(), plan.seconds(), plan.warmUpSeconds()));
     for (Turn turn : results.turns()) {
       turn.facts().forEach((name, fact) -> all.put(turn.substrate() + " " + name, fact));

@@ -51,7 +51,8 @@ record Shell(List<String> prefix) {
       process.getOutputStream().close();
       try {
         if (!process.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)) {
-          throw new IOException(command.getFirst() + " did not end within " + LIMIT);
+          throw new IOException(
+              command.getFirst() + " timed out after " + LIMIT.toSeconds() + " s");
         }
       } finally {
         end(process);

@@ -52,7 +52,7 @@ record Substrate(
     Path file = path ? Path.of(wanted) : directory.resolve(wanted + SUFFIX);
     if (!Files.isRegularFile(file)) {
       throw new IllegalArgumentException(
-          "no substrate '%s'; there are %s, or name a file that ends with %s"
+          "unknown substrate '%s'; use one of %s, or a file name ending in %s"
               .formatted(wanted, String.join(", ", names(directory)), SUFFIX));
     }
     if (Files.size(file) > MOST_BYTES) {
@@ -65,7 +65,8 @@ record Substrate(
 
   static Substrate parse(String name, List<String> lines) {
     if (!name.matches("[a-z0-9][a-z0-9-]{0,31}")) {
-      throw new IllegalArgumentException("a substrate is named by a-z, 0-9 and '-': " + name);
+      throw new IllegalArgumentException(
+          "substrate name must be 1 to 32 characters of a-z, 0-9 and '-', not " + name);
     }
     Map<String, String> said = new TreeMap<>();
     for (int i = 0; i < lines.size(); i++) {
@@ -77,7 +78,7 @@ record Substrate(
       String key = equals < 0 ? line : line.substring(0, equals).strip();
       if (equals < 0 || !KEYS.contains(key) || said.containsKey(key)) {
         throw new IllegalArgumentException(
-            "%s, line %d: '%s'; a line is one of %s, = and a value, each once"
+            "%s, line %d: invalid line '%s'; expected KEY = VALUE, with each of %s at most once"
                 .formatted(name, i + 1, line, KEYS.stream().sorted().toList()));
       }
       said.put(key, line.substring(equals + 1).strip());
@@ -91,7 +92,7 @@ record Substrate(
             said.getOrDefault("options", ""),
             said.getOrDefault("package", ""));
     if (substrate.isPlain() != substrate.mkfs.isEmpty()) {
-      throw new IllegalArgumentException(name + ": type and mkfs are said both or not at all");
+      throw new IllegalArgumentException(name + ": set both type and mkfs, or neither");
     }
     return substrate;
   }
@@ -120,7 +121,7 @@ record Substrate(
       return "";
     }
     if (!shell.run("uname").equals("Linux")) {
-      return "loop devices are Linux's";
+      return "loop devices need Linux";
     }
     if (!shell.ask("id", "-u").equals("0")) {
       return "needs root, for a loop device: sudo make experiment ...";

@@ -79,7 +79,7 @@ class FindingsTest {
     turns.addAll(three(FLASH, 1500, 900, 1600));
     assertThat(Findings.of(results(turns, RAFT, FLASH)))
         .containsExactly(
-            "flash on ext4 against raft on ext4: no difference that stands out of the spread: "
+            "flash on ext4 against raft on ext4: no difference beyond run-to-run variation: "
                 + "create x8.");
   }
 
@@ -96,7 +96,7 @@ class FindingsTest {
         List.of(turn(1, RAFT, 1000, 30), turn(1, FLASH, 9000, 0), turn(2, FLASH, 9000, 0));
     assertThat(Findings.of(results(turns, RAFT, FLASH)))
         .anyMatch(s -> s.startsWith("Fewer than 3 rounds"))
-        .anyMatch(s -> s.startsWith("In 1 of 3 turns somebody else"))
+        .anyMatch(s -> s.startsWith("In 1 of 3 runs CPU steal"))
         .noneMatch(s -> s.contains("faster"));
   }
 

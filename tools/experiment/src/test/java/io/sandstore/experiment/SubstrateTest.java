@@ -28,17 +28,18 @@ class SubstrateTest {
   @Test
   void aLineThatSaysNothingIsRefusedWithItsPlace() {
     assertThatThrownBy(() -> Substrate.parse("mine", List.of("type = ext4", "mkfs ext4")))
-        .hasMessageContaining("mine, line 2: 'mkfs ext4'");
+        .hasMessageContaining("mine, line 2: invalid line 'mkfs ext4'");
     assertThatThrownBy(() -> Substrate.parse("mine", List.of("type = ext4", "type = xfs")))
         .hasMessageContaining("line 2");
     assertThatThrownBy(() -> Substrate.parse("mine", List.of("type = ext4")))
-        .hasMessageContaining("both or not at all");
-    assertThatThrownBy(() -> Substrate.parse("../etc", List.of())).hasMessageContaining("named by");
+        .hasMessageContaining("both type and mkfs, or neither");
+    assertThatThrownBy(() -> Substrate.parse("../etc", List.of()))
+        .hasMessageContaining("name must be");
   }
 
   @Test
   void aNameThatIsNoneIsAnsweredWithThoseThatAre() {
     assertThatThrownBy(() -> Substrate.read(SHIPPED, "zfs"))
-        .hasMessageContaining("no substrate 'zfs'; there are btrfs, btrfs-nodatacow, ext4");
+        .hasMessageContaining("unknown substrate 'zfs'; use one of btrfs, btrfs-nodatacow, ext4");
   }
 }
