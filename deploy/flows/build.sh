@@ -34,13 +34,14 @@ mkdir -p target/k8s
 inputs=(Dockerfile .dockerignore ':(exclude)*/src/test/*')
 while read -r input; do inputs+=("$input"); done < <(sed -n 's/^!//p' .dockerignore 2>/dev/null)
 revision=$(git log -1 --format=%H -- "${inputs[@]}" 2>/dev/null || true)
-[ -z "$revision" ] || git diff --quiet HEAD -- "${inputs[@]}" || revision=$revision-dirty
+dirty=
+[ -z "$revision" ] || git diff --quiet HEAD -- "${inputs[@]}" || dirty=-dirty
 version=$(sed -n 's|^  <version>\(.*\)</version>$|\1|p' pom.xml)
 step "building $tag"
 # shellcheck disable=SC2086 # the flags are words
 DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \
   --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
-  --build-arg COMMIT="$revision" --label "org.opencontainers.image.revision=$revision" \
+  --build-arg COMMIT="${revision:0:8}$dirty" --label "org.opencontainers.image.revision=$revision$dirty" \
   --label "org.opencontainers.image.version=$version" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
   die "the image was not built; the cluster was not touched (all of it: target/k8s/build.log)"
 
