@@ -109,14 +109,15 @@ class KubernetesTest {
   @Test
   @Order(2)
   void theNodePortPointsToThePrimary() throws Exception {
+    String service = "kubernetes.io/service-name=sandstore-client";
+    String ready = "jsonpath={.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name}";
     Shell.await(
         "the primary is the only entry",
         MINUTES,
         () -> {
           String primary = Load.primary(endpoint);
-          return here.field(
-                  "endpoints/sandstore-client", "{.subsets[*].addresses[*].targetRef.name}")
-              .equals(primary);
+          return !primary.isEmpty()
+              && here.kubectl("get", "endpointslices", "-l", service, "-o", ready).equals(primary);
         });
   }
 
