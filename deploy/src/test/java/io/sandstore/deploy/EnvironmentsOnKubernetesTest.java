@@ -138,8 +138,8 @@ class EnvironmentsOnKubernetesTest {
 
     private void update() throws Exception {
       String image = ofPods("{.items[0].spec.containers[0].image}");
-      shell.edit("deploy/k8s/configmap.yaml", "SLOW_MS: \"1000\"", "SLOW_MS: \"1234\"");
-      shell.edit("Dockerfile", "LABEL ", "LABEL io.sandstore.test=newer ");
+      shell.edit(CheckoutEdit.CHANGED_SETTING);
+      shell.edit(CheckoutEdit.CHANGED_IMAGE);
       shell.make("k8s-update").succeeds();
       assertThat(ofPods("{.items[*].spec.containers[0].image}")).doesNotContain(image);
       for (String pod : ofPods("{.items[*].metadata.name}").split(" ", -1)) {

@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.Node;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.ClusterStatus;
 import java.net.InetAddress;
@@ -51,13 +52,10 @@ import software.amazon.awssdk.services.s3.S3Client;
 class KubernetesTest {
 
   /** What the newer build says of itself once the level has risen to all that it knows. */
-  private static final String NEWEST = "0.3.0-newer at " + FeatureLevel.newest().number();
+  private static final String NEWEST = Node.VERSION + "-newer at " + FeatureLevel.newest().number();
 
   private static final Duration MINUTES = Duration.ofMinutes(3);
   private static final List<String> PODS = List.of("sandstore-0", "sandstore-1", "sandstore-2");
-  private static final String NODE = "server/node/src/main/java/io/sandstore/node/Node.java";
-  private static final String NODE_COMMAND =
-      "tools/cli/src/main/java/io/sandstore/cli/NodeCommand.java";
 
   private final Shell here = new Shell(ManifestsTest.ROOT, Map.of());
   @TempDir static Path temporary;
@@ -183,7 +181,7 @@ class KubernetesTest {
   @Order(5)
   void aBuildThatDoesNotCompileChangesNothing() throws Exception {
     Shell broken = here.copyTo(temporary.resolve("broken"));
-    broken.edit(NODE_COMMAND, "final class NodeCommand", "final clash NodeCommand");
+    broken.edit(CheckoutEdit.COMPILE_ERROR);
     untouched(() -> broken.make("k8s-update").fails("was not built", "was not touched"));
   }
 
@@ -473,12 +471,7 @@ class KubernetesTest {
   void aCrashingImageHaltsTheRolloutAndARollbackHeals() throws Exception {
     String image = here.field("statefulset/sandstore", "{.spec.template.spec.containers[0].image}");
     Shell crashing = here.copyTo(temporary.resolve("crashing"));
-    crashing.edit(
-        NODE_COMMAND,
-        "  private static void run(NodeConfig config, Path data) throws Exception {\n",
-        "  private static void run(NodeConfig config, Path data) throws Exception {\n"
-            + "    if (config.buffers() > 0) {\n"
-            + "      throw new IllegalStateException(\"planted by the test\");\n    }\n");
+    crashing.edit(CheckoutEdit.CRASH_AT_START);
     try (Load load = new Load(endpoint, "/crash")) {
       load.awaitMore(20, MINUTES);
       crashing
@@ -513,14 +506,11 @@ class KubernetesTest {
   }
 
   /** A checkout whose level rises soon, for it cannot be waited an hour here. */
-  private Shell rolling(String name) throws Exception {
+  private Shell rolling(CheckoutEdit version) throws Exception {
     // Under load a node has a long log to replay, and this machine may be slow.
-    Shell copy = here.with("POD_TIMEOUT", "300").copyTo(temporary.resolve(name));
-    copy.edit(
-        "server/node/src/main/java/io/sandstore/node/Build.java",
-        "GRACE = Duration.ofHours(1)",
-        "GRACE = Duration.ofSeconds(90)");
-    copy.edit(NODE, "\"0.3.0\"", "\"0.3.0-" + name + "\"");
+    Shell copy = here.with("POD_TIMEOUT", "300").copyTo(temporary.resolve(version.name()));
+    copy.edit(CheckoutEdit.SHORT_LEVEL_GRACE);
+    copy.edit(version);
     return copy;
   }
 
@@ -538,19 +528,16 @@ class KubernetesTest {
   @Order(23)
   void aBuildThatLacksACommandIsUpdatedAndCanBeBroughtBackUntilTheLevelRisesAndNotAfterwards()
       throws Exception {
-    Shell older = rolling("older");
-    older.edit(
-        "server/node/src/main/java/io/sandstore/namespace/FeatureLevel.java",
-        "return values()[values().length - 1];",
-        "return BASE;");
+    Shell older = rolling(CheckoutEdit.OLDER_VERSION);
+    older.edit(CheckoutEdit.BASE_LEVEL_ONLY);
     older.make("k8s-build").succeeds();
     older.make("k8s-deploy").succeeds();
-    assertThat(releasesAndLevels()).containsExactly("0.3.0-older at 1");
-    Shell newer = rolling("newer");
+    assertThat(releasesAndLevels()).containsExactly(Node.VERSION + "-older at 1");
+    Shell newer = rolling(CheckoutEdit.NEWER_VERSION);
     try (Load load = new Load(endpoint, "/level")) {
       anUpdateUnderLoadLosesNothing(newer, load);
       newer.make("k8s-rollback").succeeds();
-      assertThat(releasesAndLevels()).containsExactly("0.3.0-older at 1");
+      assertThat(releasesAndLevels()).containsExactly(Node.VERSION + "-older at 1");
       newer.make("k8s-update").succeeds();
       Shell.await(
           "the level rises",
@@ -573,9 +560,9 @@ class KubernetesTest {
           load.count(), load.longestGapMillis(began), quorum.least());
       assertThat(quorum.least()).as("nodes in the quorum at any time").isGreaterThanOrEqualTo(2);
     }
-    assertThat(releasesAndLevels()).containsExactly("0.3.0-newer at 1");
+    assertThat(releasesAndLevels()).containsExactly(Node.VERSION + "-newer at 1");
     try (SandstoreClient client = Load.connect(endpoint)) {
-      String rollout = "release 0.3.0-newer now, before: 0.3.0-older";
+      String rollout = "release %1$s-newer now, before: %1$s-older".formatted(Node.VERSION);
       assertThat(client.status().getNodesList())
           .as("a rollout is an event")
           .allMatch(
@@ -667,11 +654,7 @@ class KubernetesTest {
   @Order(32)
   void tooLargeRequestsStayPendingAndAreExplained() throws Exception {
     Shell greedy = here.copyTo(temporary.resolve("greedy")).with("DEPLOY_TIMEOUT", "15");
-    greedy.edit(
-        "deploy/k8s/statefulset-sandstore.yaml",
-        "requests: {cpu: 250m, memory: 640Mi}\n            limits: {cpu: \"2\", memory: 640Mi}",
-        "requests: {cpu: \"900\", memory: 9000Gi}\n"
-            + "            limits: {cpu: \"900\", memory: 9000Gi}");
+    greedy.edit(CheckoutEdit.UNSCHEDULABLE_REQUESTS);
     greedy
         .make("k8s-deploy")
         .fails("only 0 of 3 nodes", "Insufficient cpu", "Insufficient memory", "SSD has room");

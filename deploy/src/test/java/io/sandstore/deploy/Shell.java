@@ -149,11 +149,11 @@ record Shell(Path checkout, Map<String, String> environment) {
   }
 
   /** Changes a file of this checkout; the text must be there. */
-  void edit(String file, String from, String to) throws IOException {
-    Path path = checkout.resolve(file);
+  void edit(CheckoutEdit edit) throws IOException {
+    Path path = checkout.resolve(edit.file);
     String text = Files.readString(path);
-    assertThat(text).contains(from);
-    Files.writeString(path, text.replace(from, to));
+    assertThat(text).contains(edit.from);
+    Files.writeString(path, text.replace(edit.from, edit.to));
   }
 
   static void await(String what, Duration limit, Callable<Boolean> condition) throws Exception {

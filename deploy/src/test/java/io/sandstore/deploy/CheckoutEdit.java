@@ -1,0 +1,52 @@
+package io.sandstore.deploy;
+
+import io.sandstore.node.Node;
+
+/**
+ * Changes that the cluster tests make to a copy of the checkout. They match literal text, so {@link
+ * CheckoutEditTest} checks in the gate that each still applies.
+ */
+enum CheckoutEdit {
+  COMPILE_ERROR(Sources.NODE_COMMAND, "final class NodeCommand", "final clash NodeCommand"),
+  CRASH_AT_START(
+      Sources.NODE_COMMAND,
+      "    AtomicReference<@Nullable Running> running =",
+      """
+          if (config.buffers() > 0) {
+            throw new IllegalStateException("planted by the test");
+          }
+          AtomicReference<@Nullable Running> running =\
+      """),
+  SHORT_LEVEL_GRACE(
+      "server/node/src/main/java/io/sandstore/node/Build.java",
+      "GRACE = Duration.ofHours(1)",
+      "GRACE = Duration.ofSeconds(90)"),
+  BASE_LEVEL_ONLY(
+      "server/node/src/main/java/io/sandstore/namespace/FeatureLevel.java",
+      "return values()[values().length - 1];",
+      "return BASE;"),
+  OLDER_VERSION(Sources.NODE, '"' + Node.VERSION + '"', '"' + Node.VERSION + "-older\""),
+  NEWER_VERSION(Sources.NODE, '"' + Node.VERSION + '"', '"' + Node.VERSION + "-newer\""),
+  UNSCHEDULABLE_REQUESTS(
+      "deploy/k8s/statefulset-sandstore.yaml",
+      "requests: {cpu: 250m, memory: 640Mi}\n            limits: {cpu: \"2\", memory: 640Mi}",
+      "requests: {cpu: \"900\", memory: 9000Gi}\n"
+          + "            limits: {cpu: \"900\", memory: 9000Gi}"),
+  CHANGED_SETTING("deploy/k8s/configmap.yaml", "SLOW_MS: \"1000\"", "SLOW_MS: \"1234\""),
+  CHANGED_IMAGE("Dockerfile", "LABEL ", "LABEL io.sandstore.test=newer ");
+
+  final String file;
+  final String from;
+  final String to;
+
+  CheckoutEdit(String file, String from, String to) {
+    this.file = file;
+    this.from = from;
+    this.to = to;
+  }
+
+  private static final class Sources {
+    static final String NODE = "server/node/src/main/java/io/sandstore/node/Node.java";
+    static final String NODE_COMMAND = "tools/cli/src/main/java/io/sandstore/cli/NodeCommand.java";
+  }
+}
