@@ -28,12 +28,12 @@ import picocli.CommandLine.Option;
 @Command(
     name = "chaos",
     description =
-        "Hurts a cluster of three real processes while sixteen clients work, and judges whether what "
-            + "they saw is linearizable and whether all of it is still there in the end. Needs root: "
-            + "network namespaces, loop devices, strace.",
+        "Inject faults into a three-node cluster under load from sixteen clients. Check "
+            + "that the history is linearizable and that no acknowledged data is lost. Needs "
+            + "root for network namespaces, loop devices and strace.",
     mixinStandardHelpOptions = true,
     exitCodeListHeading = "%nExit codes:%n",
-    exitCodeList = {"0:nothing wrong", "2:wrong usage", "4:something was lost or wrong"})
+    exitCodeList = {"0:no violation", "2:invalid usage", "4:data loss or a consistency violation"})
 public final class Chaos implements Callable<Integer> {
 
   /** How many primaries are killed for each other kind of fault. */
@@ -41,43 +41,46 @@ public final class Chaos implements Callable<Integer> {
 
   private static final Duration RECOVERY_LIMIT = Duration.ofMinutes(5);
 
-  @Option(names = "--minutes", description = "how long (default: ${DEFAULT-VALUE})")
+  @Option(names = "--minutes", description = "duration in minutes (default: ${DEFAULT-VALUE})")
   double minutes = 3;
 
-  @Option(names = "--faults", description = "end after so many (default: no limit)")
+  @Option(names = "--faults", description = "stop after this many faults (default: no limit)")
   int faultsMax = Integer.MAX_VALUE;
 
   @Option(
       names = "--kinds",
       split = ",",
       description =
-          "only these: ${COMPLETION-CANDIDATES} (default: all that mean something in the profile)")
+          "faults to inject: ${COMPLETION-CANDIDATES} (default: all that apply to the profile)")
   List<Fault> kinds = List.of();
 
-  @Option(names = "--profile", description = "of the nodes, or its file (default: raft)")
+  @Option(names = "--profile", description = "profile name or file (default: raft)")
   String profile = "raft";
 
-  @Option(names = "--insecure", description = "without TLS: more faults and changes a minute")
+  @Option(
+      names = "--insecure",
+      description = "disable TLS, which allows more faults and writes per minute")
   boolean insecure;
 
-  @Option(names = "--seed", description = "of the choices; real time does not repeat")
+  @Option(names = "--seed", description = "random seed; fixes the choices but not the timing")
   long seed = System.nanoTime();
 
   @Option(
       names = "--think",
       paramLabel = "MS",
       description =
-          "milliseconds that a client waits at least between an operation and the next one; more "
-              + "leaves more of the machine to faults and repair, so that more of them fit into an "
-              + "hour (default: ${DEFAULT-VALUE})")
+          "minimum pause between a client's operations, in milliseconds; a longer one "
+              + "leaves more CPU for faults and repair (default: ${DEFAULT-VALUE})")
   long thinkMs;
 
   @Option(
       names = "--out",
-      description = "where history, verdict, timeline and logs go (default: ${DEFAULT-VALUE})")
+      description = "directory for history, verdict, timeline and logs (default: ${DEFAULT-VALUE})")
   Path out = Path.of("target/chaos");
 
-  @Option(names = "--disks", description = "where the nodes' disks go (default: ${DEFAULT-VALUE})")
+  @Option(
+      names = "--disks",
+      description = "directory for the nodes' disk images (default: ${DEFAULT-VALUE})")
   Path disks = Path.of("target/chaos-lab");
 
   private final List<Timeline.Happened> happened = new ArrayList<>();
@@ -92,13 +95,13 @@ public final class Chaos implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     if (thinkMs < 0) {
-      System.err.println("chaos: --think: a pause is not negative");
+      System.err.println("chaos: --think must not be negative: " + thinkMs);
       return 2;
     }
     Profile chosen = Profile.named(profile);
     for (Fault kind : kinds) {
       if (!kind.happensTo(chosen)) {
-        System.err.printf("chaos: %s means nothing in profile '%s'%n", kind, profile);
+        System.err.printf("chaos: fault %s does not apply to profile '%s'%n", kind, profile);
         return 2;
       }
     }
@@ -118,7 +121,7 @@ public final class Chaos implements Callable<Integer> {
         hurt(lab, chosen, load, operator, random);
         load.stop();
         if (load.violations.isEmpty()) {
-          System.out.printf("reading all of %d files and trees again%n", load.partitions.get());
+          System.out.printf("verifying %d files and trees%n", load.partitions.get());
         }
         load.verify();
         return report(lab, load);
@@ -154,14 +157,14 @@ public final class Chaos implements Callable<Integer> {
         lab.awaitReady(operator, RECOVERY_LIMIT);
         if (hurt.isEmpty()) {
           System.out.printf(
-              Locale.ROOT, "%6.1f s  %-18s not counted: nothing to damage yet%n", begin, fault);
+              Locale.ROOT, "%6.1f s  %-18s skipped: no data to corrupt yet%n", begin, fault);
           continue;
         }
         happened.add(new Timeline.Happened(fault, hurt, begin, end, seconds()));
         System.out.printf(
             Locale.ROOT,
-            "%6.1f s  %-18s on %s, %4.1f s, ready again after %4.1f s; %d changes acknowledged, %d "
-                + "without an answer%n",
+            "%6.1f s  %-18s on %s, %4.1f s, ready again after %4.1f s; %d changes "
+                + "acknowledged, %d with unknown outcome%n",
             begin,
             fault,
             hurt,
@@ -177,7 +180,7 @@ public final class Chaos implements Callable<Integer> {
       try {
         lab.awaitHealthy(operator, RECOVERY_LIMIT);
       } catch (IOException e) {
-        load.violations.add("in the end: " + e.getMessage());
+        load.violations.add("final check: " + e.getMessage());
       }
     }
   }

@@ -180,7 +180,7 @@ final class ClientLoad implements AutoCloseable {
     }
     if (!java.util.Arrays.equals(found.array(), bytes)) {
       wrong.incrementAndGet();
-      violations.add(path + " was read with other bytes than were written");
+      violations.add(path + " returned data that differs from what was written");
     }
   }
 
@@ -188,7 +188,7 @@ final class ClientLoad implements AutoCloseable {
   void judgeRate(String fault, double before, double after) {
     rates.add("%s: %.1f/s, before %.1f/s".formatted(fault, after, before));
     if (after < before / 2) {
-      violations.add("while " + rates.getLast());
+      violations.add("throughput fell below half while " + rates.getLast());
     }
   }
 
@@ -349,7 +349,7 @@ final class ClientLoad implements AutoCloseable {
     }
     partitions.incrementAndGet();
     if (!problem.isEmpty()) {
-      violations.add("who watched %s was %s".formatted(directory, problem));
+      violations.add("change feed of %s: %s".formatted(directory, problem));
     }
   }
 
@@ -487,7 +487,7 @@ final class ClientLoad implements AutoCloseable {
       if (oldest == null) {
         return;
       }
-      again(reader(group), oldest, " before it is removed");
+      again(reader(group), oldest, " before removal");
       try {
         if (oldest.bytes > 0) {
           stores.get(group * GROUP).unlink(oldest.partition.path());
@@ -534,7 +534,7 @@ final class ClientLoad implements AutoCloseable {
               .start(
                   () -> {
                     for (File file = next(); file != null; file = next()) {
-                      again(client, file, " in the end");
+                      again(client, file, " in the final check");
                     }
                   }));
     }

@@ -286,7 +286,7 @@ enum Fault {
       for (int i = 0; i < RATE_TIMES && without < before / 2; i++) {
         without = Math.max(without, scene.load.rateAlone(RATE_TIME));
       }
-      scene.load.judgeRate(machine.name + " is silent", before, without);
+      scene.load.judgeRate(machine.name + " is unresponsive", before, without);
     } finally {
       if (stopped) {
         machine.signal("CONT");
@@ -371,7 +371,7 @@ enum Fault {
     strace.destroy();
     strace.onExit().join();
     if (!ended) {
-      throw new IOException(machine.name + " went on after its disk had refused to force");
+      throw new IOException(machine.name + " kept running after an fsync error");
     }
   }
 

@@ -4,6 +4,7 @@ import io.sandstore.client.ChangeFeed;
 import io.sandstore.client.FileChange;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.testkit.ErrorText;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
@@ -77,7 +78,7 @@ final class FeedWatch {
           feed = another(feed, clients.get(turn % clients.size()));
         }
         if (last && System.nanoTime() > until) {
-          problem = "cannot be watched: " + e;
+          problem = "watch failed: " + ErrorText.of(e);
           return;
         }
       }
@@ -111,13 +112,13 @@ final class FeedWatch {
     for (String change : told) {
       Operation operation = byText.get(change);
       if (operation == null || operation.result().map(r -> !r.equals(Operation.OK)).orElse(false)) {
-        return "told of '%s', which nobody did".formatted(change);
+        return "reported '%s', which no client did".formatted(change);
       }
       if (!seen.add(change)) {
-        return "told twice of '%s'".formatted(change);
+        return "reported '%s' twice".formatted(change);
       }
       if (operation.result().isPresent() && operation.returnedNanos() < latestCall) {
-        return "told of '%s' after what began when it was done".formatted(change);
+        return "reported '%s' after a change that started later".formatted(change);
       }
       latestCall = Math.max(latestCall, operation.calledNanos());
     }
@@ -127,7 +128,7 @@ final class FeedWatch {
         .map(FeedWatch::text)
         .filter(change -> !seen.contains(change))
         .findFirst()
-        .map("not told of '%s'"::formatted)
+        .map("did not report '%s'"::formatted)
         .orElse("");
   }
 

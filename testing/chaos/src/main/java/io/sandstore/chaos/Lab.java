@@ -97,7 +97,7 @@ final class Lab implements AutoCloseable {
     }
 
     long pid() throws IOException {
-      return process.orElseThrow(() -> new IOException(name + " does not run")).pid();
+      return process.orElseThrow(() -> new IOException(name + " is not running")).pid();
     }
 
     void start() throws IOException {
@@ -256,7 +256,8 @@ final class Lab implements AutoCloseable {
     Path lock = Path.of(System.getProperty("java.io.tmpdir"), BRIDGE + ".lock");
     this.only = FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
     if (only.tryLock() == null) {
-      throw new IOException("another chaos run has this machine's namespaces: wait for its end");
+      throw new IOException(
+          "another chaos run is using this machine's network namespaces; wait until it finishes");
     }
     clean();
     Files.createDirectories(root);
@@ -361,7 +362,7 @@ final class Lab implements AutoCloseable {
         return named(primary.get());
       }
       if (System.nanoTime() > end) {
-        throw new IOException("not healthy within " + limit + ":\n" + status);
+        throw new IOException("cluster not healthy after " + limit.toSeconds() + " s:\n" + status);
       }
       Thread.sleep(250); // each look is a handshake
     }
@@ -401,7 +402,7 @@ final class Lab implements AutoCloseable {
     try (only) {
       etcd.stop();
     } catch (IOException e) {
-      System.err.println("etcd was not stopped: " + e.getMessage());
+      System.err.println("cannot stop etcd: " + e.getMessage());
     }
     removeBridge();
   }

@@ -71,7 +71,7 @@ final class SilentHolder {
         SandFile second = heir.open(path, FLAGS, 0644)) {
       long heard = System.nanoTime(); // or a little later
       if (!first.flock(false, Duration.ZERO)) {
-        violation.accept(path + " is new, and locked");
+        violation.accept(path + " was just created but is already locked");
         return;
       }
       cable.pull();
@@ -81,19 +81,20 @@ final class SilentHolder {
           return;
         }
         if (System.nanoTime() - heard > FOUND_OUT.toNanos()) {
-          violation.accept(path + " is still locked by a client that is gone");
+          violation.accept(path + " is still locked by a disconnected client");
           return;
         }
       }
       Duration kept = Duration.ofNanos(System.nanoTime() - heard);
       if (kept.compareTo(KEPT) < 0) {
         violation.accept(
-            "the lock of %s was given away after %d s".formatted(path, kept.toSeconds()));
+            "the lock on %s was granted to another client after only %d s"
+                .formatted(path, kept.toSeconds()));
       }
       cable.plug();
       requireLost(first, path);
       if (second.stat().size() != 0) {
-        violation.accept(path + " was written by one who had lost the lock");
+        violation.accept(path + " was written by a client that had lost the lock");
       }
       lost.incrementAndGet();
     }

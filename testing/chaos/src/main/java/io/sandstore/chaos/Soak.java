@@ -38,15 +38,15 @@ import picocli.CommandLine.Option;
 @Command(
     name = "soak",
     description =
-        "Runs three nodes within 512 MiB each under a steady mixed load whose files are always as "
-            + "many, looks at what the nodes hold every few seconds, draws it, and judges whether "
-            + "the last quarter is at the level of the second.",
+        "Run three nodes of 512 MiB each under a steady mixed load with a constant number "
+            + "of files. Sample and plot their resource usage, and fail if it is higher in the "
+            + "last quarter of the run than in the second.",
     mixinStandardHelpOptions = true,
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
-      "0:nothing wrong, all flat",
-      "2:wrong usage",
-      "4:something failed, was wrong, or grew"
+      "0:no errors and no growth",
+      "2:invalid usage",
+      "4:an operation failed, data was wrong, or resource usage grew"
     })
 public final class Soak implements Callable<Integer> {
 
@@ -65,24 +65,26 @@ public final class Soak implements Callable<Integer> {
   private static final double LATENCY_MORE_MS = 1;
   private static final int ERRORS_MAX = 20;
 
-  @Option(names = "--minutes", description = "how long (default: ${DEFAULT-VALUE})")
+  @Option(names = "--minutes", description = "duration in minutes (default: ${DEFAULT-VALUE})")
   double minutes = 100;
 
-  @Option(names = "--rate", description = "operations a second (default: ${DEFAULT-VALUE})")
+  @Option(names = "--rate", description = "operations per second (default: ${DEFAULT-VALUE})")
   int rate = 120;
 
-  @Option(names = "--profile", description = "of the nodes, or its file (default: raft)")
+  @Option(names = "--profile", description = "profile name or file (default: raft)")
   String profile = "raft";
 
-  @Option(names = "--seed", description = "of the choices; real time does not repeat")
+  @Option(names = "--seed", description = "random seed; fixes the choices but not the timing")
   long seed = System.nanoTime();
 
   @Option(
       names = "--out",
-      description = "where samples, plot and verdict go (default: ${DEFAULT-VALUE})")
+      description = "directory for samples, plot and verdict (default: ${DEFAULT-VALUE})")
   Path out = Path.of("target/soak");
 
-  @Option(names = "--disks", description = "where the nodes' data goes (default: ${DEFAULT-VALUE})")
+  @Option(
+      names = "--disks",
+      description = "directory for the nodes' data (default: ${DEFAULT-VALUE})")
   Path disks = Path.of("target/soak-lab");
 
   /** One look at everything. */
@@ -135,15 +137,15 @@ public final class Soak implements Callable<Integer> {
       workers.add(new Worker(cluster, i));
     }
     System.out.printf("seed %d: writing the first files%n", seed);
-    allAttempt("at first", SteadyWorker::prepare);
+    allAttempt("setup", SteadyWorker::prepare);
     List<Thread> threads = workers.stream().map(w -> Thread.ofVirtual().start(w)).toList();
     watch(cluster);
     running = false;
     for (Thread thread : threads) {
       thread.join();
     }
-    System.out.println("reading all files again");
-    allAttempt("in the end", SteadyWorker::verify);
+    System.out.println("verifying all files");
+    allAttempt("final check", SteadyWorker::verify);
     for (Worker worker : workers) {
       worker.store.get().close();
     }
@@ -204,7 +206,7 @@ public final class Soak implements Callable<Integer> {
         }
         long called = due;
         attempt(
-            "at work",
+            "under load",
             () -> {
               SteadyWorker.Kind kind = steady.turn();
               Objects.requireNonNull(recorders.get(kind))
@@ -261,8 +263,7 @@ public final class Soak implements Callable<Integer> {
   private static long pid(LocalCluster cluster, String name) throws IOException {
     return cluster
         .process(name)
-        .orElseThrow(
-            () -> new IOException(name + " has ended; its last words: " + cluster.log(name)))
+        .orElseThrow(() -> new IOException(name + " exited; see " + cluster.log(name)))
         .pid();
   }
 

@@ -246,7 +246,7 @@ final class SteadyWorker {
 
   private void stat(int i) throws IOException {
     if (wholes[i].exists && store().stat(whole(i)).size() != wholes[i].bytes) {
-      throw new WrongContent(whole(i) + " has another size than was written");
+      throw new WrongContent(whole(i) + " has a different size than was written");
     }
   }
 
@@ -258,7 +258,7 @@ final class SteadyWorker {
     // A list that has just started over is empty, and there.
     int found = store().readdir(directory).size();
     if (found < expected || found > expected + LISTS) {
-      throw new WrongContent("%s: %d names instead of %d".formatted(directory, found, expected));
+      throw new WrongContent("%s: %d entries instead of %d".formatted(directory, found, expected));
     }
   }
 

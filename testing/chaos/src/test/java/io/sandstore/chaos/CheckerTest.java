@@ -220,10 +220,11 @@ class CheckerTest {
         .isEmpty();
     assertThat(FeedWatch.judge(made, List.of("ADDED b", "ADDED a", "REMOVED a"), 0))
         .contains("'ADDED a' after");
-    assertThat(FeedWatch.judge(made, List.of("ADDED a", "REMOVED a"), 0)).contains("not told");
+    assertThat(FeedWatch.judge(made, List.of("ADDED a", "REMOVED a"), 0))
+        .contains("did not report");
     assertThat(FeedWatch.judge(made, List.of("ADDED a", "REMOVED a"), 35)).isEmpty();
     assertThat(FeedWatch.judge(made, List.of("ADDED a", "ADDED a"), 0)).contains("twice");
-    assertThat(FeedWatch.judge(made, List.of("ADDED d"), 0)).contains("nobody");
+    assertThat(FeedWatch.judge(made, List.of("ADDED d"), 0)).contains("no client");
   }
 
   @Test
