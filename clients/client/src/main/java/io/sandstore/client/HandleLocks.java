@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;

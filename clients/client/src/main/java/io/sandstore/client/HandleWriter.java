@@ -3,6 +3,7 @@ package io.sandstore.client;
 import static io.sandstore.client.ClientContext.interrupted;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;

@@ -1,5 +1,7 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.SandDirectory;
 import java.io.IOException;
 import java.nio.channels.SeekableByteChannel;
 import java.nio.file.ClosedDirectoryStreamException;
@@ -46,7 +48,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
     this.path = path;
     this.directory = directory;
     this.filter = filter;
-    this.page = SandFileSystemProvider.translated(path, () -> directory.readdir("", PAGE));
+    this.page = NioErrors.translated(path, () -> directory.readdir("", PAGE));
   }
 
   // --- Names ---
@@ -80,7 +82,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
       }
       checkFileSystemOpen();
       String after = entries.getLast().name();
-      page = SandFileSystemProvider.translated(path, () -> directory.readdir(after, PAGE));
+      page = NioErrors.translated(path, () -> directory.readdir(after, PAGE));
       next = 0;
       return true;
     }
@@ -124,7 +126,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
 
   private Place place(Path inside) {
     checkOpen();
-    return new Place(directory, SandFileSystemProvider.cast(inside).toString());
+    return new Place(directory, ProviderOperations.cast(inside).toString());
   }
 
   private SandPath called(Path inside) {
@@ -135,11 +137,10 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
   public SecureDirectoryStream<Path> newDirectoryStream(Path inside, LinkOption... options)
       throws IOException {
     Place place = place(inside);
-    boolean noFollow = !SandFileSystemProvider.follow(options);
+    boolean noFollow = !ProviderOperations.follow(options);
     SandDirectory opened =
-        SandFileSystemProvider.translated(
-            called(inside),
-            () -> path.client().openDirectory(directory.location(place.path()), noFollow));
+        NioErrors.translated(
+            called(inside), () -> path.sand().openDirectory(directory, place.path(), noFollow));
     return new SandDirectoryStream(called(inside), opened, any -> true);
   }
 
@@ -148,13 +149,13 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
       Path inside, Set<? extends OpenOption> options, FileAttribute<?>... attributes)
       throws IOException {
     Place place = place(inside);
-    return SandFileSystemProvider.open(called(inside), () -> place, options, attributes);
+    return ProviderOperations.open(called(inside), () -> place, options, attributes);
   }
 
   @Override
   public void deleteFile(Path inside) throws IOException {
     Place place = place(inside);
-    SandFileSystemProvider.translated(
+    NioErrors.translated(
         called(inside),
         () -> {
           directory.unlink(place.path());
@@ -165,7 +166,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
   @Override
   public void deleteDirectory(Path inside) throws IOException {
     Place place = place(inside);
-    SandFileSystemProvider.translated(
+    NioErrors.translated(
         called(inside),
         () -> {
           directory.rmdir(place.path());
@@ -186,7 +187,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
       throw new FileSystemException(
           source.toString(), target.toString(), "EXDEV: between two clusters");
     }
-    SandFileSystemProvider.translated(
+    NioErrors.translated(
         called(source),
         () -> {
           directory.rename(from.path(), other.directory, to.path(), false);
@@ -196,12 +197,12 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
 
   @Override
   public <V extends FileAttributeView> @Nullable V getFileAttributeView(Class<V> type) {
-    return SandFileSystemProvider.view(path, () -> place(path.empty()), type);
+    return ProviderOperations.view(path, () -> place(path.empty()), type);
   }
 
   @Override
   public <V extends FileAttributeView> @Nullable V getFileAttributeView(
       Path inside, Class<V> type, LinkOption... options) {
-    return SandFileSystemProvider.view(called(inside), () -> place(inside), type, options);
+    return ProviderOperations.view(called(inside), () -> place(inside), type, options);
   }
 }

@@ -1,5 +1,9 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandDirectory;
 import java.io.IOException;
 
 /**

@@ -1,4 +1,4 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

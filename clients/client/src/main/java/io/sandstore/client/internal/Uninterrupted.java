@@ -1,4 +1,4 @@
-package io.sandstore.client;
+package io.sandstore.client.internal;
 
 import io.sandstore.host.Host;
 import java.io.IOException;
@@ -9,16 +9,16 @@ import java.util.concurrent.CompletionException;
  * Runs what must not end half-way because the caller is interrupted, on a thread that nobody knows.
  * The caller waits, however often it is interrupted, and finds its interrupt afterwards.
  */
-final class Uninterrupted {
+public final class Uninterrupted {
 
   private Uninterrupted() {}
 
   /** What may fail. */
-  interface Action<T> {
+  public interface Action<T> {
     T run() throws IOException;
   }
 
-  static <T> T run(Host host, Action<T> action) throws IOException {
+  public static <T> T run(Host host, Action<T> action) throws IOException {
     CompletableFuture<T> done = new CompletableFuture<>();
     host.threads()
         .start(

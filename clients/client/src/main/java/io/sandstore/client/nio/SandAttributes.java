@@ -1,5 +1,8 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.client.FileStat;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.attribute.FileTime;
@@ -122,12 +125,11 @@ record SandAttributes(FileStat stat) implements PosixFileAttributes {
 
     @Override
     public SandAttributes readAttributes() throws IOException {
-      return SandFileSystemProvider.translated(
-          called, () -> new SandAttributes(at.find().stat(follow)));
+      return NioErrors.translated(called, () -> new SandAttributes(at.find().stat(follow)));
     }
 
     private void change(AttributeChange change) throws IOException {
-      SandFileSystemProvider.translated(called, () -> at.find().setattr(change, follow));
+      NioErrors.translated(called, () -> at.find().setattr(change, follow));
     }
 
     ExtendedAttributes xattrs() throws IOException {

@@ -1,5 +1,11 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.ChangeFeed;
+import io.sandstore.client.FileChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.file.ClosedWatchServiceException;
@@ -67,13 +73,14 @@ final class SandWatchService implements WatchService {
       throw new IllegalArgumentException("no events to register for");
     }
     SandstoreClient client = system.client();
-    String path = SandFileSystemProvider.translated(directory, directory::inCluster);
-    FileStat stat = SandFileSystemProvider.translated(directory, () -> client.stat(path));
+    Host host = system.host();
+    String path = NioErrors.translated(directory, directory::inCluster);
+    FileStat stat = NioErrors.translated(directory, () -> client.stat(path));
     if (!stat.isDirectory()) {
       throw new NotDirectoryException(directory.toString());
     }
     // What changes from here on is told.
-    ChangeFeed feed = SandFileSystemProvider.translated(directory, () -> client.watch(path, false));
+    ChangeFeed feed = NioErrors.translated(directory, () -> client.watch(path, false));
     synchronized (keys) {
       checkOpen();
       Key known = keys.get(stat.inode());
@@ -83,11 +90,7 @@ final class SandWatchService implements WatchService {
       }
       Key key = new Key(directory, stat.inode(), Set.copyOf(wanted));
       keys.put(stat.inode(), key);
-      client
-          .context()
-          .host()
-          .threads()
-          .start("watch " + directory, () -> follow(key, feed, client));
+      host.threads().start("watch " + directory, () -> follow(key, feed, host.clock()));
       return key;
     }
   }
@@ -102,7 +105,7 @@ final class SandWatchService implements WatchService {
     }
   }
 
-  private void follow(Key key, ChangeFeed feed, SandstoreClient client) {
+  private void follow(Key key, ChangeFeed feed, Clock clock) {
     try {
       while (!closed && key.isValid()) {
         try {
@@ -117,7 +120,7 @@ final class SandWatchService implements WatchService {
           }
           switch (e.errno()) {
             case ESTALE -> key.overflow();
-            case ETIMEDOUT, EAGAIN -> client.context().clock().sleep(PAUSE); // the feed goes on
+            case ETIMEDOUT, EAGAIN -> clock.sleep(PAUSE); // the feed goes on
             default -> throw e;
           }
         }

@@ -1,5 +1,7 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -313,7 +315,7 @@ final class SandPath implements Path {
   URI toUri(boolean directory) {
     String path = toAbsolutePath().toString();
     return URI.create(
-        SandFileSystemProvider.SCHEME
+        ProviderOperations.SCHEME
             + "://"
             + fileSystem.authority()
             + encode(directory && !path.endsWith("/") ? path + "/" : path));
@@ -334,10 +336,10 @@ final class SandPath implements Path {
 
   @Override
   public Path toRealPath(LinkOption... options) throws IOException {
-    return SandFileSystemProvider.translated(
+    return NioErrors.translated(
         this,
         () ->
-            SandFileSystemProvider.follow(options)
+            ProviderOperations.follow(options)
                 ? new SandPath(fileSystem, true, List.copyOf(real(names)))
                 : withoutDots());
   }

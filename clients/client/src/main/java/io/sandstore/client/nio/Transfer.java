@@ -1,9 +1,15 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -74,7 +80,7 @@ final class Transfer {
   }
 
   private static void copy(SandPath from, SandPath to, Wishes wishes) throws IOException {
-    SandAttributes source = SandFileSystemProvider.attributes(from, wishes.follow);
+    SandAttributes source = ProviderOperations.attributes(from, wishes.follow);
     Optional<SandAttributes> old = existing(to);
     if (old.isPresent()) {
       if (from.equals(to) || sameFile(from, source, to, old.get())) {
@@ -97,7 +103,7 @@ final class Transfer {
 
   static void move(SandPath from, SandPath to, CopyOption[] options) throws IOException {
     Wishes wishes = Wishes.ofMove(options);
-    SandAttributes source = SandFileSystemProvider.attributes(from, false); // before the target
+    SandAttributes source = ProviderOperations.attributes(from, false); // before the target
     checkHasName(from);
     if (wishes.atomic) {
       // Asks something of the other cluster, too: which one it is, is known after an answer.
@@ -124,13 +130,13 @@ final class Transfer {
       checkEmpty(from, from);
     }
     copy(from, to, Wishes.ALL_OF_IT);
-    SandFileSystemProvider.delete(from);
+    ProviderOperations.delete(from);
   }
 
   /** What is at a path itself, not behind a link. */
   private static Optional<SandAttributes> existing(SandPath path) throws IOException {
     try {
-      return Optional.of(SandFileSystemProvider.attributes(path, false));
+      return Optional.of(ProviderOperations.attributes(path, false));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
@@ -153,7 +159,7 @@ final class Transfer {
 
   private static void checkEmpty(SandPath directory, SandPath called) throws IOException {
     String path = directory.inCluster();
-    if (!SandFileSystemProvider.translated(called, () -> directory.client().readdir(path, "", 1))
+    if (!NioErrors.translated(called, () -> directory.client().readdir(path, "", 1))
         .entries()
         .isEmpty()) {
       throw new DirectoryNotEmptyException(called.toString());
@@ -169,7 +175,7 @@ final class Transfer {
   /** A name in the same directory that nobody uses. */
   private static SandPath beside(SandPath path) throws FileSystemException {
     checkHasName(path);
-    long random = path.client().context().host().random().nextLong();
+    long random = path.sand().host().random().nextLong();
     return path.sibling(".sandstore-copy-%016x".formatted(random));
   }
 
@@ -178,10 +184,10 @@ final class Transfer {
       SandPath from, SandAttributes source, SandPath made, SandPath to, Wishes wishes)
       throws IOException {
     SandstoreClient client = made.client();
-    String path = SandFileSystemProvider.translated(to, made::inCluster);
+    String path = NioErrors.translated(to, made::inCluster);
     switch (source.stat().type()) {
       case DIRECTORY ->
-          SandFileSystemProvider.translated(
+          NioErrors.translated(
               to,
               () -> {
                 client.mkdir(path, source.stat().mode());
@@ -189,8 +195,8 @@ final class Transfer {
                 return true;
               });
       case SYMLINK -> {
-        String target = SandFileSystemProvider.target(from);
-        SandFileSystemProvider.translated(
+        String target = ProviderOperations.target(from);
+        NioErrors.translated(
             to,
             () -> {
               client.symlink(target, path);
@@ -212,7 +218,7 @@ final class Transfer {
         copyAttributes(from, source, made, wishes); // writing dated the file
       }
       case FIFO, SOCKET, CHARACTER_DEVICE, BLOCK_DEVICE ->
-          SandFileSystemProvider.translated(
+          NioErrors.translated(
               to,
               () -> {
                 FileStat stat = source.stat();
@@ -226,8 +232,7 @@ final class Transfer {
   private static SandFile open(
       SandPath path, String inCluster, SandPath called, Set<OpenFlag> flags, int mode)
       throws IOException {
-    return SandFileSystemProvider.translated(
-        called, () -> path.client().open(inCluster, flags, mode));
+    return NioErrors.translated(called, () -> path.client().open(inCluster, flags, mode));
   }
 
   /** If it is wished: owner, mode, extended attributes of users, and last the times. */
@@ -279,7 +284,7 @@ final class Transfer {
     } finally {
       if (!placed) {
         Uninterrupted.run(
-            to.client().context().host(),
+            to.sand().host(),
             () -> {
               rename(aside, to, true);
               return true;
@@ -293,7 +298,7 @@ final class Transfer {
     try {
       from.client().rename(from.inCluster(), to.inCluster(), noReplace);
     } catch (PosixException e) {
-      throw SandFileSystemProvider.translate(from.toString(), to.toString(), e);
+      throw NioErrors.translate(from.toString(), to.toString(), e);
     }
   }
 
@@ -301,9 +306,9 @@ final class Transfer {
   private static void discard(SandPath path) {
     try {
       Uninterrupted.run(
-          path.client().context().host(),
+          path.sand().host(),
           () -> {
-            SandFileSystemProvider.delete(path);
+            ProviderOperations.delete(path);
             return true;
           });
     } catch (IOException e) {

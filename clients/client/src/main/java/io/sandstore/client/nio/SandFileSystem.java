@@ -1,5 +1,9 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.SandDirectory;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.ClosedFileSystemException;
@@ -18,19 +22,23 @@ import java.util.concurrent.ConcurrentHashMap;
 /** A cluster as a file system of java.nio.file, with a client of its own. */
 final class SandFileSystem extends FileSystem {
 
-  private final SandFileSystemProvider provider;
+  private final ProviderOperations operations;
   private final String authority;
   private final SandstoreClient client;
   private final ChannelLocks locks = new ChannelLocks();
-  private final ReadPieces pieces;
+  private final ProviderOperations.ClientAccess access;
   private final Set<Closeable> closeWithThis = ConcurrentHashMap.newKeySet();
   private volatile boolean open = true;
 
-  SandFileSystem(SandFileSystemProvider provider, String authority, SandstoreClient client) {
-    this.provider = provider;
+  SandFileSystem(
+      ProviderOperations operations,
+      String authority,
+      SandstoreClient client,
+      ProviderOperations.ClientAccess access) {
+    this.operations = operations;
     this.authority = authority;
     this.client = client;
-    this.pieces = new ReadPieces(client.context());
+    this.access = access;
   }
 
   String authority() {
@@ -51,14 +59,30 @@ final class SandFileSystem extends FileSystem {
    * True if both are of one cluster, as far as its nodes have said so, whatever their addresses.
    */
   boolean sameCluster(SandFileSystem other) {
-    String id = client.context().clusterClient().clusterId();
-    return this == other
-        || (!id.isEmpty() && id.equals(other.client.context().clusterClient().clusterId()));
+    String id = access.clusterId();
+    return this == other || (!id.isEmpty() && id.equals(other.access.clusterId()));
   }
 
-  /** What channels read in small parts, kept for all of them. */
-  ReadPieces pieces() {
-    return pieces;
+  /**
+   * @throws ClosedFileSystemException if this file system was closed
+   */
+  Host host() {
+    client();
+    return access.host();
+  }
+
+  /**
+   * @throws ClosedFileSystemException if this file system was closed
+   */
+  SandDirectory openDirectory(SandDirectory parent, String path, boolean noFollow)
+      throws IOException {
+    client();
+    return access.openDirectory(parent, path, noFollow);
+  }
+
+  /** Serves the file's small reads from a cache that all channels of this file system share. */
+  void cacheSmallReads(SandFile file) {
+    access.cacheSmallReads(file);
   }
 
   ChannelLocks locks() {
@@ -77,7 +101,7 @@ final class SandFileSystem extends FileSystem {
 
   @Override
   public FileSystemProvider provider() {
-    return provider;
+    return operations.provider();
   }
 
   @Override
@@ -88,7 +112,7 @@ final class SandFileSystem extends FileSystem {
       }
       open = false;
     }
-    provider.forget(this);
+    operations.forget(this);
     IOException failure = null;
     for (Closeable inUse : List.copyOf(closeWithThis)) {
       try {

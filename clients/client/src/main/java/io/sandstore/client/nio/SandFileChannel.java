@@ -1,5 +1,6 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.SandFile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -72,7 +73,7 @@ final class SandFileChannel extends FileChannel {
     this.sync = sync;
     file.finishDespiteInterrupts();
     file.waitForLocksAs(PROGRAM);
-    file.useSmallReadCache(fileSystem.pieces());
+    fileSystem.cacheSmallReads(file);
     fileSystem.opened(this);
   }
 

@@ -1,4 +1,4 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -26,7 +26,7 @@ final class SandFileStore extends FileStore {
 
   @Override
   public String type() {
-    return SandFileSystemProvider.SCHEME;
+    return ProviderOperations.SCHEME;
   }
 
   @Override

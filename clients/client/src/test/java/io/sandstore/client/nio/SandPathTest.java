@@ -1,8 +1,9 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.SandFileSystemProvider;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.FileSystem;

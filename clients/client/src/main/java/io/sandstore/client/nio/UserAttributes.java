@@ -1,4 +1,4 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,8 +19,8 @@ record UserAttributes(SandAttributes.View view) implements UserDefinedFileAttrib
     return "user";
   }
 
-  private <T> T translated(SandFileSystemProvider.Action<T> action) throws IOException {
-    return SandFileSystemProvider.translated(view.called(), action);
+  private <T> T translated(NioErrors.Action<T> action) throws IOException {
+    return NioErrors.translated(view.called(), action);
   }
 
   @Override

@@ -1,5 +1,6 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.SandFile;
 import java.io.IOException;
 import java.nio.channels.AsynchronousFileChannel;
 import java.nio.channels.Channel;

@@ -1,5 +1,6 @@
-package io.sandstore.client;
+package io.sandstore.client.nio;
 
+import io.sandstore.client.internal.Uninterrupted;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.AsynchronousFileChannel;

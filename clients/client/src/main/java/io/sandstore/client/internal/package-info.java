@@ -1,0 +1,8 @@
+/**
+ * Classes that are public only so that the client's packages can share them. They are not supported
+ * API and may change in any release.
+ */
+@NullMarked
+package io.sandstore.client.internal;
+
+import org.jspecify.annotations.NullMarked;

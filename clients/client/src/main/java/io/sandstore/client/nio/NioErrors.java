@@ -1,0 +1,52 @@
+package io.sandstore.client.nio;
+
+import io.sandstore.rpc.PosixException;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import org.jspecify.annotations.Nullable;
+
+/** Translates POSIX errors into the exception types of java.nio.file. */
+final class NioErrors {
+
+  private NioErrors() {}
+
+  interface Action<T> {
+    T run() throws IOException;
+  }
+
+  /** Runs an action on a path and translates its {@link PosixException}, if any. */
+  static <T> T translated(SandPath path, Action<T> action) throws IOException {
+    try {
+      return action.run();
+    } catch (PosixException e) {
+      throw translate(path.toString(), e);
+    }
+  }
+
+  static FileSystemException translate(String path, PosixException e) {
+    return translate(path, null, e);
+  }
+
+  /**
+   * @param other the target of a copy or move, or null
+   */
+  static FileSystemException translate(String path, @Nullable String other, PosixException e) {
+    String existing = other == null ? path : other;
+    FileSystemException translated =
+        switch (e.errno()) {
+          case ENOENT -> new NoSuchFileException(path, other, null);
+          case EEXIST -> new FileAlreadyExistsException(existing);
+          case ENOTEMPTY -> new DirectoryNotEmptyException(existing);
+          case ENOTDIR -> new NotDirectoryException(path);
+          case EACCES -> new AccessDeniedException(path, other, null);
+          default -> new FileSystemException(path, other, e.errno() + ": " + e.getMessage());
+        };
+    translated.initCause(e);
+    return translated;
+  }
+}
