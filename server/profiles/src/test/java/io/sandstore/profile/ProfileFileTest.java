@@ -60,7 +60,7 @@ class ProfileFileTest {
   @Test
   void everyShippedProfileIsMadeAndNamedAsItsFile() throws IOException {
     TreeSet<String> files = new TreeSet<>();
-    try (Stream<Path> all = Files.list(Path.of("."))) {
+    try (Stream<Path> all = Files.list(Path.of("../../profiles"))) {
       all.map(file -> file.getFileName().toString())
           .filter(file -> file.endsWith(".conf"))
           .forEach(file -> files.add(file.replace(".conf", "")));
@@ -71,7 +71,7 @@ class ProfileFileTest {
       ConfiguredProfile profile = (ConfiguredProfile) Profile.named(name);
       assertThat(profile.name()).isEqualTo(name);
       assertThat(profile.description()).as(name).isNotEmpty();
-      assertThat(profile).isEqualTo(ProfileFile.read(Path.of(name + ".conf")));
+      assertThat(profile).isEqualTo(ProfileFile.read(Path.of("../../profiles", name + ".conf")));
     }
     assertThat(Profile.all().keySet()).containsAll(files);
   }
