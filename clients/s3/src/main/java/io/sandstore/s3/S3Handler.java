@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
 import org.eclipse.jetty.http.HttpField;
 import org.eclipse.jetty.http.HttpFields;
@@ -58,7 +59,8 @@ final class S3Handler extends Handler.Abstract {
   private final UserStores users;
   private final RandomGenerator random = new SecureRandom();
   private final Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
-  private final Figures figures = new Figures();
+  private final AtomicInteger inFlight = new AtomicInteger();
+  private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
   S3Handler(ObjectStore store, Signatures signatures, Gateway.Options options) {
     this.store = store;
@@ -78,7 +80,7 @@ final class S3Handler extends Handler.Abstract {
     long begin = System.nanoTime();
     Call call = new Call(request, response);
     try {
-      if (figures.underWay.incrementAndGet() > options.requestsMax()) {
+      if (inFlight.incrementAndGet() > options.requestsMax()) {
         throw S3Error.SLOW_DOWN.with(
             "more than %d requests at a time".formatted(options.requestsMax()));
       }
@@ -87,9 +89,9 @@ final class S3Handler extends Handler.Abstract {
     } catch (IOException | RuntimeException e) {
       call.fail(e, callback);
     } finally {
-      figures.underWay.decrementAndGet();
+      inFlight.decrementAndGet();
       long took = System.nanoTime() - begin;
-      figures.count(call.title, response.getStatus(), took);
+      metrics.record(call.title, response.getStatus(), took);
       if (took > SLOW_NANOS) {
         log.info(
             "{} of {} took {} ms: {}",
@@ -107,7 +109,7 @@ final class S3Handler extends Handler.Abstract {
     int status = 200;
     String text;
     switch (path) {
-      case "/-/metrics" -> text = figures.text();
+      case "/-/metrics" -> text = metrics.scrape();
       case "/-/healthz" -> {
         try {
           store.client().stat(store.root());
