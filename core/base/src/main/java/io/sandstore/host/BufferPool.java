@@ -43,7 +43,8 @@ public final class BufferPool {
   /** An empty buffer with its limit at {@code bytes}. Waits until one is free. */
   public Lease take(int bytes) {
     if (bytes > bufferBytes) {
-      throw new IllegalArgumentException(bytes + " bytes asked of " + bufferBytes);
+      throw new IllegalArgumentException(
+          "requested " + bytes + " bytes, but the buffer size is " + bufferBytes);
     }
     permits.acquireUninterruptibly();
     return lend(bytes);

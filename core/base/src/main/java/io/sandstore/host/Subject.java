@@ -57,7 +57,7 @@ public record Subject(String cluster, Role role, String name) {
   public Subject {
     if (!isName(cluster) || !isName(name)) {
       throw new IllegalArgumentException(
-          "'%s' of '%s': names have up to 63 letters, digits, dots and dashes"
+          "invalid name '%s' or cluster '%s': use up to 63 letters, digits, dots and dashes"
               .formatted(name, cluster));
     }
   }

@@ -69,7 +69,8 @@ public sealed interface Caller {
       case Proof.Certified(Subject subject) -> {
         if (!hello.getFrom().isEmpty() && !subject.isNode(hello.getFrom())) {
           throw new PosixException(
-              Errno.EACCES, "the certificate of %s cannot speak as another".formatted(subject));
+              Errno.EACCES,
+              "the certificate of %s does not match the claimed node name".formatted(subject));
         }
         Role role = subject.role() == Role.NODE ? Role.ADMIN : subject.role();
         yield role == Role.GUEST ? guest(hello) : said(hello, role, subject.name());
@@ -80,7 +81,8 @@ public sealed interface Caller {
   private static Caller guest(Hello hello) throws PosixException {
     if (hello.getToken().isEmpty()) {
       throw new PosixException(
-          Errno.EACCES, "a guest needs what 'sandstore token add' prints, in SANDSTORE_TOKEN");
+          Errno.EACCES,
+          "a guest needs a token: set SANDSTORE_TOKEN" + " to the output of 'sandstore token add'");
     }
     return new Guest(hello.getToken(), hello.getOperator());
   }

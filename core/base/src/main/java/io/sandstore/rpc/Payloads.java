@@ -51,7 +51,7 @@ public final class Payloads {
             .map(sums -> sums.match(payload, telemetry))
             .orElseGet(() -> Crc32c.of(payload, telemetry) == frame.header().getPayloadCrc());
     if (!whole) {
-      throw new DamagedException("payload from " + remote + " is damaged");
+      throw new DamagedException("payload from " + remote + " is corrupt");
     }
   }
 }

@@ -601,7 +601,7 @@ public final class RpcClient implements Closeable {
               if (subject.isNode(expected.orElse(subject.name()))) {
                 yield "";
               }
-              yield "the certificate of %s is not that of %s"
+              yield "the certificate of %s does not identify %s"
                   .formatted(subject, expected.map(name -> "node '" + name + "'").orElse("a node"));
             }
           };
@@ -640,7 +640,8 @@ public final class RpcClient implements Closeable {
       }
       greeting = first.header().getHelloReply();
       if (subject.isPresent() && !subject.get().isNode(greeting.getName())) {
-        throw untrusted("the certificate of " + subject.get() + " cannot speak as another");
+        throw untrusted(
+            "the certificate of " + subject.get() + " does not match the claimed node name");
       }
       RpcClient.this.greeting = greeting;
     }

@@ -143,7 +143,7 @@ public final class RpcServer implements Closeable {
     }
     synchronized (admission) {
       boolean full = admission.isFull() && longestSilentClient().isEmpty();
-      return full ? "all connections of clients are taken" : "";
+      return full ? "the limit of client connections is reached" : "";
     }
   }
 
@@ -181,12 +181,12 @@ public final class RpcServer implements Closeable {
     try {
       Duration patience = guest.kind == Kind.STRANGER ? GREETING_LIMIT : IDLE_LIMIT;
       if (guest.isSilentFor(patience) || guest.link.isStuck(FRAME_LIMIT)) {
-        log.debug("link {} is silent and closed", guest.link.remote());
+        log.debug("closing unresponsive connection {}", guest.link.remote());
         host.telemetry().rejected("silent links");
         guest.link.close();
       }
     } catch (RuntimeException | Error e) { // the others are to be looked at all the same
-      log.debug("link {} cannot be closed: {}", guest.link.remote(), e.toString());
+      log.debug("cannot close connection {}: {}", guest.link.remote(), e.toString());
     }
   }
 
@@ -240,7 +240,7 @@ public final class RpcServer implements Closeable {
     } catch (ProtocolException e) { // a person may have mixed something up
       refusals.say(more -> log.info("{}{}", e.getMessage(), more));
     } catch (IOException | RuntimeException | Error e) { // its place is to be given back
-      log.debug("link {} was not greeted: {}", link.remote(), e.toString());
+      log.debug("handshake with {} failed: {}", link.remote(), e.toString());
     }
     // A thread of its own is woken once for a message, a virtual one that waits for a socket twice.
     if (caller.isEmpty()) {
@@ -307,7 +307,7 @@ public final class RpcServer implements Closeable {
         refusals.say(
             more ->
                 log.warn(
-                    "{} refuses this node: {}{}",
+                    "{} rejected this node: {}{}",
                     link.remote(),
                     oneLine(first.header().getFault().getMessage()),
                     more));
@@ -336,7 +336,7 @@ public final class RpcServer implements Closeable {
       refusals.say(
           more ->
               log.info(
-                  "refused {} ({}): {}{}", link.remote(), oneLine(hello.getFrom()), why, more));
+                  "rejected {} ({}): {}{}", link.remote(), oneLine(hello.getFrom()), why, more));
       link.send(Frame.of(Header.newBuilder().setFault(e.fault()).build()));
       return Optional.empty();
     }
@@ -392,7 +392,7 @@ public final class RpcServer implements Closeable {
           });
       takeRequests(guest, share, requests);
     } catch (IOException e) {
-      log.debug("link {} ended: {}", guest.link.remote(), e.toString());
+      log.debug("connection {} closed: {}", guest.link.remote(), e.toString());
     } finally {
       end(guest);
     }
@@ -452,7 +452,7 @@ public final class RpcServer implements Closeable {
         link.close();
       }
     } catch (IOException e) {
-      log.debug("answer to {} not sent: {}", link.remote(), e.toString());
+      log.debug("cannot send the response to {}: {}", link.remote(), e.toString());
     }
   }
 

@@ -44,7 +44,7 @@ public record Token(String name, String secret) {
     try {
       return MessageDigest.getInstance("SHA-256").digest(text().getBytes(StandardCharsets.UTF_8));
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every JDK has it", e);
+      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
     }
   }
 

@@ -89,7 +89,7 @@ class PayloadsTest {
   private void refused(Frame frame) {
     assertThatThrownBy(() -> verify(frame))
         .isInstanceOf(DamagedException.class)
-        .hasMessage("payload from n-1 is damaged");
+        .hasMessage("payload from n-1 is corrupt");
   }
 
   @Test

@@ -179,10 +179,10 @@ class TlsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "ANN, node-2, certificate of admin 'ann' of cluster 'sand' cannot speak as another",
-    "NODE_2, node-3, certificate of node 'node-2' of cluster 'sand' cannot speak as another",
-    "ENDED, ended, certificate of node 'ended' of cluster 'sand' ended at",
-    "EARLY, early, certificate of node 'early' of cluster 'sand' is valid from",
+    "ANN, node-2, certificate of admin 'ann' of cluster 'sand' does not match the claimed node name",
+    "NODE_2, node-3, certificate of node 'node-2' of cluster 'sand' does not match the claimed node name",
+    "ENDED, ended, certificate of node 'ended' of cluster 'sand' expired at",
+    "EARLY, early, certificate of node 'early' of cluster 'sand' is not valid before",
   })
   void whoIsNotWhomItSaysIsToldSo(TestCertificates who, String says, String line) throws Exception {
     serve(machine(TestCertificates.NODE_1), "node-1");
@@ -195,11 +195,11 @@ class TlsTest {
   /** The one who dials sees it first, and says it before anything else. */
   @ParameterizedTest
   @CsvSource({
-    "STRANGER, node-1, is not signed by an authority that node 'node-2' of cluster 'sand' trusts",
-    "FOREIGN, node-1, certificate of node 'node-1' of cluster 'stone' is refused by node 'node-2'",
-    "ENDED, ended, ended at",
-    "ANN, ann, certificate of admin 'ann' of cluster 'sand' is not that of node 'node-1'",
-    "NODE_2, node-2, certificate of node 'node-2' of cluster 'sand' is not that of node 'node-1'",
+    "STRANGER, node-1, is not signed by an unexpired CA that node 'node-2' of cluster 'sand' trusts",
+    "FOREIGN, node-1, certificate of node 'node-1' of cluster 'stone' was rejected by node 'node-2'",
+    "ENDED, ended, expired at",
+    "ANN, ann, certificate of admin 'ann' of cluster 'sand' does not identify node 'node-1'",
+    "NODE_2, node-2, certificate of node 'node-2' of cluster 'sand' does not identify node 'node-1'",
   })
   void whoIsDialledShowsThatItIsTheNode(TestCertificates who, String name, String line)
       throws Exception {
@@ -221,7 +221,7 @@ class TlsTest {
     serve(machine(TestCertificates.NODE_2), "node-1");
     assertThatThrownBy(() -> ping(machine(TestCertificates.ANN), CLIENT))
         .isInstanceOf(UntrustedException.class)
-        .hasMessageContaining("cannot speak as another");
+        .hasMessageContaining("does not match the claimed node name");
   }
 
   @Test
@@ -229,7 +229,7 @@ class TlsTest {
     serve(machine(TestCertificates.NODE_1), "node-1");
     assertThatThrownBy(() -> ping(machine(Optional.empty()), CLIENT))
         .isInstanceOf(UntrustedException.class)
-        .hasMessageContaining("this port speaks TLS alone: set SANDSTORE_CERTS to a directory");
+        .hasMessageContaining("this port requires TLS: set SANDSTORE_CERTS to a directory");
     assertThat(callers).isEmpty();
   }
 
@@ -238,7 +238,8 @@ class TlsTest {
     serve(machine(Optional.empty()), "node-1");
     assertThatThrownBy(() -> ping(machine(TestCertificates.ANN), CLIENT))
         .isInstanceOf(UntrustedException.class)
-        .hasMessageContaining("speaks without TLS: give its node certificates, or this side none");
+        .hasMessageContaining(
+            "does not use TLS: configure certificates on that node, or remove them here");
     assertThat(callers).isEmpty();
   }
 

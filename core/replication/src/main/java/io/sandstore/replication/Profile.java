@@ -78,7 +78,7 @@ public interface Profile {
           MessageDigest.getInstance("SHA-256").digest(form().getBytes(StandardCharsets.UTF_8));
       return name() + "@" + HexFormat.of().formatHex(digest, 0, 4);
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every JDK has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
     }
   }
 
@@ -112,7 +112,7 @@ public interface Profile {
   default Succession begin(
       Views views, String cluster, Configuration founders, Succession.Ended ended)
       throws IOException, InterruptedException {
-    throw new IOException("profile " + name() + " has no records to begin");
+    throw new IOException("profile " + name() + " has no etcd records to initialize");
   }
 
   /**
@@ -251,7 +251,8 @@ public interface Profile {
         return profile;
       }
     }
-    throw new IllegalArgumentException("no profile '%s'; there are %s".formatted(name, names()));
+    throw new IllegalArgumentException(
+        "unknown profile '%s'; available profiles: %s".formatted(name, names()));
   }
 
   /**
@@ -294,6 +295,9 @@ public interface Profile {
   private static ProfileSource source() {
     return ServiceLoader.load(ProfileSource.class)
         .findFirst()
-        .orElseThrow(() -> new IllegalArgumentException("nothing here reads profiles' files"));
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "cannot read profile files: sandstore-profiles is not on the class path"));
   }
 }

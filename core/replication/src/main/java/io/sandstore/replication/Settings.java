@@ -104,7 +104,7 @@ public record Settings(Map<String, Long> values) {
   private long value(String name) {
     Long value = values.get(name);
     if (value == null) {
-      throw new IllegalStateException(name + " is none of this profile's keys");
+      throw new IllegalStateException(name + " is not a setting of this profile");
     }
     return value;
   }

@@ -51,7 +51,7 @@ public interface Views {
   /** Of nodes that have nothing to agree by. */
   static Views none() {
     return new Views() {
-      private static final String LACKS = "records need an etcd: set SANDSTORE_ETCD";
+      private static final String LACKS = "etcd is not configured: set SANDSTORE_ETCD";
 
       @Override
       public View read(String name) throws IOException {

@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.Failures;
 import io.sandstore.host.LogLimit;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -65,8 +66,8 @@ final class AcceptLoop implements Runnable {
         return;
       } catch (IOException | RuntimeException | Error e) { // of memory, say, or of a class
         failedAt = nanos.getAsLong();
-        failure = "no connections can be taken: " + e.getMessage();
-        lines.say(more -> log.warn("accept failed: {}{}", e.toString(), more));
+        failure = "cannot accept connections: " + e.getMessage();
+        lines.say(more -> log.warn("accept failed: {}{}", Failures.describe(e), more));
         try {
           sleeper.sleep(pause);
         } catch (InterruptedException interrupted) {

@@ -81,7 +81,7 @@ public final class Authority {
   public Authority naming(List<String> names) {
     for (String name : names) {
       if (!name.matches("[A-Za-z0-9][A-Za-z0-9.-]*")) {
-        throw new IllegalArgumentException("'" + name + "' is no name of a host");
+        throw new IllegalArgumentException("'" + name + "' is not a valid host name");
       }
     }
     return new Authority(home, names);
@@ -96,7 +96,9 @@ public final class Authority {
   public static Authority in(Path home) throws IOException {
     if (!isIn(home)) {
       throw new NoSuchFileException(
-          home.resolve(FILE).toString(), null, "is missing; 'sandstore certs create' makes it");
+          home.resolve(FILE).toString(),
+          null,
+          "is missing; create it with 'sandstore certs create'");
     }
     return new Authority(home);
   }
@@ -113,7 +115,7 @@ public final class Authority {
     new Subject(name, Subject.Role.ADMIN, "any"); // refuses what no certificate could say
     createPrivately(home);
     if (isIn(home)) {
-      throw new IOException(home.resolve(FILE) + " is there already");
+      throw new IOException("cannot create the CA: " + home.resolve(FILE) + " already exists");
     }
     Authority authority = new Authority(home);
     authority.addAuthority(name);
@@ -131,7 +133,7 @@ public final class Authority {
   public String cluster() throws IOException {
     Matcher name = CLUSTER.matcher(authorities().getFirst().getSubjectX500Principal().getName());
     if (!name.find()) {
-      throw new IOException(home.resolve(FILE) + " is not of a cluster");
+      throw new IOException(home.resolve(FILE) + " is not the CA of a Sand Store cluster");
     }
     return name.group(1);
   }
@@ -229,7 +231,7 @@ public final class Authority {
       write(own.resolve(Certificates.KEY), pem("PRIVATE KEY", key.getEncoded()));
       write(own.resolve(Certificates.CERTIFICATE), pem(List.of(made.getCertificate("0"))));
     } catch (GeneralSecurityException e) {
-      throw new IOException("no certificate for " + subject + ": " + e.getMessage(), e);
+      throw new IOException("cannot issue a certificate for " + subject + ": " + e.getMessage(), e);
     } finally {
       Files.deleteIfExists(store);
       Files.delete(work);
@@ -301,7 +303,7 @@ public final class Authority {
               .verify(newest.getPublicKey());
         } catch (GeneralSecurityException e) {
           throw new IllegalArgumentException(
-              "%s has a certificate of an old authority: 'sandstore certs rotate' first"
+              "%s has a certificate from an old CA: run 'sandstore certs rotate' first"
                   .formatted(member),
               e);
         }
@@ -334,7 +336,7 @@ public final class Authority {
     for (String name : names) {
       Path member = home.resolve(name);
       if (!members().contains(member)) {
-        throw new NoSuchFileException(member.toString(), null, "nobody there has a certificate");
+        throw new NoSuchFileException(member.toString(), null, "contains no certificate");
       }
       lasting(member).forEach(each -> numbers.add(each.getSerialNumber()));
     }
@@ -391,7 +393,8 @@ public final class Authority {
     X509Certificate certificate =
         Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst();
     return Certificates.named(certificate)
-        .orElseThrow(() -> new IOException(member + " has a certificate that names nobody"));
+        .orElseThrow(
+            () -> new IOException("the certificate in " + member + " has no Sand Store identity"));
   }
 
   @SafeVarargs

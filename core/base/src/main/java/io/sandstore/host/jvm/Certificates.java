@@ -47,7 +47,8 @@ public final class Certificates {
 
   /** What is said of a node without any. */
   public static final String NONE =
-      "INSECURE: no certificates; whoever reaches the port may do everything (docs/security.md)";
+      "INSECURE: no certificates; anyone who can reach the port"
+          + " has full access (run 'sandstore certs create')";
 
   public static final String AUTHORITIES = "ca.pem";
   public static final String CERTIFICATE = "cert.pem";
@@ -88,7 +89,7 @@ public final class Certificates {
       List<X509Certificate> lasting =
           authorities.stream().filter(ca -> now.isBefore(ca.getNotAfter().toInstant())).toList();
       if (lasting.isEmpty()) {
-        throw new CertificateException("all authorities have ended");
+        throw new CertificateException("all CA certificates have expired");
       }
       try {
         KeyStore believed = KeyStore.getInstance("PKCS12");
@@ -108,19 +109,20 @@ public final class Certificates {
     Proof judge(X509Certificate[] chain, boolean client) {
       X509Certificate certificate = chain[0];
       Optional<Subject> named = named(certificate);
-      String whose = "the certificate of " + named.map(Subject::toString).orElse("nobody here");
+      String whose =
+          "the certificate of " + named.map(Subject::toString).orElse("an unknown identity");
       Instant now = clock.instant();
       if (isRevoked(certificate)) {
         return new Proof.Refused(whose + " was revoked");
       }
       if (now.isAfter(certificate.getNotAfter().toInstant())) {
         return new Proof.Refused(
-            "%s ended at %s: make a new one (sandstore certs rotate)"
+            "%s expired at %s: issue a new one (sandstore certs rotate)"
                 .formatted(whose, certificate.getNotAfter().toInstant()));
       }
       if (now.isBefore(certificate.getNotBefore().toInstant())) {
         return new Proof.Refused(
-            "%s is valid from %s on, and here it is %s: look at the clocks"
+            "%s is not valid before %s, and the local time is %s: check the clocks"
                 .formatted(whose, certificate.getNotBefore().toInstant(), now));
       }
       try {
@@ -131,17 +133,19 @@ public final class Certificates {
           trust.checkServerTrusted(chain, "UNKNOWN");
         }
       } catch (CertificateException e) {
-        log.debug("{} is refused", whose, e);
+        log.debug("{} was rejected", whose, e);
         return new Proof.Refused(
-            "%s is not signed by an authority that %s trusts and that lasts: both need %s of one cluster"
+            ("%s is not signed by an unexpired CA that %s trusts:"
+                    + " both sides need the %s of the same cluster")
                 .formatted(whose, subject, AUTHORITIES));
       }
       if (named.isEmpty()) {
         return new Proof.Refused(
-            "a certificate must have one URI like " + subject.uri() + " among its names");
+            "a certificate must have one subject alternative name that is a URI like "
+                + subject.uri());
       }
       if (!named.get().cluster().equals(subject.cluster())) {
-        return new Proof.Refused("%s is refused by %s".formatted(whose, subject));
+        return new Proof.Refused("%s was rejected by %s".formatted(whose, subject));
       }
       return new Proof.Certified(named.get());
     }
@@ -240,7 +244,7 @@ public final class Certificates {
     Instant soon = clock.instant().plus(WARN_BEFORE);
     if (soon.isAfter(now.signer)) {
       return Optional.of(
-          "the authority of %s ends at %s: replace it (sandstore certs rotate --help)"
+          "the CA of %s expires at %s: replace it (sandstore certs rotate --help)"
               .formatted(now.subject, now.signer));
     }
     Instant until = now.own.getNotAfter().toInstant();
@@ -249,7 +253,7 @@ public final class Certificates {
     Duration before = third.compareTo(WARN_BEFORE) < 0 ? third : WARN_BEFORE;
     return clock.instant().plus(before).isAfter(until)
         ? Optional.of(
-            "the certificate of %s ends at %s: make a new one (sandstore certs rotate)"
+            "the certificate of %s expires at %s: issue a new one (sandstore certs rotate)"
                 .formatted(now.subject, until))
         : Optional.empty();
   }
@@ -276,16 +280,20 @@ public final class Certificates {
     try {
       Loaded anew = load(directory);
       if (!anew.subject.equals(loaded.subject)) {
-        throw new IOException("it is of %s now, not of %s".formatted(anew.subject, loaded.subject));
+        throw new IOException(
+            "the certificate is for %s, expected %s".formatted(anew.subject, loaded.subject));
       }
       loaded = anew;
-      log.info("new certificates in {}, until {}", directory, anew.own.getNotAfter().toInstant());
+      log.info(
+          "loaded new certificates from {}, valid until {}",
+          directory,
+          anew.own.getNotAfter().toInstant());
     } catch (IOException e) {
       if (!found.equals(doubtful)) {
         doubtful = found; // perhaps one file of two is new: looked at again
         return loaded;
       }
-      log.warn("what is new in {} is not used: {}", directory, e.getMessage());
+      log.warn("ignoring the changed certificates in {}: {}", directory, e.getMessage());
     }
     state = found;
     return loaded;
@@ -317,8 +325,8 @@ public final class Certificates {
                 () ->
                     new IOException(
                         file
-                            + " names nobody: it needs one URI like sandstore://CLUSTER/node/NAME"
-                            + " or sandstore://CLUSTER/user/NAME"));
+                            + " has no Sand Store identity: it needs one URI like"
+                            + " sandstore://CLUSTER/node/NAME or sandstore://CLUSTER/user/NAME"));
     return new Loaded(
         subject,
         chain.getFirst(),
@@ -337,7 +345,7 @@ public final class Certificates {
     List<X509Certificate> chain = read(file);
     Optional<String> fault = Tls.fault(chain);
     if (fault.isPresent()) {
-      throw new IOException(file + " cannot be shown to others: " + fault.get());
+      throw new IOException(file + " cannot be used for TLS: " + fault.get());
     }
     return chain;
   }
@@ -359,12 +367,12 @@ public final class Certificates {
   private static byte[] bytes(Path file) throws IOException {
     try {
       if (Files.size(file) > FILE_BYTES_MAX) {
-        throw new IOException(file + " is too long for what it should be");
+        throw new IOException(file + " is too large for a certificate, key or revocation list");
       }
       return Files.readAllBytes(file);
     } catch (NoSuchFileException e) {
       throw new IOException(
-          file + " is missing; 'sandstore certs create' makes what a cluster needs", e);
+          file + " is missing; create the cluster's certificates with 'sandstore certs create'", e);
     }
   }
 
@@ -378,11 +386,11 @@ public final class Certificates {
               .map(X509Certificate.class::cast)
               .toList();
       if (all.isEmpty()) {
-        throw new IOException(file + " has no certificate in it");
+        throw new IOException(file + " contains no certificate");
       }
       return all;
     } catch (CertificateException e) {
-      throw new IOException(file + " is no certificate in PEM: " + e.getMessage(), e);
+      throw new IOException(file + " is not a PEM certificate: " + e.getMessage(), e);
     }
   }
 
@@ -398,7 +406,7 @@ public final class Certificates {
           .map(X509CRL.class::cast)
           .toList();
     } catch (GeneralSecurityException e) {
-      throw new IOException(file + " is no list of revoked certificates: " + e.getMessage(), e);
+      throw new IOException(file + " is not a certificate revocation list: " + e.getMessage(), e);
     }
   }
 
@@ -407,15 +415,15 @@ public final class Certificates {
     if (!pem.find()) {
       throw new IOException(
           file
-              + " has no 'BEGIN PRIVATE KEY' (PKCS #8, without a password) in it;"
-              + " 'openssl pkcs8 -topk8 -nocrypt' makes one of other forms");
+              + " contains no 'BEGIN PRIVATE KEY' (unencrypted PKCS #8);"
+              + " convert the key with 'openssl pkcs8 -topk8 -nocrypt'");
     }
     try {
       byte[] key = Base64.getMimeDecoder().decode(pem.group(1));
       return new Tls(chain, key, library);
     } catch (GeneralSecurityException | IllegalArgumentException e) {
       throw new IOException(
-          file + " is not the key of the certificate beside it: " + e.getMessage(), e);
+          file + " does not match the certificate in the same directory: " + e.getMessage(), e);
     }
   }
 

@@ -44,7 +44,8 @@ final class Fallocate {
     MethodHandle allocate = FALLOCATE.get();
     int error = Native.open(file, Native.O_RDWR, d -> (int) allocate.invokeExact(d, 0L, bytes));
     if (error == ENOSPC || error == EDQUOT) {
-      throw new NoRoomException("no room for %d bytes of %s".formatted(bytes, file.getFileName()));
+      throw new NoRoomException(
+          "no space left to allocate %d bytes for %s".formatted(bytes, file.getFileName()));
     }
     return error == 0;
   }

@@ -2,6 +2,7 @@ package io.sandstore.host.jvm;
 
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
+import io.sandstore.host.Failures;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -91,7 +92,10 @@ public final class FileDisk implements Disk {
         return Optional.of(FileChannel.open(file, StandardOpenOption.WRITE, DIRECT.get()));
       }
     } catch (FileSystemException | UnsupportedOperationException e) {
-      log.info("{}: writes go through the system's cache: {}", path, e.toString());
+      log.info(
+          "{}: direct I/O is unavailable, so writes use the page cache: {}",
+          path,
+          Failures.describe(e));
     }
     return Optional.empty();
   }

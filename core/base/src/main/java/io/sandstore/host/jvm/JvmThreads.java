@@ -33,8 +33,6 @@ public final class JvmThreads implements Threads {
 
   private static void report(Thread thread, Throwable failure) {
     failures.say(
-        more ->
-            log.error(
-                "thread {} ended by an unexpected failure{}", thread.getName(), more, failure));
+        more -> log.error("thread {} failed unexpectedly{}", thread.getName(), more, failure));
   }
 }

@@ -57,7 +57,7 @@ final class Native {
     } catch (IOException | RuntimeException | Error e) {
       throw e;
     } catch (Throwable e) {
-      throw new IOException("a call of the system's failed on " + path, e);
+      throw new IOException("a system call failed on " + path, e);
     }
   }
 }

@@ -305,16 +305,18 @@ final class TcpLink implements Link {
     if (TlsChannel.isTls(magic) && secured.isEmpty()) {
       throw new ProtocolException(
           remote
-              + " speaks TLS, and this side has no certificates: set "
+              + " uses TLS, but this side has no certificates: set "
               + Certificates.VARIABLE
-              + " here, or nothing there");
+              + " here, or unset it there");
     }
     if (!Arrays.equals(magic, MAGIC)) {
-      throw new ProtocolException(remote + " does not speak Sand Store's protocol");
+      throw new ProtocolException(
+          remote + " does not use the Sand Store protocol: check the address and port");
     }
     if (version != WIRE_VERSION) {
       throw new ProtocolException(
-          "%s speaks version %d of Sand Store's protocol, this side %d: use the same release"
+          ("%s uses Sand Store protocol version %d, but"
+                  + " this side uses %d: use the same release")
               .formatted(remote, version, WIRE_VERSION));
     }
     prefaceRead = true;
@@ -388,7 +390,7 @@ final class TcpLink implements Link {
     while (target.hasRemaining()) {
       int count = channel.read(target);
       if (count < 0) {
-        throw new EOFException(remote + " closed in the middle of a frame");
+        throw new EOFException(remote + " closed the connection in the middle of a frame");
       }
       received(count);
     }

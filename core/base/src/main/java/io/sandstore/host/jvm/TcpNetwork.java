@@ -2,6 +2,7 @@ package io.sandstore.host.jvm;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Link;
 import io.sandstore.host.LogLimit;
@@ -138,7 +139,8 @@ public final class TcpNetwork implements Network {
           own.warning().ifPresent(line -> warnings.say(more -> log.warn("{}", line)));
           endRevoked(own.current());
         } catch (RuntimeException | Error e) { // of memory, say: nobody else would look
-          failures.say(more -> log.warn("links cannot be looked at now: {}{}", e, more));
+          failures.say(
+              more -> log.warn("cannot check open connections: {}{}", Failures.describe(e), more));
         }
         Thread.sleep(LOOK_EVERY);
       }
@@ -150,7 +152,7 @@ public final class TcpNetwork implements Network {
   private void endRevoked(Certificates.Loaded now) {
     for (TcpLink link : secured) {
       if (link.isRevoked(now)) {
-        log.info("the certificate of {} was revoked: its link ends", link.remote());
+        log.info("the certificate of {} was revoked: closing its connection", link.remote());
         link.close();
       }
     }
@@ -201,7 +203,7 @@ public final class TcpNetwork implements Network {
     } catch (UnknownHostException e) {
       throw new UnknownHostException("no such host: " + address);
     } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
-      throw new IOException("not an address (host:port): '" + address + "'", e);
+      throw new IOException("invalid address '" + address + "': expected host:port", e);
     }
   }
 
@@ -219,7 +221,9 @@ public final class TcpNetwork implements Network {
 
     private void take(SocketChannel channel) throws IOException {
       if (!connections.tryAcquire()) {
-        refusals.say(more -> log.warn("refusing a connection: {} are open{}", capacity, more));
+        refusals.say(
+            more ->
+                log.warn("rejecting a connection: the limit of {} is reached{}", capacity, more));
         telemetry.rejected("connections");
         channel.close();
         return;
@@ -244,7 +248,7 @@ public final class TcpNetwork implements Network {
       } catch (IOException | RuntimeException e) {
         connections.release();
         channel.close();
-        log.debug("a connection ended before it began: {}", e.toString());
+        log.debug("a connection closed during setup: {}", e.toString());
         return;
       } catch (OutOfMemoryError e) {
         connections.release();
@@ -261,7 +265,9 @@ public final class TcpNetwork implements Network {
 
     @Override
     public String trouble() {
-      return connections.availablePermits() == 0 ? "all connections are taken" : loop.trouble();
+      return connections.availablePermits() == 0
+          ? "the connection limit is reached"
+          : loop.trouble();
     }
 
     @Override

@@ -94,7 +94,7 @@ final class Tls {
     PublicKey key = chain.getFirst().getPublicKey();
     if (!key.getAlgorithm().equals("RSA")
         && !(key instanceof ECPublicKey ec && ec.getParams().getOrder().bitLength() <= 384)) {
-      return Optional.of("its key must be of ECDSA with P-256 or P-384, or of RSA");
+      return Optional.of("its key must be ECDSA P-256, ECDSA P-384 or RSA");
     }
     int bytes = 0;
     try {
@@ -106,7 +106,7 @@ final class Tls {
     }
     return bytes > CHAIN_BYTES_MAX
         ? Optional.of(
-            "its certificates have %d bytes, %d at most".formatted(bytes, CHAIN_BYTES_MAX))
+            "its certificate chain has %d bytes; the limit is %d".formatted(bytes, CHAIN_BYTES_MAX))
         : Optional.empty();
   }
 
@@ -115,8 +115,8 @@ final class Tls {
       return Optional.of(Conscrypt.newProvider());
     } catch (LinkageError e) {
       log.warn(
-          "TLS is the JDK's, which is slow at first: BoringSSL cannot be loaded ({}); it needs 4 MB"
-              + " in java.io.tmpdir, and that not mounted noexec",
+          "cannot load BoringSSL ({}); using the JDK's TLS, which is slower at startup."
+              + " BoringSSL needs 4 MB in java.io.tmpdir, mounted without noexec",
           e.getMessage());
       return Optional.empty();
     }
@@ -140,7 +140,7 @@ final class Tls {
     signature.initVerify(certificate.getPublicKey());
     signature.update(certificate.getEncoded());
     if (!signature.verify(signed)) {
-      throw new GeneralSecurityException("what it signs does not count");
+      throw new GeneralSecurityException("its test signature does not verify");
     }
     return key;
   }
@@ -173,7 +173,7 @@ final class Tls {
       engine.wrap(ByteBuffer.allocate(0), ByteBuffer.allocate(PASSING_BYTES));
       engine.closeInbound();
     } catch (SSLException | OutOfMemoryError e) {
-      log.debug("an engine is left to the collector", e);
+      log.debug("cannot release a TLS engine; leaving it to the garbage collector", e);
     }
   }
 
@@ -269,25 +269,25 @@ final class Tls {
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String kind, Socket socket)
         throws CertificateException {
-      throw new CertificateException("there are no sockets here");
+      throw new CertificateException("only SSLEngine connections are supported");
     }
 
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String kind, Socket socket)
         throws CertificateException {
-      throw new CertificateException("there are no sockets here");
+      throw new CertificateException("only SSLEngine connections are supported");
     }
 
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String kind)
         throws CertificateException {
-      throw new CertificateException("there are no sockets here");
+      throw new CertificateException("only SSLEngine connections are supported");
     }
 
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String kind)
         throws CertificateException {
-      throw new CertificateException("there are no sockets here");
+      throw new CertificateException("only SSLEngine connections are supported");
     }
 
     @Override

@@ -119,10 +119,11 @@ final class TlsChannel implements ByteChannel {
       shown =
           new Proof.Refused(
               client
-                  ? remote + " speaks without TLS: give its node certificates, or this side none"
-                  : "this port speaks TLS alone: set "
+                  ? remote
+                      + " does not use TLS: configure certificates on that node, or remove them here"
+                  : "this port requires TLS: set "
                       + Certificates.VARIABLE
-                      + " to a directory with ca.pem, cert.pem and key.pem of its cluster");
+                      + " to a directory with the cluster's ca.pem, cert.pem and key.pem");
     } else {
       try {
         for (answer(); !shaken; answer()) {
@@ -136,7 +137,7 @@ final class TlsChannel implements ByteChannel {
       } catch (SSLException e) {
         sayWhy();
         ProtocolException failure =
-            new ProtocolException("no TLS with " + remote + ": " + e.getMessage());
+            new ProtocolException("TLS handshake with " + remote + " failed: " + e.getMessage());
         failure.initCause(e);
         throw failure;
       }
@@ -204,7 +205,8 @@ final class TlsChannel implements ByteChannel {
     in.position(in.position() + allowed.position());
     handshakeLeft -= allowed.position();
     if (cut && !went) {
-      throw new SSLException("a handshake of more than " + Tls.HANDSHAKE_BYTES_MAX + " bytes");
+      throw new SSLException(
+          "the TLS handshake exceeds the limit of " + Tls.HANDSHAKE_BYTES_MAX + " bytes");
     }
     return went;
   }
@@ -278,7 +280,7 @@ final class TlsChannel implements ByteChannel {
   }
 
   private IOException overTheLimit() {
-    return new IOException(remote + " sent a record over the limit");
+    return new IOException(remote + " sent a TLS record over the limit");
   }
 
   private void send(ByteBuffer records) throws IOException {
@@ -385,7 +387,7 @@ final class TlsChannel implements ByteChannel {
     }
     boolean empty = result.bytesConsumed() > 0 && result.bytesProduced() == 0;
     if (proof != null && empty && emptyRecords.incrementAndGet() > EMPTY_RECORDS_MAX) {
-      throw new IOException(remote + " sends records with nothing in them");
+      throw new IOException(remote + " sent too many empty TLS records");
     }
     if (result.getStatus() == Status.BUFFER_OVERFLOW) {
       throw overTheLimit();

@@ -105,8 +105,8 @@ class AcceptLoopTest {
     assertThat(troubles)
         .containsExactly(
             "",
-            "no connections can be taken: Too many open files",
-            "no connections can be taken: Too many open files",
+            "cannot accept connections: Too many open files",
+            "cannot accept connections: Too many open files",
             "");
     // When it can be accepted again but nobody comes, nobody must wait for ever.
     attempts = 0;

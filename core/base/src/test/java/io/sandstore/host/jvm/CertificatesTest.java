@@ -95,18 +95,18 @@ class CertificatesTest {
         .hasMessageContaining("cert.pem is missing");
     Path own = files("own", TestCertificates.ANN);
     replace(own, "key.pem", TestCertificates.NODE_1);
-    assertThatThrownBy(() -> in(own)).hasMessageContaining("not the key of the certificate");
+    assertThatThrownBy(() -> in(own)).hasMessageContaining("does not match the certificate");
     Files.writeString(own.resolve("key.pem"), "-----BEGIN EC PRIVATE KEY-----\n");
     assertThatThrownBy(() -> in(own)).hasMessageContaining("openssl pkcs8");
     Files.writeString(own.resolve("cert.pem"), "nothing");
     assertThatThrownBy(() -> in(own)).hasMessageContaining("cert.pem");
     files("own", TestCertificates.NOBODY);
-    assertThatThrownBy(() -> in(own)).hasMessageContaining("names nobody");
+    assertThatThrownBy(() -> in(own)).hasMessageContaining("has no Sand Store identity");
     files("own", TestCertificates.EDWARDS);
-    assertThatThrownBy(() -> in(own)).hasMessageContaining("P-256 or P-384, or of RSA");
+    assertThatThrownBy(() -> in(own)).hasMessageContaining("ECDSA P-256, ECDSA P-384 or RSA");
     Path chain = files("own", TestCertificates.ANN).resolve("cert.pem");
     Files.writeString(chain, Files.readString(chain).repeat(20));
-    assertThatThrownBy(() -> in(own)).hasMessageContaining("5120 at most");
+    assertThatThrownBy(() -> in(own)).hasMessageContaining("the limit is 5120");
   }
 
   /** It makes keys of RSA unless it is told otherwise. */
@@ -137,7 +137,7 @@ class CertificatesTest {
     assertThat(proof)
         .isInstanceOfSatisfying(
             Proof.Refused.class,
-            refused -> assertThat(refused.why()).contains("one URI like sandstore://sand/node/"));
+            refused -> assertThat(refused.why()).contains("a URI like sandstore://sand/node/"));
   }
 
   private static final Header PING = Header.newBuilder().setPing(Ping.getDefaultInstance()).build();
@@ -150,7 +150,7 @@ class CertificatesTest {
         .hasValueSatisfying(
             line ->
                 assertThat(line)
-                    .contains("node 'node-1' of cluster 'sand' ends at 2125-01-01T00:00:00Z"));
+                    .contains("node 'node-1' of cluster 'sand' expires at 2125-01-01T00:00:00Z"));
   }
 
   /** One connection: both ends must take each other. */
@@ -259,7 +259,7 @@ class CertificatesTest {
     authority.addAuthority();
     assertThat(Certificates.read(node.resolve("ca.pem"))).hasSize(2);
     assertThat(in(node).fault()).isEmpty();
-    assertThatThrownBy(authority::dropOldAuthorities).hasMessageContaining("old authority");
+    assertThatThrownBy(authority::dropOldAuthorities).hasMessageContaining("old CA");
     authority.renew();
     authority.dropOldAuthorities();
     assertThat(Certificates.read(node.resolve("ca.pem"))).hasSize(1);
@@ -278,8 +278,8 @@ class CertificatesTest {
     Certificates before = at(end.minusSeconds(1), node);
     assertThat(before.fault()).isEmpty();
     assertThat(before.warning())
-        .hasValueSatisfying(line -> assertThat(line).startsWith("the authority of node 'node-1'"));
+        .hasValueSatisfying(line -> assertThat(line).startsWith("the CA of node 'node-1'"));
     assertThat(at(end.plusSeconds(1), node).fault())
-        .hasValueSatisfying(line -> assertThat(line).contains("not signed by an authority"));
+        .hasValueSatisfying(line -> assertThat(line).contains("not signed by an unexpired CA"));
   }
 }

@@ -173,7 +173,7 @@ class TlsChannelTest {
     String key = Files.readString(own.resolve("key.pem")).replaceAll("-----.*-----", "");
     byte[] pkcs8 = Base64.getMimeDecoder().decode(key);
     shakeHands(new Tls(Collections.nCopies(many, one), pkcs8, Optional.empty()).engine(true));
-    assertThatThrownBy(proof::get).hasMessageContaining("a handshake of more than");
+    assertThatThrownBy(proof::get).hasMessageContaining("handshake exceeds the limit");
   }
 
   @ParameterizedTest
@@ -206,7 +206,7 @@ class TlsChannelTest {
       }
     }
     client.shutdownOutput();
-    assertThatThrownBy(read::get).hasMessageFindingMatch("nothing in them|TOO_MANY_KEY_UPDATES");
+    assertThatThrownBy(read::get).hasMessageFindingMatch("empty TLS records|TOO_MANY_KEY_UPDATES");
   }
 
   private void shakeHands(SSLEngine engine) throws IOException {
