@@ -3,6 +3,7 @@ package io.sandstore.block;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
@@ -338,7 +339,7 @@ public final class BlockWriter {
       }
     }
     if (leftOutUntil.put(member.getName(), clock.nanos() + LEFT_OUT.toNanos()) == null) {
-      log.info("{} does not take blocks: {}", member.getName(), String.valueOf(failure));
+      log.info("cannot write blocks to {}: {}", member.getName(), Failures.describe(failure));
     }
   }
 
@@ -354,7 +355,7 @@ public final class BlockWriter {
       } catch (IOException | ExecutionException e) {
         // It ended, which is all that matters here.
       } catch (TimeoutException e) {
-        log.warn("a copy to {} does not end", copy.member.getName());
+        log.warn("a block transfer to {} is stuck", copy.member.getName());
       }
     }
   }

@@ -68,7 +68,7 @@ abstract class CommonBlockStore implements BlockStore {
 
   private void put(long id, ByteBuffer data, ChunkSums sums, Storing how) throws IOException {
     if (!areOurs(sums, data)) {
-      throw new IllegalArgumentException("other checksums than those of a block's chunks");
+      throw new IllegalArgumentException("the checksums do not match the block's chunks");
     }
     if (!inProgress.add(id)) {
       throw new PosixException(Errno.EAGAIN, "block " + id + " is being stored already");

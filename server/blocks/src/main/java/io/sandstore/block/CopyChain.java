@@ -148,7 +148,8 @@ final class CopyChain {
         peer.call(peer.bulkLane(), header, data.duplicate(), clock.deadline(limit))) {
       return StoredBlock.parseFrom(answer.header().getBlockCall());
     } catch (InvalidProtocolBufferException e) {
-      throw new PosixException(Errno.EPROTO, "not what came of a block: " + e.getMessage());
+      throw new PosixException(
+          Errno.EPROTO, "malformed response to a block write: " + e.getMessage());
     }
   }
 }

@@ -143,7 +143,7 @@ public final class FileBlockStore extends DiskBlockStore {
       disk.forceDirectory(path.substring(0, path.lastIndexOf('/')));
     } catch (IOException e) {
       // The kernel may have dropped the pages and call them clean: a second force would lie.
-      host.halt().halt("block " + path + " cannot be made durable: " + e.getMessage(), e);
+      host.halt().halt("cannot fsync block " + path + ": " + e.getMessage(), e);
       throw new IllegalStateException("the process was halted", e);
     }
   }
@@ -225,7 +225,7 @@ public final class FileBlockStore extends DiskBlockStore {
   private static ByteBuffer readHeader(DiskFile file, long id) throws IOException {
     long size = file.size();
     if (size < HEADER_BYTES) {
-      throw new CorruptBlockException("block " + id + " is cut short");
+      throw new CorruptBlockException("block " + id + " is truncated");
     }
     ByteBuffer header = ByteBuffer.allocate((int) Math.min(size, HEADER_BYTES_MAX));
     StoredBlock.readFully(id, file, header, 0);
@@ -239,7 +239,7 @@ public final class FileBlockStore extends DiskBlockStore {
             && headerBytes <= header.position()
             && size == headerBytes + length;
     if (!sane || headerCrc(header.flip().limit((int) headerBytes)) != header.getInt(28)) {
-      throw new CorruptBlockException("block " + id + " has a damaged header");
+      throw new CorruptBlockException("block " + id + " has a corrupt header");
     }
     if (header.getInt(8) != VERSION) {
       throw new IOException(

@@ -76,7 +76,8 @@ public final class MemoryBlockStore extends CommonBlockStore {
     int perPage = PageMemory.PAGE_BYTES + PageMemory.LINK_BYTES + Integer.BYTES;
     long most = capacityBytes / perPage;
     if (capacityBytes < 1 << 20 || most > Integer.MAX_VALUE - 8) {
-      throw new IllegalArgumentException("no size of a memory for blocks: " + capacityBytes);
+      throw new IllegalArgumentException(
+          "invalid memory capacity for blocks: " + capacityBytes + " bytes");
     }
     this.capacityBytes = capacityBytes;
     this.buckets = new int[Integer.highestOneBit((int) most)];
@@ -223,7 +224,8 @@ public final class MemoryBlockStore extends CommonBlockStore {
         page = memory.allocate((int) needed);
       } catch (OutOfMemoryError e) {
         log.error(
-            "this process may not have SANDSTORE_MEMORY_MB={}: raise -XX:MaxDirectMemorySize, and what its container may have: {}",
+            "cannot allocate SANDSTORE_MEMORY_MB={}: raise -XX:MaxDirectMemorySize"
+                + " and the container's memory limit: {}",
             capacityBytes >> 20,
             e.getMessage());
         return false;

@@ -158,7 +158,7 @@ final class PageMemory {
   private ByteBuffer slab(int page) {
     ByteBuffer slab = slabs[page / SLAB_PAGES];
     if (slab == null) {
-      throw new IllegalStateException("page " + page + " was never given out");
+      throw new IllegalStateException("page " + page + " was never allocated");
     }
     return slab;
   }

@@ -2,6 +2,7 @@ package io.sandstore.block;
 
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
@@ -200,7 +201,7 @@ public final class Repair {
       chore.run();
       return true;
     } catch (IOException | RuntimeException | Error e) { // of memory, say
-      log.info("repair will try again: {}", e.toString());
+      log.info("repair failed and will retry: {}", Failures.describe(e));
       return false;
     }
   }
@@ -262,7 +263,10 @@ public final class Repair {
       if (!missing.isEmpty()) {
         if (missing.getFirst() != saidMissing) { // and not again while it cannot be had
           saidMissing = missing.getFirst();
-          log.info("{} blocks from {} are missing here", missing.size(), saidMissing);
+          log.info(
+              "{} blocks are missing on this node, starting at block {}",
+              missing.size(),
+              saidMissing);
         }
         if (obtain(missing).size() < missing.size()) {
           checkPresence = true;
@@ -309,7 +313,7 @@ public final class Repair {
       try {
         here.addAll(clock.await(share, BlockReader.FETCH_LIMIT.multipliedBy(PAGE / PARALLEL)));
       } catch (ExecutionException | TimeoutException e) {
-        log.debug("{} blocks were not fetched in time", blocks.size());
+        log.debug("fetching {} blocks timed out", blocks.size());
       }
     }
     return here;
@@ -336,7 +340,7 @@ public final class Repair {
       }
       return fetched(block);
     } catch (IOException | RuntimeException | Error e) {
-      log.debug("block {} cannot be fetched: {}", block, e.toString());
+      log.debug("cannot fetch block {}: {}", block, e.toString());
       return false;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -400,7 +404,7 @@ public final class Repair {
       fetch(block);
       return true;
     } catch (IOException e) {
-      log.debug("block {} cannot be fetched: {}", block, e.toString());
+      log.debug("cannot fetch block {}: {}", block, e.toString());
       return false;
     }
   }
@@ -437,7 +441,7 @@ public final class Repair {
     if (outcome.hasFault()) {
       throw PosixException.of(outcome.getFault());
     }
-    log.debug("now holds {} more blocks", adopted.size());
+    log.debug("adopted {} more blocks", adopted.size());
   }
 
   /**
@@ -452,14 +456,14 @@ public final class Repair {
       }
       if (lost.add(block)) {
         found.incrementAndGet();
-        log.warn("block {} is damaged here; replacing it", block);
+        log.warn("block {} is corrupt on this node; repairing it", block);
       }
       fetch(block);
       lost.remove(block);
       repaired.incrementAndGet();
-      log.info("block {} is whole again", block);
+      log.info("block {} was repaired", block);
     } catch (IOException | RuntimeException | Error e) {
-      log.debug("block {} cannot be replaced yet: {}", block, e.toString());
+      log.debug("cannot repair block {} yet: {}", block, e.toString());
       if (e instanceof PosixException refused && refused.errno() == Errno.ENOSPC) {
         lost.remove(block); // scrubbing finds it again: until there is room it would come in vain
       }

@@ -40,21 +40,21 @@ public final class ReplicatedBlocks implements BlockPlane {
           "SANDSTORE_RESERVE_MB",
           256,
           Settings.Unit.MEGABYTES,
-          "disk space that file data may not use");
+          "disk space reserved for metadata, which file data may not use");
 
   public static final Settings.Key SCRUB =
       new Settings.Key(
           "SANDSTORE_SCRUB_MS",
           500,
           Settings.Unit.MILLISECONDS,
-          "pause between two blocks read for damage");
+          "pause between two blocks checked by the scrubber");
 
   public static final Settings.Key COLLECT =
       new Settings.Key(
           "SANDSTORE_COLLECT_S",
           60,
           Settings.Unit.SECONDS,
-          "time of one search of the disk for garbage");
+          "duration of one garbage collection scan of the disk");
 
   public static final List<Settings.Key> KEYS = List.of(RESERVE, SCRUB, COLLECT);
 
@@ -64,7 +64,7 @@ public final class ReplicatedBlocks implements BlockPlane {
   /** Memory for blocks that are kept in it, with all that they need; see MemoryBlockStore. */
   public static final Settings.Key MEMORY =
       new Settings.Key(
-          "SANDSTORE_MEMORY_MB", 256, Settings.Unit.MEGABYTES, "memory for blocks, to the byte");
+          "SANDSTORE_MEMORY_MB", 256, Settings.Unit.MEGABYTES, "memory limit for blocks");
 
   /** Of a node that keeps blocks in memory. */
   public static final List<Settings.Key> KEYS_IN_MEMORY = List.of(MEMORY, SCRUB, COLLECT);
@@ -199,11 +199,14 @@ public final class ReplicatedBlocks implements BlockPlane {
       throws IOException, InterruptedException {
     StoreBlock block = parse(request);
     if (block.getBlock() <= 0 || !payload.hasRemaining()) {
-      throw new PosixException(Errno.EINVAL, "not a block: " + block.getBlock());
+      throw new PosixException(
+          Errno.EINVAL,
+          "cannot store block " + block.getBlock() + ": its id is invalid or it has no data");
     }
     if (!parts().chain.mayGoOn(block.getThenList())) {
       throw new PosixException(
-          Errno.EINVAL, "not a way to go on: over " + block.getThenCount() + " members");
+          Errno.EINVAL,
+          "invalid forwarding list of " + block.getThenCount() + " members for a block");
     }
     return parts()
         .chain
@@ -215,7 +218,7 @@ public final class ReplicatedBlocks implements BlockPlane {
     try {
       return StoreBlock.parseFrom(request);
     } catch (InvalidProtocolBufferException e) {
-      throw new PosixException(Errno.EPROTO, "not a request for blocks: " + e.getMessage());
+      throw new PosixException(Errno.EPROTO, "malformed block request: " + e.getMessage());
     }
   }
 
@@ -263,7 +266,7 @@ public final class ReplicatedBlocks implements BlockPlane {
         return Optional.of("block " + block + " is missing");
       }
       if (mine && !store.verify(block)) {
-        return Optional.of("block " + block + " is damaged");
+        return Optional.of("block " + block + " is corrupt");
       }
     }
     here.removeIf(block -> block >= catalog.blockFloor());

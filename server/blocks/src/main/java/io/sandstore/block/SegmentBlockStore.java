@@ -258,17 +258,17 @@ public final class SegmentBlockStore extends DiskBlockStore {
 
     @Override
     public void write(ByteBuffer from, long position) {
-      throw new UnsupportedOperationException("blocks do not change");
+      throw new UnsupportedOperationException("blocks are immutable");
     }
 
     @Override
     public void force() {
-      throw new UnsupportedOperationException("blocks do not change");
+      throw new UnsupportedOperationException("blocks are immutable");
     }
 
     @Override
     public void truncate(long size) {
-      throw new UnsupportedOperationException("blocks do not change");
+      throw new UnsupportedOperationException("blocks are immutable");
     }
 
     @Override

@@ -80,7 +80,7 @@ final class SegmentCleaner {
         blocks.add(new Moved(space, found, entry.get()));
         bytes += entry.get().length();
       } else {
-        log.warn("what describes block {} is damaged: it is missing here now", found.id());
+        log.warn("the metadata of block {} is corrupt: treating the block as missing", found.id());
         space.remove(found.id());
       }
     }

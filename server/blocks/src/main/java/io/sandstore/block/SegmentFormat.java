@@ -108,7 +108,7 @@ final class SegmentFormat {
       }
       if (label.getInt(8) != VERSION) {
         throw new IOException(
-            "a segment of blocks has format version %d; this release reads version %d"
+            "a block segment has format version %d; this release reads version %d"
                 .formatted(label.getInt(8), VERSION));
       }
       return Optional.of(

@@ -62,7 +62,7 @@ final class SegmentRecovery {
     DiskFile file = disk.openDirect(path, false);
     long size = file.size() / PAGE * PAGE;
     if (number >= Place.SEGMENTS_MAX || size > Place.SEGMENT_BYTES_MAX) {
-      throw new IOException(path + " is no segment of blocks");
+      throw new IOException(path + " is not a block segment");
     }
     if (size < SegmentFormat.segmentBytes(1)) {
       file.close(); // its making was interrupted

@@ -7,6 +7,7 @@ import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
@@ -224,7 +225,7 @@ final class SegmentWriter {
 
   /** The kernel may have dropped the pages and call them clean: a second force would lie. */
   private IllegalStateException halted(String path, IOException e) {
-    host.halt().halt("blocks in " + path + " cannot be made durable: " + e.getMessage(), e);
+    host.halt().halt("cannot fsync blocks in " + path + ": " + e.getMessage(), e);
     return new IllegalStateException("the process was halted", e);
   }
 
@@ -267,7 +268,7 @@ final class SegmentWriter {
         try {
           return Optional.of(label(used.number, used.file, used.size));
         } catch (IOException e) {
-          log.warn("{} cannot be used again: {}", path(used.number), e.toString());
+          log.warn("cannot reuse {}: {}", path(used.number), Failures.describe(e));
           delete(used);
           return begin(kind, needed);
         }
@@ -343,7 +344,7 @@ final class SegmentWriter {
     try {
       writeFooter(segment);
     } catch (IOException e) {
-      log.warn("{} has no footer: {}", path(segment.number), e.toString());
+      log.warn("cannot write the footer of {}: {}", path(segment.number), Failures.describe(e));
     }
     force(segment);
     space.full(segment);

@@ -54,7 +54,7 @@ record Span(int start, int end) {
       int part = Math.min(BlockStore.CHUNK_BYTES, end - at);
       int crc = Crc32c.of(bytes.slice(at - start, part), telemetry);
       if (crc != crcs.applyAsInt(chunk)) {
-        throw new CorruptBlockException("block %d is damaged at %d".formatted(id, at));
+        throw new CorruptBlockException("block %d is corrupt at %d".formatted(id, at));
       }
     }
   }

@@ -137,7 +137,10 @@ final class StagedBlocks {
       }
       if (!why.isEmpty() && clock.nanos() - quietUntil >= 0) {
         quietUntil = clock.nanos() + QUIET.toNanos();
-        log.warn("{} of them, {} not in memory; the log has them", staged.size(), owed.size());
+        log.warn(
+            "{} small blocks are waiting, {} of them not in memory; all are in the log",
+            staged.size(),
+            owed.size());
       }
       waiting = why;
     } finally {

@@ -134,7 +134,7 @@ public final class ChainLog implements CommandLog {
       throws IOException {
     Optional<String> lacks = site.views().lacks();
     if (lacks.isPresent()) {
-      throw new IOException("a chain's members agree by a record, and " + lacks.get());
+      throw new IOException("chain replication stores its membership in etcd, but " + lacks.get());
     }
     this.host = site.host();
     this.clock = host.clock();
@@ -177,7 +177,7 @@ public final class ChainLog implements CommandLog {
       }
     } catch (IOException | RuntimeException | Error e) {
       if (running) {
-        host.halt().halt("the chain cannot go on here: " + e.getMessage(), e);
+        host.halt().halt("chain replication failed on this node: " + e.getMessage(), e);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -368,9 +368,9 @@ public final class ChainLog implements CommandLog {
         tell(at -> core.view(found.get(), at));
         return;
       }
-      trouble = views.place(ChainView.RECORD) + " is not there";
+      trouble = views.place(ChainView.RECORD) + " does not exist";
     } catch (IOException | RuntimeException | Error e) { // it would wait for the answer for ever
-      trouble = "the chain's record cannot be read: " + e.getMessage();
+      trouble = "cannot read the chain's membership record: " + e.getMessage();
     }
     tell(at -> core.viewFailed());
   }
@@ -385,7 +385,7 @@ public final class ChainLog implements CommandLog {
         return;
       }
     } catch (IOException | RuntimeException | Error e) {
-      trouble = "the chain's record cannot be changed: " + e.getMessage();
+      trouble = "cannot update the chain's membership record: " + e.getMessage();
       log.info("{}", trouble);
     }
     tell(at -> core.swapFailed());
@@ -472,7 +472,7 @@ public final class ChainLog implements CommandLog {
           try (state) {
             copies.send(joins, to, index, state, then);
           } catch (IOException e) {
-            log.info("the copy to {} broke off: {}", joins, e.getMessage());
+            log.info("the state transfer to {} failed: {}", joins, e.getMessage());
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
           } finally {
@@ -498,7 +498,7 @@ public final class ChainLog implements CommandLog {
   /** What is kept for one that joins goes before there is no room for it. */
   private void spareMemory() {
     if (core.hasJoiner() && !room.suffices()) {
-      log.info("no memory left to keep what one that joins would need");
+      log.info("no memory left to retain log entries for a joining member");
       core.forgetJoiner();
       breakOffCopy();
     }
@@ -521,13 +521,13 @@ public final class ChainLog implements CommandLog {
       machine.configure(members);
       machine.restore(state);
     } catch (IOException e) {
-      throw new IllegalStateException("the tail's state cannot be read: " + e.getMessage(), e);
+      throw new IllegalStateException("cannot read the tail's state: " + e.getMessage(), e);
     }
     applied = copy.index();
     proposals.restored();
     core.admit(Members.admissible(members));
     core.copied(copy.index(), clock.nanos());
-    log.info("the tail's state at {} was copied", copy.index());
+    log.info("copied the tail's state at index {}", copy.index());
   }
 
   @Override
@@ -599,7 +599,7 @@ public final class ChainLog implements CommandLog {
     try {
       enqueue(new Task(at -> core.read(id, at)));
       if (!await(reached, deadline)) {
-        throw new IllegalStateException("a read before what it should show was applied");
+        throw new IllegalStateException("a read ran before its read index was applied");
       }
     } finally {
       barriers.remove(id);
@@ -663,11 +663,11 @@ public final class ChainLog implements CommandLog {
     if (now.role == ChainCore.Role.JOINING) {
       reasons.add("joining: not in the chain yet");
     } else if (!now.inStep) {
-      reasons.add("not in step with the chain yet");
+      reasons.add("not in sync with the chain yet");
     } else if (now.readableUntil <= clock.nanos()) {
       reasons.add(
-          "no leases of all the others"
-              + (now.suspected.isEmpty() ? "" : "; silent: ")
+          "missing leases from other members"
+              + (now.suspected.isEmpty() ? "" : "; unresponsive: ")
               + String.join(", ", now.suspected));
     }
     if (!trouble.isEmpty() && !reasons.isEmpty()) {

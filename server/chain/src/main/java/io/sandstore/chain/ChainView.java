@@ -66,7 +66,7 @@ public record ChainView(
     for (String link : fields.getOrDefault("members", "").split(" ")) {
       int colon = link.indexOf(':');
       if (colon <= 0 || chain.size() >= MEMBERS_MAX) {
-        throw new IllegalArgumentException("malformed record of the chain: " + fields);
+        throw new IllegalArgumentException("malformed chain membership record: " + fields);
       }
       chain.add(new Link(Long.parseUnsignedLong(link, 0, colon, HEX), link.substring(colon + 1)));
     }
@@ -118,7 +118,8 @@ public record ChainView(
       }
       return new Succession(first.generation, List.of());
     } catch (IllegalArgumentException e) {
-      throw new IOException(views.place(RECORD) + " is not ours: " + e.getMessage(), e);
+      throw new IOException(
+          views.place(RECORD) + " is not a Sand Store record: " + e.getMessage(), e);
     }
   }
 

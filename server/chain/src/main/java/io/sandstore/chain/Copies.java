@@ -120,7 +120,7 @@ final class Copies {
         traffic.call(name, header.setOffset(offset).build().toByteString(), piece);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
-        throw new InterruptedIOException("while a copy was sent");
+        throw new InterruptedIOException("interrupted during a state transfer");
       }
       offset += length;
       piece.clear();
@@ -142,14 +142,14 @@ final class Copies {
     try {
       ChainCopy piece = ChainCopy.parseFrom(request);
       if (piece.getVersion() != VERSION || piece.getFrom() == 0 || piece.getIndex() < 0) {
-        throw new PosixException(Errno.EPROTO, "not a piece of a copy");
+        throw new PosixException(Errno.EPROTO, "malformed state transfer chunk");
       }
       if (piece.getTo() != self) {
         throw new PosixException(Errno.MISMATCH, "a copy for another incarnation");
       }
       return receive(piece, payload);
     } catch (InvalidProtocolBufferException e) {
-      throw new PosixException(Errno.EPROTO, "not a piece of a copy: " + e.getMessage());
+      throw new PosixException(Errno.EPROTO, "malformed state transfer chunk: " + e.getMessage());
     }
   }
 

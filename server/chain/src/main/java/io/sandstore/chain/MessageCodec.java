@@ -71,7 +71,7 @@ final class MessageCodec {
     try {
       return ChainMessage.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
-      throw new IllegalArgumentException("not a message of a chain: " + e.getMessage(), e);
+      throw new IllegalArgumentException("malformed chain message: " + e.getMessage(), e);
     }
   }
 
@@ -83,7 +83,7 @@ final class MessageCodec {
   static Message decode(ChainMessage wire) {
     if (wire.getVersion() != VERSION) {
       throw new IllegalArgumentException(
-          "a chain's message of version %d; this release reads version %d"
+          "a chain message has version %d; this release reads version %d"
               .formatted(wire.getVersion(), VERSION));
     }
     long from = wire.getFrom();
@@ -110,7 +110,7 @@ final class MessageCodec {
       case ANSWER -> new Message.Answer(from, to, epoch, wire.getBeat(), index);
       case BYE -> new Message.Bye(from, to, epoch);
       case UNKNOWN, UNRECOGNIZED ->
-          throw new IllegalArgumentException("unknown message of a chain: " + wire.getTypeValue());
+          throw new IllegalArgumentException("unknown chain message type: " + wire.getTypeValue());
     };
   }
 
@@ -120,7 +120,7 @@ final class MessageCodec {
       long index = counted(entry.getIndex(), "index");
       boolean follows = entries.isEmpty() || index == entries.getLast().index() + 1;
       if (index == 0 || !follows || index > wire.getIndex() || entry.getEpoch() > epoch) {
-        throw new IllegalArgumentException("entries that do not follow each other: " + index);
+        throw new IllegalArgumentException("log entries are not consecutive at index " + index);
       }
       entries.add(
           new Entry(
@@ -134,7 +134,7 @@ final class MessageCodec {
 
   private static long counted(long value, String what) {
     if (value < 0 || value == Long.MAX_VALUE) {
-      throw new IllegalArgumentException("impossible " + what + " in a chain's message: " + value);
+      throw new IllegalArgumentException("invalid " + what + " in a chain message: " + value);
     }
     return value;
   }

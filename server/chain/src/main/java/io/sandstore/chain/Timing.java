@@ -16,7 +16,8 @@ public record Timing(Duration beat, Duration lease, int driftPercent) {
   public Timing {
     if (beat.multipliedBy(3).compareTo(lease) > 0) {
       throw new IllegalArgumentException(
-          "the lease (%s) must be at least three heartbeats (%s)".formatted(lease, beat));
+          "the lease (%d ms) must be at least three heartbeats (%d ms each)"
+              .formatted(lease.toMillis(), beat.toMillis()));
     }
   }
 

@@ -26,14 +26,14 @@ final class ChainLogKind implements LogKind {
           "SANDSTORE_CHAIN_BEAT_MS",
           100,
           Settings.Unit.MILLISECONDS,
-          "pause between heartbeats of members of a chain");
+          "heartbeat interval between chain members");
 
   private static final Settings.Key LEASE =
       new Settings.Key(
           "SANDSTORE_CHAIN_LEASE_MS",
           700,
           Settings.Unit.MILLISECONDS,
-          "silence after which a member of a chain is left out");
+          "timeout after which an unresponsive member is removed from the chain");
 
   /** A member that is waited for longer outlasts what clients wait for. */
   private static final Duration LEASE_MAX = Duration.ofSeconds(10);
@@ -53,8 +53,8 @@ final class ChainLogKind implements LogKind {
 
   @Override
   public String promise() {
-    return "names and attributes that were acknowledged are in the memory of all members, and on no"
-        + " disk: of f+1 processes any f may be lost, at once or one after the other";
+    return "acknowledged metadata is in the memory of all members and on no"
+        + " disk: any f of f+1 processes may fail, together or in sequence";
   }
 
   @Override
@@ -98,7 +98,9 @@ final class ChainLogKind implements LogKind {
     Duration beat = settings.time(BEAT);
     if (beat.multipliedBy(3).compareTo(lease) > 0 || lease.compareTo(LEASE_MAX) > 0) {
       throw new IllegalArgumentException(
-          "SANDSTORE_CHAIN_LEASE_MS (%d) must be at least three times SANDSTORE_CHAIN_BEAT_MS (%d), and at most %d: one lost heartbeat must not cost a member, nor a member what clients wait for"
+          ("SANDSTORE_CHAIN_LEASE_MS (%d) must be at least three times"
+                  + " SANDSTORE_CHAIN_BEAT_MS (%d) and at most %d, so that one lost"
+                  + " heartbeat does not remove a member and clients outlast a failover")
               .formatted(lease.toMillis(), beat.toMillis(), LEASE_MAX.toMillis()));
     }
   }
@@ -139,6 +141,6 @@ final class ChainLogKind implements LogKind {
 
   @Override
   public void standAlone(Disk disk, RandomGenerator random, Identity identity) throws IOException {
-    throw new IOException("a chain's log is in memory only: a stopped node has nothing of it");
+    throw new IOException("the chain log is in memory only: a stopped node has no log to read");
   }
 }

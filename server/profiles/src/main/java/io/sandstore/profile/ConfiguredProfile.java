@@ -57,7 +57,8 @@ public record ConfiguredProfile(
       if (!NODE_KEYS.contains(key)) {
         throw new Refused(
             key,
-            "unknown setting %s; log = %s and blocks = %s have %s, and every node has %s"
+            ("unknown setting %s; log = %s and blocks ="
+                    + " %s accept %s, and every node accepts %s")
                 .formatted(
                     key,
                     parts.log().name(),
@@ -97,13 +98,12 @@ public record ConfiguredProfile(
     List<String> promises = new ArrayList<>();
     promises.add(made.log().promise());
     promises.add(made.blocks().promise());
-    promises.add("a read sees every change that was acknowledged before it began");
+    promises.add("a read sees every change that was acknowledged before it started");
     promises.add(
         survivesRestart()
             ? "if all nodes stop or lose power at once, nothing acknowledged is lost"
-            : "if all nodes stop or lose power at once, everything is lost, and it is said: the"
-                + " cluster that is founded then is another one, and whoever knew the former is"
-                + " told so (ESTALE)");
+            : "if all nodes stop or lose power at once, everything is lost: the nodes"
+                + " bootstrap a new cluster, and clients of the old one get ESTALE");
     return promises;
   }
 

@@ -23,9 +23,10 @@ final class FileBlocks implements BlockKind {
 
   @Override
   public String promise() {
-    return "bytes that fsync or close acknowledged are on the disks of three members as a rule, and"
-        + " of two at least, forced and with checksums: they outlast any one of these disks, and the"
-        + " next once copies were made anew; what is damaged is mended from another copy";
+    return "data acknowledged by fsync or close is fsynced with checksums"
+        + " on three members normally, and on at least two: it survives"
+        + " the loss of any one disk, and of another after re-replication;"
+        + " a corrupt copy is repaired from another replica";
   }
 
   @Override

@@ -54,7 +54,7 @@ public interface LogKind {
   default Succession begin(
       Views views, String cluster, Configuration founders, Succession.Ended ended)
       throws IOException, InterruptedException {
-    throw new IOException("log = " + name() + " has no records to begin");
+    throw new IOException("log = " + name() + " has no etcd records to initialize");
   }
 
   /** How many nodes a cluster may have. */

@@ -23,9 +23,9 @@ final class MemoryBlocks implements BlockKind {
 
   @Override
   public String promise() {
-    return "bytes that fsync or close acknowledged are in the memory of three members, or of all if"
-        + " there are fewer, with checksums: they outlast all but one of these processes; no member"
-        + " takes more memory for them than it was given";
+    return "data acknowledged by fsync or close is in the memory of three members"
+        + " (all, if there are fewer), with checksums: it survives the loss of all"
+        + " but one of them; no member exceeds its memory limit for blocks";
   }
 
   @Override

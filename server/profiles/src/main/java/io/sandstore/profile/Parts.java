@@ -19,7 +19,7 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
 
   /** Where the log keeps its commands. */
   public enum Store {
-    FILE("commands are forced to disks before they are acknowledged"),
+    FILE("commands are fsynced before they are acknowledged"),
     MEMORY("commands are in the memory of several processes, and on no disk");
 
     private final String meaning;
@@ -31,8 +31,8 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
 
   /** How a block's copies are made. */
   public enum Copies {
-    STAR("the node that took a block sends it to all its holders at once: one hop"),
-    CHAIN("each holder of a block sends it on to the next: no node sends more than one copy");
+    STAR("the node that receives a block sends it to all replicas in parallel: one hop"),
+    CHAIN("each replica forwards a block to the next: no node sends more than one copy");
 
     private final String meaning;
 
@@ -43,10 +43,10 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
 
   /** Who answers reads. */
   public enum Reads {
-    PRIMARY("one node, which knows what is the latest, answers for names and attributes"),
+    PRIMARY("the primary serves all metadata reads"),
     EVERYONE(
-        "every node answers for names and attributes, once it made sure that it knows the latest:"
-            + " reads cost each node a share");
+        "every node serves metadata reads after confirming that"
+            + " it is up to date, which spreads the read load");
 
     private final String meaning;
 
@@ -66,33 +66,34 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
     require(
         store == log.store(),
         "store",
-        "does not go with %s, which keeps its commands in %s".formatted(with, word(log.store())),
+        "is incompatible with %s, which stores its commands in %s"
+            .formatted(with, word(log.store())),
         word(store));
     require(
         blocks.survivesRestart() || !log.survivesRestart(),
         "blocks",
-        ("does not go with %s: after a power loss the log would know files whose bytes are gone,"
-                + " though fsync had promised them")
+        ("is incompatible with %s: after a power loss the log"
+                + " would list files whose fsynced data is gone")
             .formatted(with),
         blocks.name());
     require(
         log.survivesRestart() || !blocks.survivesRestart(),
         "blocks",
-        ("does not go with %s: after a power loss nobody would know whose the blocks on the disks"
-                + " are, and they would fill them")
+        ("is incompatible with %s: after a power loss the blocks on"
+                + " disk would belong to no file and would fill the disks")
             .formatted(with),
         blocks.name());
     require(
         blocks.copies().contains(copies),
         "copies",
-        "does not go with blocks = %s, whose copies are made by %s"
+        "is incompatible with blocks = %s, which replicates by %s"
             .formatted(blocks.name(), listed(blocks.copies().stream().map(Parts::word).toList())),
         word(copies));
     require(
         reads == Reads.PRIMARY || log.everyoneReads(),
         "reads",
-        ("does not go with %s: members other than the primary could not tell whether what they"
-                + " know is the latest, and would answer with what was")
+        ("is incompatible with %s: members other than the primary cannot"
+                + " confirm that they are up to date and would serve stale reads")
             .formatted(with),
         word(reads));
   }
@@ -128,11 +129,13 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
   private static <T> T chosen(Map<String, String> words, String key, Map<String, T> choices) {
     String word = words.get(key);
     if (word == null) {
-      throw new Refused(key, "%s is not said: it is %s".formatted(key, listed(choices.keySet())));
+      throw new Refused(
+          key, "%s is missing: set it to %s".formatted(key, listed(choices.keySet())));
     }
     T choice = choices.get(word);
     if (choice == null) {
-      throw new Refused(key, "%s is %s, not '%s'".formatted(key, listed(choices.keySet()), word));
+      throw new Refused(
+          key, "%s must be %s, not '%s'".formatted(key, listed(choices.keySet()), word));
     }
     return choice;
   }
@@ -173,7 +176,7 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
       String key = colon < 0 ? part : part.substring(0, colon);
       if (colon < 0 || !KEYS.contains(key) || words.put(key, part.substring(colon + 1)) != null) {
         throw new IllegalArgumentException(
-            "'%s' is not one each of %s, as in log:raft,blocks:files".formatted(line, KEYS));
+            "'%s' must give each of %s once, as in log:raft,blocks:files".formatted(line, KEYS));
       }
     }
     return of(words);

@@ -49,10 +49,10 @@ final class ProfileFile {
     String name = String.valueOf(file.getFileName());
     if (!name.endsWith(SUFFIX)) {
       throw new IllegalArgumentException(
-          "%s is no profile: its name does not end with %s".formatted(file, SUFFIX));
+          "%s is not a profile file: its name must end with %s".formatted(file, SUFFIX));
     }
     if (!Files.isRegularFile(file)) { // a pipe would have us wait
-      throw new IllegalArgumentException("there is no profile %s: no such file".formatted(file));
+      throw new IllegalArgumentException("cannot read profile %s: no such file".formatted(file));
     }
     try (InputStream in = Files.newInputStream(file)) {
       return parse(
@@ -61,7 +61,7 @@ final class ProfileFile {
           in.readNBytes(BYTES_MAX + 1));
     } catch (IOException e) {
       throw new IllegalArgumentException(
-          "%s cannot be read: %s".formatted(file, e.getMessage()), e);
+          "cannot read profile %s: %s".formatted(file, e.getMessage()), e);
     }
   }
 
@@ -74,10 +74,11 @@ final class ProfileFile {
   static ConfiguredProfile parse(String origin, String name, byte[] text) {
     ProfileFile file = new ProfileFile(origin);
     if (text.length > BYTES_MAX) {
-      throw file.refused("it has more than %d bytes".formatted(BYTES_MAX));
+      throw file.refused("the file exceeds the limit of %d bytes".formatted(BYTES_MAX));
     }
     if (!Profile.isName(name)) {
-      throw file.refused("'%s' is no name of a profile: 1 to 32 of a-z, 0-9 and -".formatted(name));
+      throw file.refused(
+          "invalid profile name '%s': use 1 to 32 characters from a-z, 0-9 and -".formatted(name));
     }
     try {
       String characters =
@@ -87,21 +88,21 @@ final class ProfileFile {
         file.take(i + 1, lines.get(i));
       }
     } catch (CharacterCodingException e) {
-      throw file.refused("it is not UTF-8");
+      throw file.refused("the file is not valid UTF-8");
     }
     return file.profile(name);
   }
 
   private void take(int number, String line) {
     if (line.length() > LINE_MAX) {
-      throw refused(number, "more than %d characters".formatted(LINE_MAX));
+      throw refused(number, "the line has more than %d characters".formatted(LINE_MAX));
     }
     String words = line.replaceFirst("(^|\\s)#.*", "").strip();
     if (words.isEmpty()) {
       return;
     }
     if (words.chars().anyMatch(c -> Character.isISOControl(c) && c != '\t')) {
-      throw refused(number, "a control character");
+      throw refused(number, "the line contains a control character");
     }
     int equals = words.indexOf('=');
     String key = words.substring(0, Math.max(0, equals)).strip();
@@ -110,11 +111,11 @@ final class ProfileFile {
     }
     String value = words.substring(equals + 1).strip();
     if (value.isEmpty()) {
-      throw refused(number, key + " has no value: leave the line out to have its default");
+      throw refused(number, key + " has no value: remove the line to use the default");
     }
     Entry before = entries.putIfAbsent(key, new Entry(value, number));
     if (before != null) {
-      throw refused(number, "%s a second time: line %d has it".formatted(key, before.line));
+      throw refused(number, "duplicate key %s: already set on line %d".formatted(key, before.line));
     }
   }
 
@@ -130,7 +131,7 @@ final class ProfileFile {
           } else if (!key.equals(DESCRIPTION)) {
             throw refused(
                 entry.line,
-                "unknown key '%s'; there are %s, %s and settings (%s...)"
+                "unknown key '%s'; valid keys are %s, %s and settings (%s...)"
                     .formatted(key, String.join(", ", Parts.KEYS), DESCRIPTION, SETTING));
           }
         });

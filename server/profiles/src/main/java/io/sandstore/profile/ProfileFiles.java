@@ -27,7 +27,7 @@ public final class ProfileFiles implements ProfileSource {
           Path.of(ProfileFiles.class.getProtectionDomain().getCodeSource().getLocation().toURI());
       return Files.isDirectory(home) ? inDirectory(home.resolve(FOLDER)) : inJar(home);
     } catch (IOException | URISyntaxException e) {
-      throw new IllegalStateException("the profiles that come with this class cannot be listed", e);
+      throw new IllegalStateException("cannot list the built-in profiles", e);
     }
   }
 
@@ -65,7 +65,8 @@ public final class ProfileFiles implements ProfileSource {
     String file = FOLDER + name + ProfileFile.SUFFIX;
     try (InputStream in = ProfileFiles.class.getResourceAsStream("/" + file)) {
       if (in == null) {
-        throw new IllegalArgumentException("no profile '%s'; there are %s".formatted(name, NAMES));
+        throw new IllegalArgumentException(
+            "unknown profile '%s'; available profiles: %s".formatted(name, NAMES));
       }
       return ProfileFile.parse(file, name, in.readNBytes(ProfileFile.BYTES_MAX + 1));
     } catch (IOException e) {
@@ -82,7 +83,7 @@ public final class ProfileFiles implements ProfileSource {
   @Override
   public Profile of(String name, String parts) {
     if (!Profile.isName(name)) {
-      throw new IllegalArgumentException("'%s' is no name of a profile".formatted(name));
+      throw new IllegalArgumentException("invalid profile name '%s'".formatted(name));
     }
     return unlessTaken(ConfiguredProfile.of(name, "", Parts.of(parts), Map.of()), parts);
   }
@@ -90,7 +91,7 @@ public final class ProfileFiles implements ProfileSource {
   private ConfiguredProfile unlessTaken(ConfiguredProfile profile, String origin) {
     if (NAMES.contains(profile.name()) && !profile.isAs(named(profile.name()))) {
       throw new IllegalArgumentException(
-          "%s: there is another profile '%s': give this one a name of its own"
+          "%s: a different profile named '%s' already exists: rename this one"
               .formatted(origin, profile.name()));
     }
     return profile;

@@ -26,21 +26,21 @@ final class RaftLogKind implements LogKind {
           "SANDSTORE_HEARTBEAT_MS",
           100,
           Settings.Unit.MILLISECONDS,
-          "pause between a leader's heartbeats");
+          "interval between the leader's heartbeats");
 
   private static final Settings.Key ELECTION =
       new Settings.Key(
           "SANDSTORE_ELECTION_MS",
           700,
           Settings.Unit.MILLISECONDS,
-          "silence after which a leader is replaced");
+          "election timeout: time without heartbeats after which a leader is replaced");
 
   private static final Settings.Key SNAPSHOT =
       new Settings.Key(
           "SANDSTORE_SNAPSHOT_MB",
           64,
           Settings.Unit.MEGABYTES,
-          "log written between two snapshots");
+          "amount of log written between two snapshots");
 
   private static final Settings.Key SEGMENT =
       new Settings.Key(
@@ -49,7 +49,7 @@ final class RaftLogKind implements LogKind {
           4,
           1024,
           Settings.Unit.MEGABYTES,
-          "size of one file of the log");
+          "size of one log segment file");
 
   /** An election that takes longer than this outlasts what clients wait for. */
   private static final Duration ELECTION_MAX = Duration.ofSeconds(10);
@@ -69,9 +69,8 @@ final class RaftLogKind implements LogKind {
 
   @Override
   public String promise() {
-    return "names and attributes that were acknowledged are on the disks of a majority of the"
-        + " members, forced: they outlast every restart and power loss, and the loss of any"
-        + " minority of the disks";
+    return "acknowledged metadata is fsynced on a majority of the members: it survives"
+        + " any restart or power loss, and the loss of any minority of the disks";
   }
 
   @Override
@@ -110,18 +109,22 @@ final class RaftLogKind implements LogKind {
     Duration heartbeat = settings.time(HEARTBEAT);
     require(
         3 * heartbeat.toNanos() <= election.toNanos(),
-        "SANDSTORE_ELECTION_MS (%d) must be at least three times SANDSTORE_HEARTBEAT_MS (%d): one lost heartbeat must not cost a leader"
+        ("SANDSTORE_ELECTION_MS (%d) must be at least three times SANDSTORE_HEARTBEAT_MS"
+                + " (%d), so that one lost heartbeat does not start an election")
             .formatted(election.toMillis(), heartbeat.toMillis()));
     require(
         election.compareTo(ELECTION_MAX) <= 0,
-        "SANDSTORE_ELECTION_MS must be at most %d: clients would give up before there is a leader"
+        ("SANDSTORE_ELECTION_MS must be at most %d: clients"
+                + " would time out before a leader is elected")
             .formatted(ELECTION_MAX.toMillis()));
     long reserve = settings.bytes(ReplicatedBlocks.RESERVE);
     long snapshot = settings.bytes(SNAPSHOT);
     long segment = settings.bytes(SEGMENT);
     require(
         reserve >= snapshot + 2 * segment,
-        "SANDSTORE_RESERVE_MB (%d) must be at least SANDSTORE_SNAPSHOT_MB (%d) and twice SANDSTORE_SEGMENT_MB (%d) together: the log goes on when the disk is full"
+        ("SANDSTORE_RESERVE_MB (%d) must be at least SANDSTORE_SNAPSHOT_MB"
+                + " (%d) plus twice SANDSTORE_SEGMENT_MB (%d), so that the"
+                + " log can continue when the disk is full")
             .formatted(reserve >> 20, snapshot >> 20, segment >> 20));
   }
 
@@ -134,7 +137,7 @@ final class RaftLogKind implements LogKind {
   @Override
   public CommandLog log(Site site, StateMachine machine, boolean everyoneReads) throws IOException {
     if (site.identity().getLogBegun() && !RaftDriver.hasLog(site.disk())) {
-      throw new CorruptLogException("the log is gone");
+      throw new CorruptLogException("the log is missing");
     }
     Settings settings = site.settings();
     RaftDriver driver =

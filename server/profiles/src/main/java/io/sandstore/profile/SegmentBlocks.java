@@ -21,7 +21,7 @@ final class SegmentBlocks implements BlockKind {
           8,
           1024,
           Settings.Unit.MEGABYTES,
-          "size of one file of blocks; less on a disk that has no room for sixteen");
+          "size of one block segment file; smaller on a disk that cannot hold sixteen");
 
   @Override
   public String name() {
@@ -35,11 +35,11 @@ final class SegmentBlocks implements BlockKind {
 
   @Override
   public String promise() {
-    return "bytes that fsync or close acknowledged are on the disks of three members as a rule, and"
-        + " of two at least, forced and with checksums: they outlast any one of these disks, and the"
-        + " next once copies were made anew; what is damaged is mended from another copy; many blocks"
-        + " share a write, a force and a file, so that a flash disk writes little more than what it"
-        + " is given";
+    return "data acknowledged by fsync or close is fsynced with checksums on three"
+        + " members normally, and on at least two: it survives the loss of any"
+        + " one disk, and of another after re-replication; a corrupt copy is repaired"
+        + " from another replica; many blocks share a write, an fsync and a file,"
+        + " which keeps write amplification on flash low";
   }
 
   @Override

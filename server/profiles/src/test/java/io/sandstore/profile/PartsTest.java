@@ -65,15 +65,15 @@ class PartsTest {
         MEMORY,
         Copies.STAR,
         Reads.PRIMARY,
-        "blocks = memory does not go with log = disk: after a power loss the log would know files"
-            + " whose bytes are gone");
+        "blocks = memory is incompatible with log = disk: after a power loss the log would list files"
+            + " whose fsynced data is gone");
     refused(
         RAM,
         Store.MEMORY,
         FILES,
         Copies.STAR,
         Reads.PRIMARY,
-        "blocks = files does not go with log = ram: after a power loss nobody would know whose");
+        "blocks = files is incompatible with log = ram: after a power loss the blocks on disk would belong to no file");
   }
 
   @Test
@@ -84,21 +84,21 @@ class PartsTest {
         MEMORY,
         Copies.STAR,
         Reads.PRIMARY,
-        "store = file does not go with log = ram, which keeps its commands in memory");
+        "store = file is incompatible with log = ram, which stores its commands in memory");
     refused(
         RAM,
         Store.MEMORY,
         MEMORY,
         Copies.STAR,
         Reads.EVERYONE,
-        "reads = everyone does not go with log = ram");
+        "reads = everyone is incompatible with log = ram");
     refused(
         DISK,
         Store.FILE,
         FILES,
         Copies.CHAIN,
         Reads.PRIMARY,
-        "copies = chain does not go with blocks = files, whose copies are made by star");
+        "copies = chain is incompatible with blocks = files, which replicates by star");
   }
 
   /** Everything there is, with everything there is: made, or refused with a reason. */
@@ -117,7 +117,7 @@ class PartsTest {
               assertThat(profile.survivesRestart()).isEqualTo(blocks.survivesRestart());
               made++;
             } catch (IllegalArgumentException e) {
-              assertThat(e).hasMessageContaining(" does not go with ");
+              assertThat(e).hasMessageContaining(" is incompatible with ");
             }
           }
         }

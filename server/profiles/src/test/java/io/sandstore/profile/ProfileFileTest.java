@@ -112,11 +112,11 @@ class ProfileFileTest {
           files                         | line 3: 'files' is not key = value
           = files                       | line 3: '= files' is not key = value
           reads =                       | line 3: reads has no value
-          log = raft                    | line 3: log a second time: line 1 has it
-          reads = nobody                | line 3: reads is primary or everyone or leader, not 'nobody'
-          copies = ring                 | line 3: copies is star or chain, not 'ring'
-          store = tape                  | line 3: store is file or memory, not 'tape'
-          store = memory                | line 3: store = memory does not go with log = raft
+          log = raft                    | line 3: duplicate key log: already set on line 1
+          reads = nobody                | line 3: reads must be primary or everyone or leader, not 'nobody'
+          copies = ring                 | line 3: copies must be star or chain, not 'ring'
+          store = tape                  | line 3: store must be file or memory, not 'tape'
+          store = memory                | line 3: store = memory is incompatible with log = raft
           SANDSTORE_ELECTION_MS = soon  | line 3: SANDSTORE_ELECTION_MS must be a number from 1
           SANDSTORE_SEGMENT_MB = 3      | line 3: SANDSTORE_SEGMENT_MB must be a number from 4
           SANDSTORE_ELECTION_MS = 150   | mine.conf: SANDSTORE_ELECTION_MS (150) must be at least
@@ -130,33 +130,37 @@ class ProfileFileTest {
 
   @Test
   void whatMustBeChosenIsAskedFor() {
-    refused(() -> parse(""), "mine.conf: log is not said: it is ", "raft");
-    refused(() -> parse("log = raft"), "mine.conf: blocks is not said: it is ", "files");
-    refused(() -> parse("log = paper\nblocks = files"), "line 1: log is ", ", not 'paper'");
+    refused(() -> parse(""), "mine.conf: log is missing: set it to ", "raft");
+    refused(() -> parse("log = raft"), "mine.conf: blocks is missing: set it to ", "files");
+    refused(() -> parse("log = paper\nblocks = files"), "line 1: log must be ", ", not 'paper'");
   }
 
   @Test
   void whatIsNoTextOrTooMuchIsRefused() {
-    refused(() -> parse(LEAST + "#".repeat(20_000)), "more than 16384 bytes");
-    refused(() -> parse(LEAST + "#" + "x".repeat(1024)), "line 3: more than 1024 characters");
-    refused(() -> parse(LEAST + "description = a\u0007b"), "line 3: a control character");
+    refused(() -> parse(LEAST + "#".repeat(20_000)), "exceeds the limit of 16384 bytes");
+    refused(
+        () -> parse(LEAST + "#" + "x".repeat(1024)),
+        "line 3: the line has more than 1024 characters");
+    refused(
+        () -> parse(LEAST + "description = a\u0007b"),
+        "line 3: the line contains a control character");
     refused(
         () -> ProfileFile.parse("mine.conf", "mine", "description = \u00e9".getBytes(ISO_8859_1)),
-        "mine.conf: it is not UTF-8");
+        "mine.conf: the file is not valid UTF-8");
   }
 
   @Test
   void aFileIsNamedByItsPath() throws IOException {
     Path file = write("mine-2.conf", LEAST);
     assertThat(Profile.named(file.toString()).name()).isEqualTo("mine-2");
-    refused(() -> Profile.named(directory + "/none.conf"), "there is no profile", "none.conf");
-    refused(() -> Profile.named(directory + "/mine-2"), "does not end with .conf");
-    refused(() -> Profile.named(directory.toString()), "does not end with .conf");
+    refused(() -> Profile.named(directory + "/none.conf"), "no such file", "none.conf");
+    refused(() -> Profile.named(directory + "/mine-2"), "must end with .conf");
+    refused(() -> Profile.named(directory.toString()), "must end with .conf");
     Files.createDirectory(directory.resolve("dir.conf"));
     refused(() -> Profile.named(directory + "/dir.conf"), "no such file");
     for (String name : new String[] {"Mine", "-mine", "mi ne", "x".repeat(33), ""}) {
       Path wrong = write(name + ".conf", LEAST);
-      refused(() -> Profile.named(wrong.toString()), "is no name of a profile");
+      refused(() -> Profile.named(wrong.toString()), "invalid profile name");
     }
   }
 
@@ -166,8 +170,8 @@ class ProfileFileTest {
     Path same = write("raft.conf", LEAST + "description = as ours\n");
     assertThat(Profile.named(same.toString()).id()).isEqualTo(Profile.named("raft").id());
     write("raft.conf", LEAST + "SANDSTORE_BUFFERS = 3\n");
-    refused(() -> Profile.named(same.toString()), "there is another profile 'raft'");
-    refused(() -> Profile.named("rafd"), "no profile 'rafd'; there are ", "raft");
+    refused(() -> Profile.named(same.toString()), "a different profile named 'raft'");
+    refused(() -> Profile.named("rafd"), "unknown profile 'rafd'; available profiles: ", "raft");
   }
 
   @Test
@@ -179,6 +183,6 @@ class ProfileFileTest {
         new String[] {"", "log", "log:raft", "log:raft,log:raft", "log:raft,blocks:files,x:y"}) {
       refused(() -> Profile.of("mine", wrong), "");
     }
-    refused(() -> Profile.of("../mine", mine.line()), "no name of a profile");
+    refused(() -> Profile.of("../mine", mine.line()), "invalid profile name");
   }
 }
