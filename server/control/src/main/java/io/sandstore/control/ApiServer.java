@@ -49,7 +49,8 @@ final class ApiServer {
         HttpClient.newBuilder().sslContext(trusted()).connectTimeout(LIMIT).build()) {
       return client.send(request, HttpResponse.BodyHandlers.ofString());
     } catch (GeneralSecurityException e) {
-      throw new IOException("the authority of the API server: " + e.getMessage(), e);
+      throw new IOException(
+          "cannot load the CA certificate of the Kubernetes API server: " + e.getMessage(), e);
     }
   }
 

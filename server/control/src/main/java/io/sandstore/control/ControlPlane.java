@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.etcd.EtcdClient;
 import io.sandstore.etcd.LeaseLostException;
+import io.sandstore.host.Failures;
 import io.sandstore.node.FoundedCluster;
 import io.sandstore.replication.Views;
 import io.sandstore.wire.NodeStatus;
@@ -104,7 +105,7 @@ public final class ControlPlane implements Closeable {
       } catch (IOException e) {
         say(String.valueOf(e.getMessage()));
       } catch (RuntimeException | Error e) { // nobody else would register this node any more
-        say("the control plane failed unexpectedly: " + e);
+        say("the control plane failed unexpectedly: " + Failures.describe(e));
       }
       synchronized (wake) {
         try {
@@ -121,9 +122,9 @@ public final class ControlPlane implements Closeable {
   /** Once when it begins, once when it ends. */
   private void say(String now) {
     if (now.isEmpty() && !trouble.isEmpty()) {
-      log.info("etcd answers again");
+      log.info("etcd is reachable again");
     } else if (!now.isEmpty() && trouble.isEmpty()) {
-      log.warn("{}; trying again every {} s, data is not affected", now, EVERY.toSeconds());
+      log.warn("{}; retrying every {} s, data is not affected", now, EVERY.toSeconds());
     }
     trouble = now;
   }
@@ -179,7 +180,8 @@ public final class ControlPlane implements Closeable {
       return true;
     }
     say(
-        "%s speaks of cluster %s, this node's disk of %s: not registering"
+        ("not registering: %s belongs to cluster %s, but"
+                + " this node's disk belongs to cluster %s")
             .formatted(views.place(FoundedCluster.VIEW), cluster, self.getClusterId()));
     return false;
   }
@@ -210,7 +212,7 @@ public final class ControlPlane implements Closeable {
     try {
       return Optional.ofNullable(JSON.readValue(value, type));
     } catch (JsonProcessingException e) {
-      log.warn("etcd has something at our keys that is not ours: {}", e.getOriginalMessage());
+      log.warn("etcd has an invalid value under this cluster's keys: {}", e.getOriginalMessage());
       return Optional.empty();
     }
   }
@@ -227,7 +229,7 @@ public final class ControlPlane implements Closeable {
         etcd.revoke(lease);
       }
     } catch (IOException e) {
-      log.debug("the lease ends by itself: {}", e.getMessage());
+      log.debug("cannot revoke the etcd lease, which will expire: {}", e.getMessage());
     }
     etcd.close();
   }

@@ -51,7 +51,7 @@ final class Dashboard {
           MessageDigest.getInstance("SHA-256").digest(content.getBytes(StandardCharsets.UTF_8));
       return "'sha256-" + Base64.getEncoder().encodeToString(digest) + "'";
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every JDK has it", e);
+      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
     }
   }
 
@@ -65,7 +65,8 @@ final class Dashboard {
   void events(HttpExchange exchange) throws IOException {
     login.requireMayWatch(exchange);
     if (!watchers.tryAcquire()) {
-      HttpEndpoint.text(exchange, 503, WATCHERS_MAX + " readers already\n");
+      HttpEndpoint.text(
+          exchange, 503, "too many dashboard connections: the limit is " + WATCHERS_MAX + "\n");
       return;
     }
     try {

@@ -47,16 +47,24 @@ final class EtcdViews implements Views {
       Map<String, String> fields = new TreeMap<>();
       for (Map.Entry<String, JsonNode> field : value.properties()) {
         if (!field.getValue().isTextual() && !field.getValue().isNumber()) {
-          throw new IOException(place(name) + " is not ours: " + field.getKey() + " is no word");
+          throw new IOException(
+              place(name)
+                  + " is not a Sand Store record: field "
+                  + field.getKey()
+                  + " is not a string or a number");
         }
         fields.put(field.getKey(), field.getValue().asText());
       }
       if (fields.isEmpty()) {
-        throw new IOException(place(name) + " is not ours: " + value.getNodeType());
+        throw new IOException(
+            place(name)
+                + " is not a Sand Store record: expected a JSON object, found "
+                + value.getNodeType());
       }
       return new View(entry.revision(), fields);
     } catch (JsonProcessingException e) {
-      throw new IOException(place(name) + " is not ours: " + e.getOriginalMessage(), e);
+      throw new IOException(
+          place(name) + " is not a Sand Store record: " + e.getOriginalMessage(), e);
     }
   }
 

@@ -144,7 +144,11 @@ final class HttpEndpoint implements Closeable {
     String from = exchange.getRemoteAddress().toString();
     if (!(caller instanceof Caller.Operator) || !HttpLogin.isLocal(exchange)) {
       Audit.changed(caller, from, "log_level", Errno.EACCES.name());
-      text(exchange, 403, "for operators, only from this machine: use kubectl port-forward\n");
+      text(
+          exchange,
+          403,
+          "changing the log level needs an operator on"
+              + " this machine: use kubectl port-forward\n");
       return;
     }
     String body =
@@ -161,12 +165,12 @@ final class HttpEndpoint implements Closeable {
     }
     if (logger.equals(Audit.LOGGER)) {
       Audit.changed(caller, from, "log_level", Errno.EPERM.name());
-      text(exchange, 403, "nobody turns the audit off\n");
+      text(exchange, 403, "the level of the audit logger cannot be changed\n");
       return;
     }
     Audit.changed(caller, from, "log_level", "ok");
     ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(logger)).setLevel(level);
-    log.info("{} logs at {}", logger, level);
+    log.info("log level of {} set to {}", logger, level);
     text(exchange, 200, logger + " " + level + "\n");
   }
 

@@ -51,7 +51,7 @@ final class HttpLogin {
     if (open) {
       return new Caller.Operator(Role.ADMIN, "");
     }
-    String lacks = "this needs a token: 'sandstore token add USER' prints one";
+    String lacks = "authentication required: create a token with 'sandstore token add USER'";
     try {
       return node.userOf(
           Token.parse(header(exchange, "Authorization").replaceFirst("^(?i)Bearer +", ""))

@@ -1,5 +1,6 @@
 package io.sandstore.control;
 
+import io.sandstore.host.Failures;
 import io.sandstore.node.Node;
 import io.sandstore.wire.NodeStatus;
 import java.io.Closeable;
@@ -38,7 +39,7 @@ final class PodLabel implements Closeable {
   private void run() {
     try {
       if (!ApiServer.isThere()) {
-        log.warn("SANDSTORE_POD_LABEL is set, but this is not a pod of Kubernetes");
+        log.warn("SANDSTORE_POD_LABEL is set, but this process is not in a Kubernetes pod");
         return;
       }
       while (true) {
@@ -59,12 +60,14 @@ final class PodLabel implements Closeable {
         patch(entry);
         written = Optional.of(entry);
         complained = false;
-        log.info("this pod is {} entry for clients", entry ? "an" : "no");
+        log.info("this pod is {} entry point for clients", entry ? "an" : "no");
       }
       return true;
     } catch (IOException | RuntimeException | Error e) {
       if (!complained) {
-        log.warn("the pod's label stays as it is, clients may take a hop more: {}", e.toString());
+        log.warn(
+            "cannot update the pod label, so clients may need an extra hop: {}",
+            Failures.describe(e));
         complained = true;
       }
       return false;
@@ -76,7 +79,7 @@ final class PodLabel implements Closeable {
     String change = "{\"metadata\":{\"labels\":{\"%s\":\"%s\"}}}".formatted(label, entry);
     int code = ApiServer.send("PATCH", path, "application/merge-patch+json", change).statusCode();
     if (code != 200) {
-      throw new IOException("the API server answered " + code);
+      throw new IOException("the Kubernetes API server returned HTTP " + code);
     }
   }
 

@@ -31,7 +31,7 @@ final class ServiceAccounts implements TokenIssuer {
     boolean forUs = status.path("audiences").path(0).asText().equals(AUDIENCE);
     if (!status.path("authenticated").asBoolean() || !forUs || !name.startsWith(PREFIX)) {
       throw new PosixException(
-          Errno.EACCES, "that is no valid token of a service account for audience " + AUDIENCE);
+          Errno.EACCES, "the token is not a valid service account token for audience " + AUDIENCE);
     }
     return "sa." + name.substring(PREFIX.length()).replace(':', '.'); // a namespace has no dot
   }
@@ -42,7 +42,7 @@ final class ServiceAccounts implements TokenIssuer {
         json.writeValueAsString(
             Map.of("spec", Map.of("token", token, "audiences", List.of(AUDIENCE))));
     if (!asking.tryAcquire(1, TimeUnit.SECONDS)) {
-      throw new PosixException(Errno.EAGAIN, "too many tokens are being reviewed");
+      throw new PosixException(Errno.EAGAIN, "too many token reviews are in flight: retry later");
     }
     try {
       HttpResponse<String> answer = ApiServer.send("POST", REVIEWS, "application/json", question);
@@ -51,8 +51,9 @@ final class ServiceAccounts implements TokenIssuer {
         case 403 ->
             throw new PosixException(
                 Errno.EACCES,
-                "nodes may not review tokens: apply deploy/examples/token-review.yaml");
-        default -> throw new IOException("the API server answered " + answer.statusCode());
+                "nodes lack permission to review tokens: apply deploy/examples/token-review.yaml");
+        default ->
+            throw new IOException("the Kubernetes API server returned HTTP " + answer.statusCode());
       };
     } finally {
       asking.release();

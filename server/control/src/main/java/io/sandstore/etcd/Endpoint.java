@@ -68,7 +68,7 @@ final class Endpoint {
         channel = open();
         before.shutdown();
       } catch (IllegalArgumentException e) {
-        log.warn("{}; the files from before stay in use", e.getMessage());
+        log.warn("{}; the previous certificates stay in use", e.getMessage());
       }
     }
   }

@@ -90,7 +90,7 @@ public final class EtcdClient implements Closeable {
    */
   public EtcdClient(List<String> endpoints, Path certificates, Duration limit) {
     if (endpoints.isEmpty()) {
-      throw new IllegalArgumentException("no endpoint of etcd");
+      throw new IllegalArgumentException("no etcd endpoint is configured");
     }
     this.limit = limit;
     this.endpoints =
@@ -227,7 +227,7 @@ public final class EtcdClient implements Closeable {
     } catch (ExecutionException | TimeoutException e) {
       endpoint.hangUp();
       preferred = (preferred + 1) % endpoints.size();
-      throw new IOException("etcd does not answer: " + reason(e), e);
+      throw new IOException("etcd is unavailable: " + reason(e), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted", e);
@@ -250,7 +250,7 @@ public final class EtcdClient implements Closeable {
 
     @Override
     public void onCompleted() {
-      first.completeExceptionally(new IOException("the stream ended"));
+      first.completeExceptionally(new IOException("the lease keep-alive stream closed"));
     }
   }
 
@@ -278,7 +278,7 @@ public final class EtcdClient implements Closeable {
         }
         if (e.getStatus().getCode() == Status.Code.PERMISSION_DENIED) {
           throw new IOException(
-              "etcd refuses: the user that the certificate's CN names has no right to this key", e);
+              "etcd denied access: grant the user in the certificate's CN access to this key", e);
         }
         // A server that vanished without a word leaves a connection that looks open for a quarter
         // of an hour: the next call looks the name up and dials anew.
@@ -286,12 +286,12 @@ public final class EtcdClient implements Closeable {
         last = e;
       }
     }
-    throw new IOException("etcd does not answer: " + reason(last), last);
+    throw new IOException("etcd is unavailable: " + reason(last), last);
   }
 
   private static String reason(@org.jspecify.annotations.Nullable Throwable e) {
     Throwable cause = e != null && e.getCause() != null ? e.getCause() : e;
-    return cause == null || cause.getMessage() == null ? "in time" : cause.getMessage();
+    return cause == null || cause.getMessage() == null ? "timed out" : cause.getMessage();
   }
 
   private static ByteString bytes(String text) {

@@ -8,6 +8,6 @@ public final class LeaseLostException extends IOException {
   private static final long serialVersionUID = 1;
 
   LeaseLostException() {
-    super("the lease is over");
+    super("the etcd lease expired");
   }
 }

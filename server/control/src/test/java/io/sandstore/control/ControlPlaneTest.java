@@ -122,7 +122,7 @@ class ControlPlaneTest {
     etcd.kill();
     assertThatThrownBy(() -> client.get("/a"))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("etcd does not answer");
+        .hasMessageContaining("etcd is unavailable");
     etcd.start();
     await(() -> answers());
   }
@@ -241,7 +241,7 @@ class ControlPlaneTest {
       assertThat(claim(plane, "c2", 7)).isEqualTo("c1");
       assertThatThrownBy(() -> claim(plane, "c3", 8))
           .isInstanceOf(PosixException.class)
-          .hasMessageContaining("remembers cluster c1")
+          .hasMessageContaining("records cluster c1")
           .hasMessageContaining("/sandstore/v1/cluster in etcd");
       etcd.kill();
       assertThatThrownBy(() -> claim(plane, "c4", 7))
@@ -257,7 +257,7 @@ class ControlPlaneTest {
       client.put("/sandstore/v1/cluster", record.formatted("flash@00000000"), 0);
       assertThatThrownBy(() -> claim(plane, "c2", 7))
           .isInstanceOf(PosixException.class)
-          .hasMessageContaining("cluster c1 of profile flash@00000000")
+          .hasMessageContaining("cluster c1 with profile flash@00000000")
           .hasMessageContaining("this node runs profile raft@");
       client.put("/sandstore/v1/cluster", record.formatted("raft"), 0);
       assertThat(claim(plane, "c2", 7)).as("as an earlier release noted it").isEqualTo("c1");
@@ -287,7 +287,7 @@ class ControlPlaneTest {
         assertThatThrownBy(() -> views.read("chain"))
             .as(other)
             .isInstanceOf(IOException.class)
-            .hasMessageContaining("/sandstore/v1/chain in etcd is not ours");
+            .hasMessageContaining("/sandstore/v1/chain in etcd is not a Sand Store record");
       }
       etcd.kill();
       assertThatThrownBy(() -> views.read("chain")).isInstanceOf(IOException.class);

@@ -45,10 +45,10 @@ class EtcdTlsTest {
         assertThat(node.list("/sandstore/", 9)).containsOnlyKeys("/sandstore/b");
         assertThatIOException()
             .isThrownBy(() -> node.put("/sandstore2/a", "1", 0))
-            .withMessageContaining("etcd refuses");
+            .withMessageContaining("etcd denied access");
         assertThatIOException()
             .isThrownBy(() -> node.list("/", 9))
-            .withMessageContaining("etcd refuses");
+            .withMessageContaining("etcd denied access");
         assertThatIOException().isThrownBy(() -> plain.get("/sandstore/b"));
         assertThatIOException().isThrownBy(() -> misled.get("/sandstore/b"));
       }

@@ -131,7 +131,7 @@ class NodeServicesTest {
   void aNodeThatWaitsIsLiveButNotReadyAndSaysWhy() throws Exception {
     Map<String, String> noEtcd = Map.of("SANDSTORE_ETCD", "http://127.0.0.1:" + freePort());
     try (Running node = new Running("a", noEtcd)) {
-      await(() -> node.get("/readyz").body().contains("etcd does not answer"));
+      await(() -> node.get("/readyz").body().contains("etcd is unavailable"));
       assertThat(node.get("/readyz").statusCode()).isEqualTo(503);
       assertThat(node.get("/readyz").body()).startsWith("not in a cluster yet: ");
       assertThat(node.get("/livez").statusCode()).isEqualTo(200);
@@ -147,7 +147,7 @@ class NodeServicesTest {
       Map<String, String> environment = Map.of("SANDSTORE_ETCD", etcd.endpoint());
       String cluster;
       try (Running node = new Running("a", environment)) {
-        await(() -> node.get("/readyz").body().contains("etcd does not answer"));
+        await(() -> node.get("/readyz").body().contains("etcd is unavailable"));
         etcd.start();
         node.awaitReady();
         cluster = node.cluster();
@@ -168,7 +168,7 @@ class NodeServicesTest {
       }
       // Nor do wiped disks, while etcd remembers.
       try (Running node = new Running("blank", environment)) {
-        await(() -> node.get("/readyz").body().contains("in etcd remembers cluster " + cluster));
+        await(() -> node.get("/readyz").body().contains("in etcd records cluster " + cluster));
         assertThat(node.cluster()).isEmpty();
       }
     }
