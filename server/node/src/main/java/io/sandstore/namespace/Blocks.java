@@ -124,7 +124,7 @@ final class Blocks {
   Keys.Block require(long id) {
     Keys.Block block = blocks.get(id);
     if (block == null) {
-      throw new IllegalStateException("extent of block " + id + ", which is not there");
+      throw new IllegalStateException("an extent refers to unknown block " + id);
     }
     return block;
   }

@@ -143,7 +143,7 @@ final class FrozenMap<K extends Comparable<K>, V> {
   /** From now on {@link #nextSlice} reads the state of this moment. */
   void freeze() {
     if (frozen) {
-      throw new IllegalStateException("frozen already");
+      throw new IllegalStateException("the map is already frozen");
     }
     frozen = true;
     readUpTo = null;

@@ -234,7 +234,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
     lock.writeLock().lock();
     try {
       if (closed) {
-        throw new IOException("the state was let go of before it was written");
+        throw new IOException("the state was released before the snapshot was written");
       }
       return part.map.nextSlice(SLICE);
     } finally {

@@ -108,6 +108,6 @@ final class Packed {
   }
 
   static IOException damaged() {
-    return new IOException("a malformed snapshot of the namespace");
+    return new IOException("malformed namespace snapshot");
   }
 }

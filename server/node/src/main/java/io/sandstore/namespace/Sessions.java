@@ -141,7 +141,7 @@ final class Sessions {
       try {
         return Optional.of(Outcome.parseFrom(known));
       } catch (InvalidProtocolBufferException e) {
-        throw new IllegalStateException("damaged outcome of session " + id, e);
+        throw new IllegalStateException("corrupt stored result in session " + id, e);
       }
     }
     if (command.getSequence() < session.acknowledgedBelow()) {

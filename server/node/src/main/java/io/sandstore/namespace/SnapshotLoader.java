@@ -114,7 +114,7 @@ final class SnapshotLoader {
     version = in.read();
     if (version < NamespaceSnapshot.VERSION_BEFORE_POSIX || version > NamespaceSnapshot.VERSION) {
       throw new IOException(
-          "the namespace's format is version %d; this release reads up to %d"
+          "the namespace snapshot has format version %d; this release reads up to %d"
               .formatted(version, NamespaceSnapshot.VERSION));
     }
     Ahead.Source<Frame> source = () -> decode(NamespaceFrame.read(in));
@@ -188,7 +188,7 @@ final class SnapshotLoader {
       try {
         part.map.get().load(part.size.applyAsInt(header), rows);
       } catch (IllegalArgumentException | NoSuchElementException e) {
-        throw new IOException("entries of a snapshot out of order, or too few", e);
+        throw new IOException("snapshot entries are out of order or missing", e);
       } catch (UncheckedIOException e) {
         throw e.getCause();
       }
@@ -270,7 +270,7 @@ final class SnapshotLoader {
     Frame after() throws IOException {
       Frame frame = frames.next();
       if (at != entries.keys.size() - 1 || part.own(frame).isPresent()) {
-        throw new IOException("more entries in a snapshot than it announced");
+        throw new IOException("the snapshot has more entries than its header declares");
       }
       return frame;
     }
@@ -356,7 +356,9 @@ final class SnapshotLoader {
         namespace.linked.names.put(new LinkedFiles.In(r.getFile(), r.getDirectory()), r.getNames());
       }
       case SPENT_BLOCK -> namespace.blocks.spent.put(record.getSpentBlock(), true);
-      case RECORD_NOT_SET -> throw new IOException("a snapshot record of another release");
+      case RECORD_NOT_SET ->
+          throw new IOException(
+              "the snapshot has a record type that this release does not support");
     }
   }
 }

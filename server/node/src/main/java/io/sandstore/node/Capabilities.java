@@ -55,7 +55,7 @@ final class Capabilities {
       mac = Mac.getInstance(HMAC);
       mac.init(new SecretKeySpec(key.toByteArray(), HMAC));
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("every JDK has it", e);
+      throw new IllegalStateException("HMAC-SHA256 is not available in this JDK", e);
     }
   }
 

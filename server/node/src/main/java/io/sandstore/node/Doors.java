@@ -31,7 +31,7 @@ final class Doors {
    */
   synchronized void heard(Door door) throws PosixException {
     if (door.getSerializedSize() > BYTES_MAX) { // fields of other releases are kept with it
-      throw new PosixException(Errno.EINVAL, "a door has a short name");
+      throw new PosixException(Errno.EINVAL, "the name of a mount or gateway is too long");
     }
     forget();
     String key = door.getKind() + " " + door.getName();

@@ -226,14 +226,14 @@ final class Evictor {
                     Header.newBuilder().setMakeRoom(MakeRoom.getDefaultInstance()),
                     clock.deadline(deadline.left()))
                 .close();
-        case Route.Nobody(String why) -> log.debug("nobody makes room: {}", why);
+        case Route.Nobody(String why) -> log.debug("no primary to evict files: {}", why);
       }
     } catch (PosixException e) {
       if (e.errno() == Errno.ENOSPC) {
         return false;
       }
     } catch (IOException e) {
-      log.debug("no room was made: {}", e.toString());
+      log.debug("eviction failed: {}", e.toString());
     }
     clock.sleep(ROOM_PAUSE); // deleting it takes a moment
     return true;
@@ -388,7 +388,7 @@ final class Evictor {
       }
     }
     if (files > 0) {
-      log.debug("{} files left the cache", files);
+      log.debug("evicted {} files from the cache", files);
       while (namespace.anyOrphanUnusedSince(1)) { // those that nobody has open
         propose(Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(1)));
       }

@@ -57,23 +57,23 @@ public record FoundedCluster(String cluster, String founder, String profile, int
       throw new PosixException(
           Errno.MISMATCH,
           remembers(founded, views)
-              + ", but no node that answers has data of it. If its data is really gone, remove it"
-              + " (or 'make k8s-destroy'), and a new one is founded");
+              + ", but no reachable node has its data. If the data is really lost, remove"
+              + " that record (or run 'make k8s-destroy') to bootstrap a new cluster");
     }
     return founded.cluster;
   }
 
   private static String remembers(FoundedCluster founded, Views views) {
-    return views.place(VIEW) + " remembers cluster " + founded.cluster;
+    return views.place(VIEW) + " records cluster " + founded.cluster;
   }
 
   private void requireSameProfile(FoundedCluster founded, Views views) throws PosixException {
     if (!founded.isOf(profile)) {
       throw new PosixException(
           Errno.MISMATCH,
-          "%s of profile %s, and this node runs profile %s: remove it (or 'make k8s-destroy') if its"
-                  .formatted(remembers(founded, views), founded.profile, profile)
-              + " data is really gone");
+          ("%s with profile %s, but this node runs profile %s: if its data is really lost,"
+                  + " remove that record (or run 'make k8s-destroy')")
+              .formatted(remembers(founded, views), founded.profile, profile));
     }
   }
 
@@ -101,7 +101,7 @@ public record FoundedCluster(String cluster, String founder, String profile, int
   void follow(Views views) throws IOException {
     Views.View before = views.read(VIEW);
     if (!of(views.compareAndSet(VIEW, before.version(), fields())).cluster.equals(cluster)) {
-      throw new IOException(views.place(VIEW) + " was changed by somebody else");
+      throw new IOException(views.place(VIEW) + " was changed concurrently");
     }
   }
 }

@@ -184,17 +184,18 @@ final class Founding {
     if (belongs()) {
       throw new PosixException(
           Errno.EEXIST,
-          "%s is in cluster %s: nothing is to be begun"
+          "%s is already in cluster %s: there is nothing to bootstrap"
               .formatted(identity.getName(), identity.getClusterId()));
     }
     if (!endsWithItsProcesses()) {
       throw new PosixException(
           Errno.EOPNOTSUPP,
-          "profile %s keeps what it knows on disks: 'sandstore recover DIR...' says what they hold"
+          ("profile %s stores its state on disk: run 'sandstore"
+                  + " recover DIR...' to inspect the disks")
               .formatted(profile.name()));
     }
     anew = true;
-    log.warn("an operator gives up the nodes that do not answer, and what they may know");
+    log.warn("an operator abandoned the unresponsive nodes and any data they hold");
   }
 
   /** What a cluster knew is nowhere when all its processes are gone, and the views say whose. */
@@ -232,7 +233,9 @@ final class Founding {
         save(identity.toBuilder().setLogBegun(true).build());
       }
     } catch (NoRoomException e) {
-      log.info("the next start notes that the log has begun: {}", e.getMessage());
+      log.info(
+          "cannot record that the log was initialized; the next start will retry: {}",
+          e.getMessage());
     } finally {
       changing.unlock();
     }
@@ -258,7 +261,8 @@ final class Founding {
       ProbeReply settled =
           replies.stream().filter(r -> !r.getClusterId().isEmpty()).findFirst().orElse(null);
       boolean all = replies.size() == others;
-      String answers = "%d of %d other nodes answer%s".formatted(replies.size(), others, refused);
+      String answers =
+          "%d of %d other nodes responded%s".formatted(replies.size(), others, refused);
       waiting = answers;
       if (settled != null) {
         join(settled);
@@ -288,9 +292,9 @@ final class Founding {
     lost.ifPresent(
         reply ->
             waiting =
-                "no cluster is founded, for it would be another one: of %s, %s. 'sandstore recover'"
+                "not bootstrapping, which would create a different cluster: on %s, %s."
                         .formatted(reply.getName(), belonged(reply.getFormerCluster()))
-                    + " shows what the disks hold and what can be done");
+                    + " Run 'sandstore recover' to inspect the disks");
     return lost.isEmpty();
   }
 
@@ -301,9 +305,9 @@ final class Founding {
           .before(views)
           .map(
               cluster ->
-                  "; who does not may have what cluster %s knew. If they are gone for good, with it:"
+                  "; the rest may hold data of cluster %s. If they and their data are lost,"
                           .formatted(cluster)
-                      + " 'sandstore recover --anew'")
+                      + " run 'sandstore recover --anew'")
           .orElse("");
     } catch (IOException e) {
       return "; " + e.getMessage();
@@ -335,7 +339,7 @@ final class Founding {
           wrongNames.say(
               more ->
                   log.warn(
-                      "the node at the address of {} calls itself {}{}",
+                      "the node at the address of {} reports the name {}{}",
                       name,
                       reply.getName(),
                       more));
@@ -344,7 +348,7 @@ final class Founding {
         if (e instanceof PosixException refusal) {
           refused = "; " + refusal.getMessage();
         }
-        log.debug("{} does not answer: {}", name, e.toString());
+        log.debug("{} is unresponsive: {}", name, e.toString());
       }
     }
     return replies;
@@ -362,10 +366,10 @@ final class Founding {
     try {
       clusterId = claim(attempt, founders);
     } catch (IOException e) {
-      waiting = "no cluster can be founded: " + e.getMessage();
+      waiting = "cannot bootstrap the cluster: " + e.getMessage();
       return;
     }
-    log.info("founding cluster {} of {} nodes", clusterId, members.size());
+    log.info("bootstrapping cluster {} with {} nodes", clusterId, members.size());
     become(clusterId, founders);
     Adopt adopt = Adopt.newBuilder().setClusterId(clusterId).setFounders(founders).build();
     for (ProbeReply reply : replies) {
@@ -376,7 +380,7 @@ final class Founding {
             .close();
       } catch (IOException e) {
         // It finds the cluster by itself when it probes us.
-        log.info("{} did not hear of the new cluster: {}", reply.getName(), e.getMessage());
+        log.info("cannot notify {} of the new cluster: {}", reply.getName(), e.getMessage());
       }
     }
   }
@@ -396,13 +400,15 @@ final class Founding {
     if (begun.generation() == 0) {
       throw new PosixException(
           Errno.MISMATCH,
-          "%s may still have what the cluster before knew. If they are gone for good, with it: 'sandstore recover --anew'"
+          ("%s may still hold data of the previous cluster. If they and"
+                  + " their data are lost, run 'sandstore recover --anew'")
               .formatted(String.join(", ", begun.left())));
     }
     founded.follow(views);
     if (before.isPresent()) {
       log.warn(
-          "generation {} begins, cluster {}, and is empty: all processes of cluster {} ended, and what they knew with them; who knew it is told so (ESTALE)",
+          "starting generation {} as empty cluster {}: all processes of cluster"
+              + " {} exited and its data is lost; its clients get ESTALE",
           begun.generation(),
           clusterId,
           before.get());
@@ -459,7 +465,7 @@ final class Founding {
             .call(Header.newBuilder().setJoin(join), clock.deadline(JOIN_LIMIT))
             .close();
       } catch (IOException e) {
-        waiting = "not taken in yet: " + e.getMessage();
+        waiting = "not admitted yet: " + e.getMessage();
         notTakenIn.say(more -> log.info("{}{}", waiting, more));
         return;
       }

@@ -57,8 +57,8 @@ public final class Identities {
     }
     if (!disk.list("raft").isEmpty() || !disk.list("blocks").isEmpty()) {
       throw new IOException(
-          "the data directory has a log or blocks, but no identity: restore that file, or empty the"
-              + " directory to begin as a new node");
+          "the data directory has a log or blocks but no identity file: restore"
+              + " that file, or empty the directory to start as a new node");
     }
     return renew(disk, name, profile.id(), "", random);
   }
@@ -68,9 +68,9 @@ public final class Identities {
     String was = identity.getProfile();
     if (!was.equals(profile.id()) && !(was.isEmpty() && profile.name().equals(FIRST_PROFILE))) {
       throw new IOException(
-          "the data directory is of profile %s, this node would run profile %s: empty it to begin"
-                  .formatted(was.isEmpty() ? FIRST_PROFILE : was, profile.id())
-              + " anew, or set SANDSTORE_PROFILE back");
+          ("the data directory belongs to profile %s, but this node runs profile %s:"
+                  + " restore SANDSTORE_PROFILE, or empty the directory to start again")
+              .formatted(was.isEmpty() ? FIRST_PROFILE : was, profile.id()));
     }
     return profile.id();
   }
@@ -79,17 +79,17 @@ public final class Identities {
   private static Identity running(Disk disk, Identity before, String profile) throws IOException {
     if (!before.getRelease().equals(Node.VERSION)) {
       log.info(
-          "{} runs release {} now, before: {}",
+          "{} now runs release {}, previously {}",
           before.getName(),
           Node.VERSION,
-          before.getRelease().isEmpty() ? "an older one" : before.getRelease());
+          before.getRelease().isEmpty() ? "an older release" : before.getRelease());
     }
     Identity now = before.toBuilder().setRelease(Node.VERSION).setProfile(profile).build();
     if (!now.equals(before)) {
       try {
         save(disk, now);
       } catch (NoRoomException e) {
-        log.info("the next start says so again: {}", e.getMessage());
+        log.info("cannot record the release; the next start will retry: {}", e.getMessage());
       }
     }
     return now;
@@ -123,13 +123,13 @@ public final class Identities {
     try (DiskFile file = disk.open(FILE, false)) {
       long size = file.size();
       if (size < HEADER_BYTES || size > BYTES_MAX) {
-        throw new IOException("the identity file is damaged");
+        throw new IOException("the identity file is corrupt");
       }
       ByteBuffer bytes = ByteBuffer.allocate((int) size);
       file.readFully(bytes, 0);
       bytes.flip();
       if (bytes.getLong(0) != MAGIC || bytes.getInt(12) != crc(bytes)) {
-        throw new IOException("the identity file is damaged");
+        throw new IOException("the identity file is corrupt");
       }
       if (bytes.getInt(8) != VERSION) {
         throw new IOException(
@@ -138,7 +138,7 @@ public final class Identities {
       }
       return Identity.parseFrom(bytes.position(HEADER_BYTES));
     } catch (InvalidProtocolBufferException e) {
-      throw new IOException("the identity file is damaged", e);
+      throw new IOException("the identity file is corrupt", e);
     }
   }
 

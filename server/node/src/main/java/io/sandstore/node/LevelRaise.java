@@ -73,8 +73,8 @@ final class LevelRaise {
       agreed = known.getAsInt();
       agreedAtNanos = clock.nanos();
       log.info(
-          "all members know feature level {} now, the cluster is at {}: it rises in {} s, and"
-              + " until then the release before can be brought back",
+          "all members support feature level {}; the cluster is at {} and will raise it"
+              + " in {} s, after which rollback to the previous release is no longer possible",
           agreed,
           level.number(),
           build.grace().toSeconds());
@@ -98,7 +98,7 @@ final class LevelRaise {
         boolean same = status.getMemberId() == member.getId();
         known = Math.min(known, same ? status.getKnownLevel() : 0);
       } catch (IOException e) {
-        log.debug("{} does not say what it knows: {}", member.getName(), e.toString());
+        log.debug("cannot query the feature level of {}: {}", member.getName(), e.toString());
         return OptionalInt.empty();
       }
     }
@@ -116,6 +116,6 @@ final class LevelRaise {
       }
       return; // another member came meanwhile: it is asked next time
     }
-    log.info("the cluster is at feature level {} now: older releases have no part in it", to);
+    log.info("the cluster is now at feature level {}: older releases can no longer join", to);
   }
 }

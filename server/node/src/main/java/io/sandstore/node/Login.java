@@ -126,10 +126,11 @@ final class Login {
   private Principal ofToken(Token shown, Answer answer) throws PosixException {
     Account.Token kept = first(answer).getToken();
     if (!MessageDigest.isEqual(shown.hash(), kept.getHash().toByteArray())) {
-      throw new PosixException(Errno.EACCES, shown + " is wrong, or was revoked");
+      throw new PosixException(Errno.EACCES, shown + " is invalid or was revoked");
     }
     if (kept.getUntilMs() < node.clock().millis()) {
-      throw new PosixException(Errno.EACCES, shown + " has ended: 'sandstore token add' makes one");
+      throw new PosixException(
+          Errno.EACCES, shown + " has expired: create a new one with 'sandstore token add'");
     }
     Account owner = answer.getAccounts(1);
     return ofUser(owner.getName(), owner.getUser());
@@ -141,7 +142,8 @@ final class Login {
     if (!as.role().word().equals(user.getRole())) {
       throw new PosixException(
           Errno.EACCES,
-          "%s is not known, or was revoked: an admin says 'sandstore user add %s --role %s'"
+          ("%s is unknown or was revoked: ask an admin"
+                  + " to run 'sandstore user add %s --role %s'")
               .formatted(as.who(), name, as.role().word()));
     }
     return new Principal(as, Optional.of(user.getCapabilityKey()).filter(key -> role.isConfined()));

@@ -162,7 +162,7 @@ public final class Merger {
         throw e;
       }
       // The file changed, or is gone: there are others.
-      log.debug("{} pieces were not merged: {}", pieces.size(), e.getMessage());
+      log.debug("cannot merge {} extents: {}", pieces.size(), e.getMessage());
     }
     clock.sleep(Duration.ofNanos(1_000_000_000L * length / BYTES_PER_SECOND));
   }

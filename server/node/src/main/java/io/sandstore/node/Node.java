@@ -109,7 +109,7 @@ public final class Node implements Closeable {
     this.build = build;
     if (discovery.expected() > profile.membersMax()) {
       throw new IOException(
-          "profile %s runs on %d node%s at most, and there are %d"
+          "profile %s supports at most %d node%s, but %d are configured"
               .formatted(
                   profile.name(),
                   profile.membersMax(),
@@ -118,7 +118,7 @@ public final class Node implements Closeable {
     }
     Optional<String> lacks = views.lacks();
     if (profile.needsViews() && lacks.isPresent()) {
-      throw new IOException("profile " + profile.name() + " cannot do without: " + lacks.get());
+      throw new IOException("cannot start profile " + profile.name() + ": " + lacks.get());
     }
     this.startedAt = host.clock().nanos();
     this.peers = new Peers(host, discovery, this::hello);
@@ -187,7 +187,7 @@ public final class Node implements Closeable {
     host.threads().start("evict", evictor::run);
     host.threads().start("merge", merger::run);
     host.threads().start("watch the others", () -> peers.watch(config.name()));
-    log.info("{} serves at {}", config.name(), config.listen());
+    log.info("{} is listening on {}", config.name(), config.listen());
   }
 
   private Planes wire() throws IOException, InterruptedException {
@@ -197,7 +197,7 @@ public final class Node implements Closeable {
       // It may have voted for, or acknowledged, what it cannot find any more: it comes back as
       // somebody who never promised anything, and keeps its blocks.
       log.error(
-          "the log cannot be used and is set aside; rejoining as a new member: {}", e.getMessage());
+          "the log is unusable and was set aside; rejoining as a new member: {}", e.getMessage());
       profile.dropAside(disk);
       founding.startOver(); // first: under its old name a part of the log would pass for all of it
       profile.setAside(disk);
@@ -354,11 +354,11 @@ public final class Node implements Closeable {
     boolean alone = commands.standing().members().getMembersCount() == 1;
     try {
       if (commands.coordinates() && !alone) {
-        log.info("handing over what this node does for the others");
+        log.info("handing over this node's roles before stopping");
         commands.stepAside("", clock().deadline(HAND_OVER_LIMIT));
       }
     } catch (IOException e) {
-      log.warn("nothing was handed over: {}", e.getMessage());
+      log.warn("handover failed: {}", e.getMessage());
     }
   }
 

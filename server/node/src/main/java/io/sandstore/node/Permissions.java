@@ -37,20 +37,21 @@ final class Permissions {
     Set<Role> may = may(request);
     if (may.isEmpty()) {
       throw new PosixException(
-          Errno.EPROTO, "not a request that this release knows: " + request.getBodyCase());
+          Errno.EPROTO, "this release does not support request " + request.getBodyCase());
     }
     boolean greeted = may.contains(Role.NODE) || caller instanceof Caller.Operator;
     if (!greeted || !may.contains(caller.role())) {
       throw new PosixException(
           Errno.EACCES,
-          "%s may not ask for '%s': that is for %s"
+          "%s may not request '%s': allowed roles are %s"
               .formatted(
                   caller.who(),
                   RequestLabels.operation(request),
                   may.stream().map(Role::word).collect(Collectors.joining(", "))));
     }
     if (request.getMutate().getCommand().hasCredentials()) {
-      throw new PosixException(Errno.EPROTO, "who asks is said beside a command, not in it");
+      throw new PosixException(
+          Errno.EPROTO, "the caller's identity must be in the request header, not in the command");
     }
     if (request.getLog() != Node.LOG) {
       throw new PosixException(

@@ -102,7 +102,7 @@ final class QueuedTraffic implements Closeable {
         return;
       }
     } catch (IOException e) {
-      log.debug("a message to {} is lost: {}", to, e.getMessage());
+      log.debug("cannot send a message to {}: {}", to, e.getMessage());
       return;
     }
     box.waiting.incrementAndGet();
@@ -131,7 +131,7 @@ final class QueuedTraffic implements Closeable {
       try {
         deliver(to, box, box.queue.take(Duration.ofSeconds(5)));
       } catch (IOException | RuntimeException | Error e) { // nobody else would send any more
-        log.debug("messages to {} are lost: {}", to, e.getMessage());
+        log.debug("cannot send messages to {}: {}", to, e.getMessage());
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         return;
@@ -167,7 +167,7 @@ final class QueuedTraffic implements Closeable {
           peer.drop();
         }
       } catch (IOException | RuntimeException | Error e) { // nobody else would find out
-        log.debug("{} does not answer: {}", to, e.getMessage());
+        log.debug("{} is unresponsive: {}", to, e.getMessage());
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         return;

@@ -1,6 +1,7 @@
 package io.sandstore.node;
 
 import io.sandstore.host.Clock;
+import io.sandstore.host.Failures;
 import io.sandstore.host.LogLimit;
 import java.time.Duration;
 import org.slf4j.Logger;
@@ -24,9 +25,12 @@ final class Retries {
 
   void failed(Throwable cause) {
     if (cause instanceof Error) {
-      errors.say(more -> log.warn("{} will be tried again: {}{}", what, cause, more));
+      errors.say(
+          more ->
+              log.warn(
+                  "{} failed and will be retried: {}{}", what, Failures.describe(cause), more));
     } else {
-      log.debug("{} will be tried again: {}", what, cause.toString());
+      log.debug("{} failed and will be retried: {}", what, cause.toString());
     }
   }
 }

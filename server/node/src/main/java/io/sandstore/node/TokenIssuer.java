@@ -10,7 +10,8 @@ public interface TokenIssuer {
 
   TokenIssuer NOBODY =
       token -> {
-        throw new PosixException(Errno.EACCES, "that is no token of 'sandstore token add'");
+        throw new PosixException(
+            Errno.EACCES, "invalid token: create one with 'sandstore token add'");
       };
 
   /**

@@ -144,7 +144,7 @@ class NodeConfigTest {
   void aProfileThatNobodyProvidesIsRefusedByName() {
     assertThatThrownBy(() -> with("SANDSTORE_PROFILE", "rafd"))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining("no profile 'rafd'; there are")
+        .hasMessageContaining("unknown profile 'rafd'; available profiles:")
         .hasMessageContaining("raft");
   }
 

@@ -70,7 +70,7 @@ class IdentitiesTest {
     byte[] bytes = Files.readAllBytes(file);
     bytes[bytes.length - 1] ^= 1;
     Files.write(file, bytes);
-    assertThatThrownBy(this::load).isInstanceOf(IOException.class).hasMessageContaining("damaged");
+    assertThatThrownBy(this::load).isInstanceOf(IOException.class).hasMessageContaining("corrupt");
   }
 
   @Test

@@ -213,7 +213,7 @@ class PermissionsTest {
   @Test
   void aRefusalSaysWhoMay() {
     assertThatThrownBy(() -> Permissions.check(READER, requests().get("mutate.create")))
-        .hasMessage("reader 'rob' may not ask for 'create': that is for node, admin, user");
+        .hasMessage("reader 'rob' may not request 'create': allowed roles are node, admin, user");
   }
 
   @Test
@@ -249,7 +249,7 @@ class PermissionsTest {
     Command.Builder command = Command.newBuilder();
     command.getCredentialsBuilder().setUid(5);
     assertThatThrownBy(() -> Permissions.check(NODE, mutate(command.build())))
-        .hasMessageContaining("beside a command");
+        .hasMessageContaining("not in the command");
   }
 
   @Test

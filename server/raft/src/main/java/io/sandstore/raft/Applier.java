@@ -287,7 +287,7 @@ final class Applier {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (IOException | RuntimeException | Error e) {
-      host.halt().halt("the log cannot be applied: " + e.getMessage(), e);
+      host.halt().halt("cannot apply the log: " + e.getMessage(), e);
     } finally {
       ended.complete(true);
     }
@@ -365,7 +365,8 @@ final class Applier {
     try (SnapshotStore.Reader reader = snapshots.read(stored.path())) {
       SnapshotMeta meta = reader.meta();
       if (meta.getIndex() < installed.getIndex()) {
-        throw new CorruptLogException("the snapshot at " + installed.getIndex() + " is gone");
+        throw new CorruptLogException(
+            "the snapshot at index " + installed.getIndex() + " is missing");
       }
       configuration = meta.getConfiguration();
       machine.configure(configuration);
@@ -383,7 +384,7 @@ final class Applier {
     try {
       host.clock().await(written, DROP_LIMIT);
     } catch (TimeoutException | ExecutionException e) {
-      log.warn("a snapshot of the state before is still being written");
+      log.warn("a snapshot of the previous state is still being written");
     } finally {
       replacing = false;
     }
@@ -472,7 +473,7 @@ final class Applier {
         writer.finish();
         snapshots.publish(temporary, meta.getIndex());
       } catch (NoRoomException e) {
-        log.warn("the snapshot at {} is postponed: {}", meta.getIndex(), e.getMessage());
+        log.warn("the snapshot at index {} is postponed: {}", meta.getIndex(), e.getMessage());
         postponedUntilNanos = host.clock().nanos() + POSTPONED.toNanos();
         postponed = true;
         snapshots.discard(temporary);
@@ -487,11 +488,11 @@ final class Applier {
       CompletableFuture<Boolean> durable = nextSnapshot;
       nextSnapshot = new CompletableFuture<>();
       durable.complete(true);
-      log.info("snapshot at {} is durable", meta.getIndex());
+      log.info("snapshot at index {} is durable", meta.getIndex());
       onSnapshot.taken(meta.getIndex());
     } catch (IOException | RuntimeException | Error e) {
       // A force that failed may have lost blocks that only the log still has.
-      host.halt().halt("no snapshot can be written: " + e.getMessage(), e);
+      host.halt().halt("cannot write a snapshot: " + e.getMessage(), e);
     }
   }
 }

@@ -109,7 +109,10 @@ final class LogReserve implements Disk {
       if (held.isEmpty()) {
         return false;
       }
-      log.warn("no room for the log: using the reserve, {} of {} left", held.size() - 1, PIECES);
+      log.warn(
+          "no free space for the log: using the reserve, {} of {} parts left",
+          held.size() - 1,
+          PIECES);
       disk.delete(DIRECTORY + "/" + held.getLast());
       return true;
     } finally {
@@ -132,7 +135,7 @@ final class LogReserve implements Disk {
           continue;
         }
         if (clock.nanos() - loudAt >= 0) {
-          log.error("the log waits until there is room: {}", e.getMessage());
+          log.error("the log is waiting for free space: {}", e.getMessage());
           loudAt = clock.nanos() + QUIET.toNanos();
         }
         pause();
@@ -145,7 +148,7 @@ final class LogReserve implements Disk {
       clock.sleep(RETRY);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new IOException("interrupted while the log waits for room", e);
+      throw new IOException("interrupted while the log was waiting for free space", e);
     }
   }
 

@@ -205,7 +205,7 @@ final class LogStore implements Closeable {
     int stateBytes = newState.isPresent() ? 5 + newState.get().getSerializedSize() : 0;
     int bytes = FRAME_HEADER_BYTES + 8 + entryBytes + stateBytes;
     if (bytes > segmentBytes - HEADER_BYTES - 128) {
-      throw new IllegalArgumentException("an entry of " + bytes + " bytes");
+      throw new IllegalArgumentException("invalid log entry size of " + bytes + " bytes");
     }
     hardState = newState.orElse(hardState);
     Segment segment = segments.lastEntry().getValue();
@@ -449,7 +449,8 @@ final class LogStore implements Closeable {
         }
       }
       if (next == before) {
-        throw new IllegalStateException("entry " + next + " is not where the log says");
+        throw new IllegalStateException(
+            "entry " + next + " is not at its indexed position in the log");
       }
     }
     return found;
@@ -465,13 +466,13 @@ final class LogStore implements Closeable {
       int crc = head.getInt();
       long sequence = head.getLong();
       if (length < 0 || length > segment.size) {
-        throw new IllegalStateException("log frame damaged at " + position.offset);
+        throw new IllegalStateException("corrupt log frame at offset " + position.offset);
       }
       ByteBuffer payload = ByteBuffer.allocate(length);
       readFully(segment.file, payload, position.offset + FRAME_HEADER_BYTES);
       payload.flip();
       if (crc(segment.salt, sequence, payload) != crc) {
-        throw new IllegalStateException("log frame damaged at " + position.offset);
+        throw new IllegalStateException("corrupt log frame at offset " + position.offset);
       }
       List<Entry> entries = new ArrayList<>();
       parse(payload, entries::add, state -> {});
@@ -549,7 +550,7 @@ final class LogStore implements Closeable {
         boolean begun = i < numbers.size() - 1 || hasFirstFrame(file);
         file.close();
         if (begun) {
-          throw new CorruptLogException(path(directory, number) + " has a damaged header");
+          throw new CorruptLogException(path(directory, number) + " has a corrupt header");
         }
         leftovers.add(number);
       }
@@ -625,7 +626,8 @@ final class LogStore implements Closeable {
     }
     if (header.getInt(8) != VERSION) {
       throw new IOException(
-          "a segment of the log has format version %d; this release reads version %d. Use the release that wrote it."
+          ("a log segment has format version %d; this release"
+                  + " reads version %d. Use the release that wrote it.")
               .formatted(header.getInt(8), VERSION));
     }
     return Optional.of(header);
@@ -643,7 +645,7 @@ final class LogStore implements Closeable {
         return;
       } catch (IOException e) {
         if (attempt == READ_ATTEMPTS) {
-          throw new CorruptLogException("the disk cannot read what it had: " + e.getMessage());
+          throw new CorruptLogException("cannot read the log from disk: " + e.getMessage());
         }
       }
     }
@@ -666,7 +668,7 @@ final class LogStore implements Closeable {
       nextSequence = firstSequence;
     } else if (firstSequence != nextSequence) {
       throw new CorruptLogException(
-          "log records %d to %d are damaged or gone".formatted(nextSequence, firstSequence));
+          "log records %d to %d are corrupt or missing".formatted(nextSequence, firstSequence));
     }
     segment.end = HEADER_BYTES;
     while (true) {
@@ -754,7 +756,7 @@ final class LogStore implements Closeable {
       boolean plausible = sequence > nextSequence && sequence - nextSequence < 1 << 20;
       if (plausible && frameAt(content, segment.salt, at, sequence).isPresent()) {
         throw new CorruptLogException(
-            "log record %d is damaged, but record %d behind it is whole"
+            "log record %d is corrupt, but the later record %d is intact"
                 .formatted(nextSequence, sequence));
       }
       torn |= at == segment.end && content.longAt(at) != 0;

@@ -112,7 +112,7 @@ public final class MessageCodec {
       out.writeUInt32NoTag(data);
       out.flush();
     } catch (IOException e) {
-      throw new IllegalStateException("into memory", e);
+      throw new IllegalStateException("cannot encode a message in memory", e);
     }
     return bytes.toByteString();
   }
@@ -182,7 +182,7 @@ public final class MessageCodec {
       in.checkLastTagWas(0);
       return message;
     } catch (IOException e) {
-      throw new IllegalArgumentException("not a message of Raft: " + e.getMessage(), e);
+      throw new IllegalArgumentException("malformed Raft message: " + e.getMessage(), e);
     }
   }
 

@@ -53,7 +53,7 @@ final class Recovery {
    */
   LogStore open(Disk disk, RandomGenerator random, int segmentBytes) throws IOException {
     if (base.getIndex() > 0 && !LogStore.exists(disk, LogStore.DIRECTORY)) {
-      throw new CorruptLogException("there is a snapshot, but the log is gone");
+      throw new CorruptLogException("there is a snapshot, but the log is missing");
     }
     LogStore store = LogStore.open(disk, random, segmentBytes, this::accept);
     try {
@@ -106,12 +106,12 @@ final class Recovery {
   private void check(long beginsBehind) throws CorruptLogException {
     if (missing > 0) {
       throw new CorruptLogException(
-          "entries %d to %d are gone: neither in the log nor in a snapshot"
+          "entries %d to %d are missing from both the log and the snapshots"
               .formatted(log.lastIndex() + 1, missing));
     }
     if (beginsBehind > base.getIndex()) {
       throw new CorruptLogException(
-          "the log begins behind a snapshot at %d, which is gone".formatted(beginsBehind));
+          "the log starts after a snapshot at index %d, which is missing".formatted(beginsBehind));
     }
   }
 

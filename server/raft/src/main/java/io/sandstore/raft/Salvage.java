@@ -46,7 +46,7 @@ public final class Salvage {
     public String toString() {
       return "%s, snapshot at %d, entries %d to %d, term %d"
           .formatted(
-              damage.isEmpty() ? "whole" : "not whole (" + damage + ")",
+              damage.isEmpty() ? "intact" : "corrupt (" + damage + ")",
               snapshot,
               first,
               last,
@@ -97,7 +97,7 @@ public final class Salvage {
       if (LogStore.exists(disk, directory)) {
         state = LogStore.look(disk, directory, seen::accept);
       } else {
-        damage = "no segment of the log is whole";
+        damage = "no log segment is intact";
       }
     } catch (CorruptLogException e) {
       damage = String.valueOf(e.getMessage());
@@ -147,7 +147,7 @@ public final class Salvage {
       Configuration members = recovery.membership.configuration();
       Member me =
           Configurations.byId(members, self)
-              .orElseThrow(() -> new IOException("the log does not know this member"));
+              .orElseThrow(() -> new IOException("this member is not in the log's configuration"));
       Configuration alone =
           members.toBuilder().clearMembers().addMembers(me.toBuilder().setLearner(false)).build();
       HardState state = recovery.state(store.hardState());

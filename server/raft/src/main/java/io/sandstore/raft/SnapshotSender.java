@@ -69,7 +69,11 @@ final class SnapshotSender {
               .setSize(file.size())
               .setCrc(crc);
       long next = transport.sendChunk(name, piece.build(), ByteBuffer.allocate(0));
-      log.info("sending the snapshot at {} to {} from byte {} on", stored.index(), name, next);
+      log.info(
+          "sending the snapshot at index {} to {}, starting at byte {}",
+          stored.index(),
+          name,
+          next);
       while (next < file.size()) {
         if (!wanted.getAsBoolean()) {
           throw new LostException("leadership went elsewhere");

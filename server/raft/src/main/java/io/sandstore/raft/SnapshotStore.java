@@ -209,13 +209,13 @@ final class SnapshotStore {
       int version = header.getInt();
       int length = header.getInt();
       if (length < 0 || length > META_BYTES_MAX) {
-        throw new CorruptLogException(path + " has a damaged header");
+        throw new CorruptLogException(path + " has a corrupt header");
       }
       int expected = header.getInt();
       ByteBuffer bytes = take(length);
       boolean first = version == 1 && expected == crc(bytes);
       if (!first && expected != headerCrc(version, bytes)) {
-        throw new CorruptLogException(path + " has a damaged header");
+        throw new CorruptLogException(path + " has a corrupt header");
       }
       if (!first && (version < 2 || version > VERSION)) {
         throw new IOException(
@@ -225,7 +225,7 @@ final class SnapshotStore {
       try {
         meta = SnapshotMeta.parseFrom(bytes);
       } catch (InvalidProtocolBufferException e) {
-        throw new CorruptLogException(path + " has a damaged header");
+        throw new CorruptLogException(path + " has a corrupt header");
       }
     }
 
@@ -235,7 +235,7 @@ final class SnapshotStore {
 
     private ByteBuffer take(int length) throws IOException {
       if (position + length > file.size()) {
-        throw new CorruptLogException(path + " is cut short");
+        throw new CorruptLogException(path + " is truncated");
       }
       ByteBuffer bytes = ByteBuffer.allocate(length);
       LogStore.readFully(file, bytes, position);
@@ -269,12 +269,12 @@ final class SnapshotStore {
         return false;
       }
       if (length < 0 || length > CHUNK_BYTES) {
-        throw new CorruptLogException(path + " is damaged");
+        throw new CorruptLogException(path + " is corrupt");
       }
       int expected = take(4).getInt();
       chunk = take(length);
       if (crc(chunk) != expected) {
-        throw new CorruptLogException(path + " is damaged");
+        throw new CorruptLogException(path + " is corrupt");
       }
       return true;
     }

@@ -21,8 +21,8 @@ public record Timing(Duration heartbeat, Duration electionMin, int leaseDriftPer
   public Timing {
     if (3 * heartbeat.toNanos() > electionMin.toNanos()) {
       throw new IllegalArgumentException(
-          "the election timeout (%s) must be at least three heartbeats (%s)"
-              .formatted(electionMin, heartbeat));
+          "the election timeout (%d ms) must be at least three heartbeats (%d ms each)"
+              .formatted(electionMin.toMillis(), heartbeat.toMillis()));
     }
   }
 

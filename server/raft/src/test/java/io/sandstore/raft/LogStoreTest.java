@@ -173,7 +173,7 @@ class LogStoreTest {
     Files.write(segment(1), bytes);
     assertThatThrownBy(this::recover)
         .isInstanceOf(CorruptLogException.class)
-        .hasMessageContaining("damaged");
+        .hasMessageContaining("corrupt");
   }
 
   @Test
