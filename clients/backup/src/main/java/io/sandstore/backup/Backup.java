@@ -91,8 +91,8 @@ public final class Backup {
       PosixException lost =
           new PosixException(
               Errno.ESTALE,
-              "the cluster did not hear of this backup for half a minute and let go of it; "
-                  + "begin it again, and it goes on where it was");
+              "the cluster released this backup after 30 s without"
+                  + " contact: run the backup again to resume it");
       lost.initCause(e);
       throw lost;
     }

@@ -104,7 +104,7 @@ public final class BackupDirectory implements BackupPlace {
       throw new DamagedBackupException(name, "is missing");
     }
     if (bytes.hasRemaining()) {
-      throw new DamagedBackupException(name, "is cut off");
+      throw new DamagedBackupException(name, "is truncated");
     }
     return bytes.array();
   }

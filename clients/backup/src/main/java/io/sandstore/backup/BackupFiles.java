@@ -74,7 +74,7 @@ final class BackupFiles {
                         pack.startsWith(PACKS + "/")
                             && isPlain(pack.substring(PACKS.length() + 1)));
     if (!plain) {
-      throw new DamagedBackupException(name, "has names that lead elsewhere");
+      throw new DamagedBackupException(name, "contains unsafe path names");
     }
     return tree;
   }
@@ -90,31 +90,31 @@ final class BackupFiles {
   private static <T> T read(BackupPlace place, String name, long size, Parser<T> parser)
       throws IOException {
     if (size < END_BYTES) {
-      throw new DamagedBackupException(name, "is cut off");
+      throw new DamagedBackupException(name, "is truncated");
     }
     ByteBuffer end = ByteBuffer.wrap(place.read(name, size - END_BYTES, END_BYTES));
     int length = end.getInt();
     int crc = end.getInt();
     long format = end.getLong();
     if ((format | VERSION_MASK) != (FORMAT | VERSION_MASK)) {
-      throw new DamagedBackupException(name, "is cut off, or no file of a backup");
+      throw new DamagedBackupException(name, "is truncated or is not a backup file");
     }
     if (format != FORMAT) {
       throw new IOException(
-          "%s: version %d of the format; this release knows 1"
+          "%s: unsupported backup format version %d; this release reads version 1"
               .formatted(name, format & VERSION_MASK));
     }
     if (length < 0 || length > size - END_BYTES) {
-      throw new DamagedBackupException(name, "its end is damaged");
+      throw new DamagedBackupException(name, "has a corrupt footer");
     }
     byte[] message = place.read(name, size - END_BYTES - length, length);
     if (crc(message, 0, length) != crc) {
-      throw new DamagedBackupException(name, "its list is damaged");
+      throw new DamagedBackupException(name, "has a corrupt index");
     }
     try {
       return parser.parseFrom(message);
     } catch (InvalidProtocolBufferException e) {
-      throw new DamagedBackupException(name, "its list cannot be read");
+      throw new DamagedBackupException(name, "has an index that cannot be parsed");
     }
   }
 }

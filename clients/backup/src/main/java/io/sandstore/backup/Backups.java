@@ -68,7 +68,10 @@ public final class Backups {
   }
 
   private static NoSuchFileException none() {
-    return new NoSuchFileException("place of backups", null, "there is none in it");
+    return new NoSuchFileException(
+        "backup location",
+        null,
+        "contains no backups; check the path, or create one with 'sandstore backup'");
   }
 
   /** All bytes of a block, checked. */
@@ -76,12 +79,13 @@ public final class Backups {
       BackupPlace place, BackupTree tree, @Nullable BackupBlock block, String neededBy)
       throws IOException {
     if (block == null) {
-      throw new DamagedBackupException(neededBy, "the backup does not say where its bytes are");
+      throw new DamagedBackupException(
+          neededBy, "the backup has no location for one of its blocks");
     }
     String pack = tree.getPacks(block.getPack());
     byte[] bytes = place.read(pack, Integer.toUnsignedLong(block.getOffset()), block.getLength());
     if (BackupFiles.crc(bytes, 0, bytes.length) != block.getCrc()) {
-      throw new DamagedBackupException(pack, "bytes of " + neededBy + " are damaged");
+      throw new DamagedBackupException(pack, "the data of " + neededBy + " is corrupt");
     }
     return bytes;
   }
@@ -179,7 +183,7 @@ public final class Backups {
       }
     }
     if (wrong > 0) {
-      damaged.add("%s: %d of %d blocks are damaged".formatted(file.getKey(), wrong, all.size()));
+      damaged.add("%s: %d of %d blocks are corrupt".formatted(file.getKey(), wrong, all.size()));
     }
   }
 
@@ -209,7 +213,7 @@ public final class Backups {
       String more =
           files.size() > NAMES_MAX ? " and %d more".formatted(files.size() - NAMES_MAX) : "";
       damaged.add(
-          "%s: not whole: %s%s"
+          "%s: incomplete files: %s%s"
               .formatted(
                   name,
                   String.join(", ", files.subList(0, Math.min(NAMES_MAX, files.size()))),

@@ -97,7 +97,9 @@ public final class Restore {
   private Begun begin(String backup, String target, boolean overwrite) throws IOException {
     boolean fresh = client.readdir(target, "", 1).entries().isEmpty();
     if (!overwrite && !fresh) {
-      throw new PosixException(Errno.ENOTEMPTY, target + " is not empty");
+      throw new PosixException(
+          Errno.ENOTEMPTY,
+          "cannot restore into " + target + ": it is not empty; choose an empty directory");
     }
     ExtendedAttributes xattrs = client.xattrs(target);
     xattrs.set(MARK, new byte[0]); // which dates the directory by the clock that dates the files
@@ -168,7 +170,7 @@ public final class Restore {
     }
 
     private SandDirectory directory(long inode) {
-      return Objects.requireNonNull(directories.get(inode), "each is before what is in it");
+      return Objects.requireNonNull(directories.get(inode), "a directory must precede its entries");
     }
 
     private SandDirectory makeDirectory(BackupEntry entry) throws IOException {
@@ -213,7 +215,8 @@ public final class Restore {
         case BLOCK_DEVICE ->
             directory.makeNode(name, FileStat.Type.BLOCK_DEVICE, 0600, attributes.getDevice());
         case DIRECTORY, FILE_TYPE_UNKNOWN, UNRECOGNIZED ->
-            throw new IOException(name + ": nothing that this release can make");
+            throw new IOException(
+                "cannot restore " + name + ": this release does not support its file type");
       }
       keep(directory, name, entry);
       progress.file();

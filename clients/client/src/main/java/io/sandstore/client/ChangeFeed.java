@@ -46,7 +46,7 @@ public final class ChangeFeed {
   private static LogPosition parse(String text) throws PosixException {
     Matcher matcher = POSITION.matcher(text);
     if (!matcher.matches()) {
-      throw new PosixException(Errno.EINVAL, "'" + text + "' is no position of a change feed");
+      throw new PosixException(Errno.EINVAL, "'" + text + "' is not a valid change feed position");
     }
     try {
       return LogPosition.newBuilder()
@@ -54,7 +54,7 @@ public final class ChangeFeed {
           .setCommand(Integer.parseInt(matcher.group(2)))
           .build();
     } catch (NumberFormatException e) {
-      throw new PosixException(Errno.EINVAL, "'" + text + "' is no position of a change feed");
+      throw new PosixException(Errno.EINVAL, "'" + text + "' is not a valid change feed position");
     }
   }
 

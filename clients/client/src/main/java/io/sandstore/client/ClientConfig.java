@@ -33,16 +33,18 @@ public record ClientConfig(
   public ClientConfig {
     seeds = List.copyOf(seeds);
     if (seeds.isEmpty()) {
-      throw new IllegalArgumentException("no address of a node: give host:port[,host:port...]");
+      throw new IllegalArgumentException(
+          "no node address is configured: set host:port[,host:port...]");
     }
     if (blockBytes < 64 << 10 || blockBytes > 4 << 20 || blocksInFlight < 1) {
-      throw new IllegalArgumentException("blocks must have 64 KiB to 4 MiB");
+      throw new IllegalArgumentException("the block size must be between 64 KiB and 4 MiB");
     }
     if (writeBufferBytes < 2L * blockBytes) {
-      throw new IllegalArgumentException("write buffers must have room for two blocks");
+      throw new IllegalArgumentException("the write buffer must hold at least two blocks");
     }
     if (inlineBytes < 0 || inlineBytes > 64 << 10) {
-      throw new IllegalArgumentException("at most 64 KiB travel in the log");
+      throw new IllegalArgumentException(
+          "the limit for data stored inline in the log must be at most 64 KiB");
     }
   }
 

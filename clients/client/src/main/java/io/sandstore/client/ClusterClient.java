@@ -376,7 +376,7 @@ final class ClusterClient implements Closeable {
     PosixException stale =
         new PosixException(
             Errno.ESTALE,
-            "the cluster that this client knew is not there any more: " + refusal.getMessage());
+            "the cluster that this client connected to no longer exists: " + refusal.getMessage());
     stale.initCause(refusal);
     return stale;
   }
@@ -385,8 +385,7 @@ final class ClusterClient implements Closeable {
     List<String> addresses = routes.peers().stream().map(RpcClient::address).toList();
     PosixException timeout =
         new PosixException(
-            Errno.ETIMEDOUT,
-            "no answer in time from %s: %s".formatted(addresses, last.getMessage()));
+            Errno.ETIMEDOUT, "request to %s timed out: %s".formatted(addresses, last.getMessage()));
     timeout.initCause(last);
     return timeout;
   }

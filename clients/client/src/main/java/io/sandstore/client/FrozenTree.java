@@ -154,7 +154,7 @@ public final class FrozenTree implements Closeable {
           }
           metadata.readdirCached(inode(), "", 1); // ESTALE if all of it is gone
           if (deadline.passed()) {
-            throw new PosixException(Errno.EIO, "no node that answers has " + e.getMessage());
+            throw new PosixException(Errno.EIO, "no reachable node has " + e.getMessage());
           }
           context.clock().sleep(RETRY);
         }

@@ -82,11 +82,12 @@ public final class Handover {
    */
   public Handover(ByteBuffer memory) {
     if (!memory.isDirect() || memory.capacity() < BYTES) {
-      throw new IllegalArgumentException("not memory of %d bytes that lasts".formatted(BYTES));
+      throw new IllegalArgumentException(
+          "the handover memory must be a direct buffer of at least %d bytes".formatted(BYTES));
     }
     this.memory = memory;
     if (load(0) != 0 && load(0) != FORMAT) {
-      throw new IllegalArgumentException("a client of another release left this");
+      throw new IllegalArgumentException("the handover state was written by a different release");
     }
     store(0, FORMAT);
     for (int place = 2 * REQUESTS_MAX - 1; place >= 0; place--) {
@@ -369,7 +370,7 @@ public final class Handover {
 
     synchronized int take() {
       if (count == 0) {
-        throw new IllegalStateException("more than may be under way");
+        throw new IllegalStateException("too many requests in flight for the handover state");
       }
       return free[--count];
     }

@@ -115,11 +115,11 @@ final class HedgedRead {
       return host.clock().await(race, limit.left());
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
-      throw new LostException("no holder answers: " + cause.getMessage(), cause);
+      throw new LostException("no replica responded: " + cause.getMessage(), cause);
     } catch (TimeoutException e) {
       downloads.attempted(first.begunNanos);
       attempts.forEach(attempt -> attempt.peer.failed());
-      throw new LostException("no holder of block " + part.getBlock() + " answers in time", e);
+      throw new LostException("reading block " + part.getBlock() + " timed out on all replicas", e);
     }
   }
 

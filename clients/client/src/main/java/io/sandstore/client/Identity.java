@@ -30,13 +30,13 @@ public record Identity(int uid, int gid, List<Integer> groups, int umask) {
   public Identity {
     groups = List.copyOf(groups);
     if (uid == -1 || gid == -1 || groups.contains(-1)) {
-      throw new IllegalArgumentException("4294967295 is neither a user nor a group");
+      throw new IllegalArgumentException("4294967295 is not a valid user or group id");
     }
     if (groups.size() > GROUPS_MAX) {
-      throw new IllegalArgumentException("more than " + GROUPS_MAX + " groups");
+      throw new IllegalArgumentException("an identity may have at most " + GROUPS_MAX + " groups");
     }
     if ((umask & ~0777) != 0) {
-      throw new IllegalArgumentException("a umask is from 0 to 0777");
+      throw new IllegalArgumentException("the umask must be between 0 and 0777");
     }
   }
 
@@ -62,7 +62,7 @@ public record Identity(int uid, int gid, List<Integer> groups, int umask) {
       return new Identity(uid, groups.getFirst(), groups.subList(1, groups.size()), UMASK);
     } catch (NumberFormatException e) {
       throw new IllegalArgumentException(
-          "must be UID[:GID[,GROUP...]] in numbers, not '" + text + "'", e);
+          "invalid identity '" + text + "': expected numeric UID[:GID[,GROUP...]]", e);
     }
   }
 
@@ -77,7 +77,8 @@ public record Identity(int uid, int gid, List<Integer> groups, int umask) {
    */
   public static Identity ofProcess() throws IOException {
     if (!Files.isReadable(PROCESS)) {
-      throw new UnsupportedOperationException("only Linux says who a process is, in " + PROCESS);
+      throw new UnsupportedOperationException(
+          "cannot read the process identity: " + PROCESS + " exists only on Linux");
     }
     List<String> lines = Files.readAllLines(PROCESS);
     return new Identity(
@@ -95,7 +96,7 @@ public record Identity(int uid, int gid, List<Integer> groups, int umask) {
         .filter(line -> line.startsWith(key))
         .map(line -> line.substring(key.length()).strip().split("\\s+", -1))
         .findFirst()
-        .orElseThrow(() -> new UnsupportedOperationException(PROCESS + " says nothing of " + key));
+        .orElseThrow(() -> new UnsupportedOperationException(PROCESS + " has no field " + key));
   }
 
   Credentials credentials() {

@@ -174,13 +174,14 @@ final class Session {
 
   private static PosixException unknown() {
     return new PosixException(
-        Errno.ETIMEDOUT, "the session ended before an answer came: it may have happened");
+        Errno.ETIMEDOUT,
+        "the session expired before the response arrived:"
+            + " the operation may have been applied");
   }
 
   /** Why nothing is done any more under a lock: others may have it by now. */
   static PosixException lost() {
-    return new PosixException(
-        Errno.ESTALE, "the lock was lost: the cluster did not hear of this client for too long");
+    return new PosixException(Errno.ESTALE, "the lock was lost: the client's session expired");
   }
 
   private void confirm(long session, Moment sent) {

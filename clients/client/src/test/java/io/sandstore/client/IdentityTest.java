@@ -28,11 +28,11 @@ class IdentityTest {
       assertThatThrownBy(() -> Identity.parse(text))
           .as(text)
           .isInstanceOf(IllegalArgumentException.class)
-          .hasMessage("must be UID[:GID[,GROUP...]] in numbers, not '" + text + "'");
+          .hasMessage("invalid identity '" + text + "': expected numeric UID[:GID[,GROUP...]]");
     }
     assertThatThrownBy(() -> Identity.parse("4294967295"))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining("neither a user nor a group");
+        .hasMessageContaining("not a valid user or group id");
     List<Integer> many = Collections.nCopies(1025, 7);
     assertThatThrownBy(() -> new Identity(1, 1, many, 0))
         .isInstanceOf(IllegalArgumentException.class);

@@ -228,7 +228,7 @@ class SessionTest {
                     Mutate.newBuilder().setCommand(MKDIR), clock.deadline(Duration.ofMinutes(5))))
         .isInstanceOfSatisfying(
             PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ETIMEDOUT))
-        .hasMessageContaining("it may have happened");
+        .hasMessageContaining("the operation may have been applied");
     assertThat(numbers()).containsExactly("1/1");
   }
 
@@ -243,7 +243,7 @@ class SessionTest {
     assertThatThrownBy(this::apply)
         .isInstanceOfSatisfying(
             PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ETIMEDOUT))
-        .hasMessageContaining("it may have happened");
+        .hasMessageContaining("the operation may have been applied");
     assertThat(numbers()).containsExactly("1/1");
   }
 

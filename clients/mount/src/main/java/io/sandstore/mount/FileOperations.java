@@ -115,7 +115,9 @@ final class FileOperations {
       case Fuse.GETLK -> getLock(request);
       case Fuse.SETLK -> setLock(request, false);
       case Fuse.SETLKW -> setLock(request, true);
-      default -> throw new KernelException(KernelException.ENOSYS, "operation " + request.opcode());
+      default ->
+          throw new KernelException(
+              KernelException.ENOSYS, "unsupported operation " + request.opcode());
     };
   }
 
@@ -282,7 +284,9 @@ final class FileOperations {
       case 0 -> file.file().allocate(offset, length, keepSize);
       case Fuse.FALLOC_PUNCH_HOLE -> file.file().punchHole(offset, length);
       case Fuse.FALLOC_ZERO_RANGE -> file.file().zeroRange(offset, length, keepSize);
-      default -> throw new KernelException(KernelException.EOPNOTSUPP, "fallocate mode " + mode);
+      default ->
+          throw new KernelException(
+              KernelException.EOPNOTSUPP, "unsupported fallocate mode " + mode);
     }
     return Replies.NOTHING;
   }
@@ -296,7 +300,9 @@ final class FileOperations {
         switch (whence) {
           case Fuse.SEEK_DATA -> file.file().seekData(offset);
           case Fuse.SEEK_HOLE -> file.file().seekHole(offset);
-          default -> throw new KernelException(KernelException.EINVAL, "whence " + whence);
+          default ->
+              throw new KernelException(
+                  KernelException.EINVAL, "unsupported lseek whence " + whence);
         });
   }
 
@@ -337,7 +343,7 @@ final class FileOperations {
             ? file.flock(shared, wait)
             : ranges.lock(file.inode(), process, start, last, shared, wait);
     if (!locked) {
-      throw new KernelException(KernelException.EAGAIN, "locked by somebody else");
+      throw new KernelException(KernelException.EAGAIN, "locked by another owner");
     }
     return Replies.NOTHING;
   }

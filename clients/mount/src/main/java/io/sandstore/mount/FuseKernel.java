@@ -67,9 +67,8 @@ final class FuseKernel {
     boolean known = processor.equals("amd64") || processor.equals("aarch64");
     if (!system.equals("Linux") || !known) {
       throw new UnsupportedOperationException(
-          "a cluster can be mounted on Linux, on x86-64 and arm64, not on %s, %s: 'sandstore s3'"
-                  .formatted(system, processor)
-              + " serves it to every program that speaks S3, and 'sandstore' has commands for files");
+          "mount needs Linux on x86-64 or arm64, but this is %s on %s:".formatted(system, processor)
+              + " use the S3 gateway ('sandstore s3') or the file commands of 'sandstore'");
     }
     return new FuseKernel();
   }

@@ -50,7 +50,7 @@ public final class FuseMount implements Closeable {
     int fd = kernel.open(DEVICE, FuseKernel.O_RDWR | FuseKernel.O_CLOEXEC);
     if (fd < 0) {
       throw new IOException(
-          "%s cannot be opened (error %d): 'modprobe fuse', and in a container the device"
+          "cannot open %s (errno %d): run 'modprobe fuse'; in a container, add the device"
               .formatted(DEVICE, -fd));
     }
     attach(kernel, fd, point, options);
@@ -91,9 +91,10 @@ public final class FuseMount implements Closeable {
   private static void check(SandstoreClient client, MountPoint point) throws IOException {
     if (!Files.isDirectory(point.directory())) {
       throw new IOException(
-          point.directory()
-              + " is not a directory, or a mount whose process is dead: "
-              + "'sandstore umount' takes that away");
+          "cannot mount on "
+              + point.directory()
+              + ": it is not a directory, or is a stale mount; create"
+              + " the directory, or run 'sandstore umount'");
     }
     client.inode(1).stat();
   }
@@ -120,7 +121,7 @@ public final class FuseMount implements Closeable {
       kernel.close(mounted);
     }
     if (result < 0) {
-      throw new IOException("mount on %s: error %d".formatted(directory, -result));
+      throw new IOException("cannot mount on %s: errno %d".formatted(directory, -result));
     }
   }
 

@@ -27,7 +27,7 @@ final class FuseRequest {
     in.order(ByteOrder.nativeOrder());
     if (in.remaining() < Fuse.IN_HEADER_BYTES || in.getInt(0) != in.remaining()) {
       throw new KernelException(
-          KernelException.EIO, "not a request: %d bytes".formatted(in.limit()));
+          KernelException.EIO, "malformed FUSE request of %d bytes".formatted(in.limit()));
     }
     in.getInt(); // the length
     opcode = in.getInt();
@@ -100,7 +100,7 @@ final class FuseRequest {
   long nextOffset() throws KernelException {
     long offset = nextLong();
     if (offset < 0) {
-      throw new KernelException(KernelException.EINVAL, "an offset of " + offset);
+      throw new KernelException(KernelException.EINVAL, "invalid offset " + offset);
     }
     return offset;
   }
@@ -118,14 +118,14 @@ final class FuseRequest {
       end++;
     }
     if (end == body.limit()) {
-      throw new KernelException(KernelException.EIO, "a name without an end");
+      throw new KernelException(KernelException.EIO, "file name is not NUL-terminated");
     }
     ByteBuffer name = body.slice(body.position(), end - body.position());
     body.position(end + 1);
     try {
       return StandardCharsets.UTF_8.newDecoder().decode(name).toString();
     } catch (CharacterCodingException e) {
-      throw new KernelException(KernelException.EILSEQ, "names are UTF-8 in the store");
+      throw new KernelException(KernelException.EILSEQ, "file name is not valid UTF-8");
     }
   }
 
@@ -143,7 +143,7 @@ final class FuseRequest {
       KernelException shorter =
           new KernelException(
               KernelException.EIO,
-              "operation %d has %d bytes, not %d".formatted(opcode, body.remaining(), bytes));
+              "operation %d has %d bytes, expected %d".formatted(opcode, body.remaining(), bytes));
       shorter.initCause(why);
       throw shorter;
     }
@@ -157,7 +157,8 @@ final class FuseRequest {
    */
   ByteBuffer room(int bytes) throws KernelException {
     if (bytes < 0 || bytes > FuseSession.IO_BYTES_MAX) {
-      throw new KernelException(KernelException.EINVAL, "an answer of %d bytes".formatted(bytes));
+      throw new KernelException(
+          KernelException.EINVAL, "invalid response size of %d bytes".formatted(bytes));
     }
     return memory == null
         ? ByteBuffer.allocate(bytes)

@@ -128,7 +128,8 @@ final class FuseSession {
     long written = kernel.write(fd, notice, Fuse.OUT_HEADER_BYTES);
     if (written < 0) {
       throw new IOException(
-          "the mount is lost with the process that served it: to go on takes Linux 6.9 (error %d)"
+          ("cannot take over the mount after its process exited (errno %d):"
+                  + " this needs Linux 6.9 or later; unmount and mount again")
               .formatted(-written));
     }
     MemorySegment memory = FuseKernel.memory(IO_BYTES_MAX + HEADERS_BYTES);
@@ -235,7 +236,7 @@ final class FuseSession {
           } else if (count != -KernelException.ENOENT
               && count != -KernelException.EINTR
               && count != -KernelException.EAGAIN) {
-            LOG.error("/dev/fuse: error {}: no more requests are read", -count);
+            LOG.error("cannot read /dev/fuse (errno {}): no more requests will be served", -count);
             return;
           }
         } finally {
@@ -284,7 +285,7 @@ final class FuseSession {
       }
       return request.memory() != null;
     } catch (KernelException e) {
-      LOG.error("from the kernel: {}", e.getMessage());
+      LOG.error("invalid request from the kernel: {}", e.getMessage());
       return false;
     }
   }
@@ -341,10 +342,11 @@ final class FuseSession {
       payload = request.opcode() == Fuse.INIT ? begin(request) : handler.handle(request);
     } catch (IOException e) {
       error = number(e);
-      LOG.debug("operation {} of inode {}: {}", request.opcode(), request.node(), e.toString());
+      LOG.debug(
+          "operation {} on inode {} failed: {}", request.opcode(), request.node(), e.toString());
     } catch (RuntimeException | Error e) { // a class whose file was replaced, for instance
       error = KernelException.EIO;
-      LOG.error("operation {} of inode {}", request.opcode(), request.node(), e);
+      LOG.error("operation {} on inode {} failed", request.opcode(), request.node(), e);
     } finally {
       running.remove(request.unique());
       answer(request.unique(), -error, error == 0 ? payload : Replies.NOTHING, request.memory());
@@ -356,7 +358,7 @@ final class FuseSession {
     }
     long millis = (System.nanoTime() - begin) / 1_000_000;
     if (millis > SLOW.toMillis() && request.opcode() != Fuse.SETLKW) {
-      LOG.warn("operation {} of inode {} took {} ms", request.opcode(), request.node(), millis);
+      LOG.warn("operation {} on inode {} took {} ms", request.opcode(), request.node(), millis);
     }
   }
 
@@ -405,7 +407,7 @@ final class FuseSession {
     }
     long written = kernel.write(fd, out, length);
     if (written < 0 && written != -KernelException.ENOENT && written != -KernelException.ENODEV) {
-      LOG.error("/dev/fuse: error {} for an answer of {} bytes", -written, length);
+      LOG.error("cannot write to /dev/fuse (errno {}): response of {} bytes", -written, length);
     }
   }
 
@@ -416,15 +418,18 @@ final class FuseSession {
     int readAhead = request.nextInt();
     long offered = Integer.toUnsignedLong(request.nextInt());
     if (major != Fuse.MAJOR || minor < Fuse.MINOR_MIN) {
-      LOG.error("the kernel speaks FUSE {}.{}; 7.31 is needed (Linux 5.4)", major, minor);
-      throw new KernelException(KernelException.EOPNOTSUPP, "too old a kernel");
+      LOG.error(
+          "the kernel supports FUSE {}.{}, but 7.31 or later is required (Linux 5.4)",
+          major,
+          minor);
+      throw new KernelException(KernelException.EOPNOTSUPP, "the kernel's FUSE version is too old");
     }
     if ((offered & Fuse.INIT_EXT) != 0) {
       offered |= Integer.toUnsignedLong(request.nextInt()) << 32;
     }
     long agreed = offered & wanted;
     if ((offered & Fuse.HAS_RESEND) == 0) {
-      LOG.warn("before Linux 6.9 the mount is lost if this process is ended by force");
+      LOG.warn("on Linux before 6.9, the mount is lost if this process is killed");
     }
     LOG.info("FUSE {}.{}, flags {}", major, minor, Long.toHexString(agreed));
     ByteBuffer out = Replies.buffer(64);

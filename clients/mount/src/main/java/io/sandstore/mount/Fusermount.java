@@ -25,8 +25,7 @@ final class Fusermount {
 
   private static final String PROGRAM = "fusermount3";
   private static final String MISSING =
-      "without root this takes '%s' (Debian's package fuse3), which is not installed"
-          .formatted(PROGRAM);
+      "mounting without root needs '%s', which is not installed: install fuse3".formatted(PROGRAM);
 
   /** By which the program is told its socket. */
   private static final String SOCKET = "_FUSE_COMMFD";
@@ -88,7 +87,7 @@ final class Fusermount {
       }
       FuseKernel.call(state -> (int) await.invokeExact(state, child, MemorySegment.NULL, 0));
       if (mounted < 0) {
-        throw new IOException("%s did not mount %s".formatted(PROGRAM, directory));
+        throw new IOException("%s failed to mount %s".formatted(PROGRAM, directory));
       }
       return mounted;
     }
@@ -96,7 +95,7 @@ final class Fusermount {
 
   private static void check(String what, long result) throws IOException {
     if (result < 0) {
-      throw new IOException("%s: error %d".formatted(what, -result));
+      throw new IOException("%s failed: errno %d".formatted(what, -result));
     }
   }
 

@@ -32,7 +32,7 @@ public final class MountPoint {
     Path parent = absolute.getParent();
     Path name = absolute.getFileName();
     if (parent == null || name == null) {
-      throw new IllegalArgumentException("the root cannot be a mount point");
+      throw new IllegalArgumentException("cannot use / as a mount point");
     }
     return new MountPoint(parent.toRealPath().resolve(name));
   }
@@ -88,9 +88,12 @@ public final class MountPoint {
       Fusermount.unmount(directory, lazily || force);
     } else if (result == -KernelException.EBUSY) {
       throw new IOException(
-          directory + " is in use: end what uses it (fuser -m), or say --lazy or --force");
+          "cannot unmount "
+              + directory
+              + ": it is in use; stop the processes that use"
+              + " it (fuser -m), or pass --lazy or --force");
     } else if (result < 0) {
-      throw new IOException("umount of %s: error %d".formatted(directory, -result));
+      throw new IOException("cannot unmount %s: errno %d".formatted(directory, -result));
     }
   }
 }

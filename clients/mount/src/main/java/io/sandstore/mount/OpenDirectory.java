@@ -63,7 +63,8 @@ final class OpenDirectory {
   synchronized ByteBuffer read(long offset, int bytes, boolean plus, Replies replies)
       throws IOException {
     if (bytes < 0 || bytes > FuseSession.IO_BYTES_MAX) {
-      throw new KernelException(KernelException.EINVAL, "a list of %d bytes".formatted(bytes));
+      throw new KernelException(
+          KernelException.EINVAL, "invalid readdir buffer size of %d bytes".formatted(bytes));
     }
     if (offset == 0) {
       names.clear();
@@ -107,7 +108,7 @@ final class OpenDirectory {
   /** Makes sure that an entry is in the page; false if there are no more. */
   private boolean load(long index) throws IOException {
     if (index > names.size()) {
-      throw new KernelException(KernelException.EINVAL, "an offset that was never given");
+      throw new KernelException(KernelException.EINVAL, "unknown readdir offset");
     }
     int place = (int) index;
     if (place >= pageStart && place < pageStart + page.size()) {

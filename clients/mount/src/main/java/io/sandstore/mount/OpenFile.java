@@ -88,7 +88,8 @@ final class OpenFile {
     boolean here = once ? file.takeLoss() : file.hasLoss(); // both are told, if both lost something
     boolean there = opened != null && (once ? opened.takeLoss() : opened.hasLoss());
     if (here || there) {
-      throw new KernelException(KernelException.EIO, "the process that had what was written ended");
+      throw new KernelException(
+          KernelException.EIO, "buffered writes were lost when the mount process exited");
     }
   }
 

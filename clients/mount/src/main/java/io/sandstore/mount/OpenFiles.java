@@ -64,7 +64,7 @@ final class OpenFiles {
   OpenFile get(long handle) throws KernelException {
     OpenFile file = byHandle.get(handle);
     if (file == null) {
-      throw new KernelException(KernelException.EBADF, "no open file " + handle);
+      throw new KernelException(KernelException.EBADF, "unknown file handle " + handle);
     }
     return file;
   }
@@ -147,7 +147,8 @@ final class OpenFiles {
     }
     if (asks.takeOwedLoss()) {
       lost.remove(asks.inode());
-      throw new KernelException(KernelException.EIO, "what another program wrote is lost");
+      throw new KernelException(
+          KernelException.EIO, "buffered writes of another process to this file were lost");
     }
   }
 
@@ -196,9 +197,9 @@ final class OpenFiles {
   /** Whoever wrote is told by the next call; what is not lost is tried again until then. */
   private static void tell(OpenFile file, IOException failure) {
     if (file.hasFailed()) { // from now on, so that this is said once
-      LOG.warn("inode {}: what was written is lost: {}", file.inode(), failure.getMessage());
+      LOG.warn("inode {}: buffered writes were lost: {}", file.inode(), failure.getMessage());
     } else {
-      LOG.debug("inode {}: nothing can be stored now: {}", file.inode(), failure.getMessage());
+      LOG.debug("inode {}: cannot flush now: {}", file.inode(), failure.getMessage());
     }
   }
 
@@ -209,7 +210,7 @@ final class OpenFiles {
       try {
         close(handle);
       } catch (IOException e) {
-        LOG.warn("what was written is lost: {}", e.getMessage());
+        LOG.warn("buffered writes were lost: {}", e.getMessage());
       }
     }
   }

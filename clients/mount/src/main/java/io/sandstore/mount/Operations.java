@@ -131,7 +131,8 @@ final class Operations implements FuseSession.Handler {
       case Fuse.FSYNCDIR, Fuse.DESTROY -> Replies.NOTHING;
       case Fuse.SETXATTR, Fuse.GETXATTR, Fuse.LISTXATTR, Fuse.REMOVEXATTR ->
           XattrOperations.handle(request, callers.of(request).inode(request.node()).xattrs());
-      case Fuse.IOCTL -> throw new KernelException(KernelException.ENOTTY, "no ioctl");
+      case Fuse.IOCTL ->
+          throw new KernelException(KernelException.ENOTTY, "ioctl is not supported");
       default -> files.handle(request);
     };
   }
@@ -188,7 +189,9 @@ final class Operations implements FuseSession.Handler {
           case Fuse.S_IFSOCK -> FileStat.Type.SOCKET;
           case Fuse.S_IFCHR -> FileStat.Type.CHARACTER_DEVICE;
           case Fuse.S_IFBLK -> FileStat.Type.BLOCK_DEVICE;
-          default -> throw new KernelException(KernelException.EINVAL, "mode %o".formatted(mode));
+          default ->
+              throw new KernelException(
+                  KernelException.EINVAL, "unsupported file mode %o".formatted(mode));
         };
     if (type != FileStat.Type.FILE) {
       return directory.makeNode(name, type, mode & 07777, device);
@@ -235,7 +238,8 @@ final class Operations implements FuseSession.Handler {
       switch (flags) {
         case 0, Fuse.RENAME_NOREPLACE -> from.rename(name, to, newName, flags != 0);
         case Fuse.RENAME_EXCHANGE -> from.exchange(name, to, newName);
-        default -> throw new KernelException(KernelException.EINVAL, "rename flags " + flags);
+        default ->
+            throw new KernelException(KernelException.EINVAL, "unsupported rename flags " + flags);
       }
       return Replies.NOTHING;
     } catch (PosixException e) {
@@ -293,7 +297,7 @@ final class Operations implements FuseSession.Handler {
       return replies.attributes(caller.inode(request.node()).setattr(change));
     }
     if (size < 0) {
-      throw new KernelException(KernelException.EINVAL, "a size of " + size);
+      throw new KernelException(KernelException.EINVAL, "invalid file size " + size);
     }
     if ((valid & Fuse.FATTR_FH) != 0) {
       files.checkLocks(handle);

@@ -35,7 +35,8 @@ final class XattrOperations {
   private static String name(FuseRequest request) throws KernelException {
     String name = request.nextName();
     if (name.startsWith("system.")) {
-      throw new KernelException(KernelException.EOPNOTSUPP, "no " + name);
+      throw new KernelException(
+          KernelException.EOPNOTSUPP, "unsupported extended attribute " + name);
     }
     return name;
   }
@@ -51,7 +52,8 @@ final class XattrOperations {
       case 0 -> attributes.set(name, value);
       case Fuse.XATTR_CREATE -> attributes.create(name, value);
       case Fuse.XATTR_REPLACE -> attributes.replace(name, value);
-      default -> throw new KernelException(KernelException.EINVAL, "flags " + flags);
+      default ->
+          throw new KernelException(KernelException.EINVAL, "invalid setxattr flags " + flags);
     }
     return Replies.NOTHING;
   }
@@ -62,7 +64,8 @@ final class XattrOperations {
       return Replies.count(bytes.length);
     }
     if (bytes.length > Integer.toUnsignedLong(room)) {
-      throw new KernelException(KernelException.ERANGE, "%d bytes".formatted(bytes.length));
+      throw new KernelException(
+          KernelException.ERANGE, "the buffer is too small for %d bytes".formatted(bytes.length));
     }
     return ByteBuffer.wrap(bytes);
   }

@@ -61,7 +61,8 @@ public final class AccessKeys {
     if (Files.getFileStore(file).supportsFileAttributeView("posix")) {
       Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(file);
       if (permissions.stream().anyMatch(OF_OTHERS::contains)) {
-        throw new IOException(file + " is open to others: chmod 600 " + file);
+        throw new IOException(
+            "access key file " + file + " is accessible to other users: run chmod 600 " + file);
       }
     }
     return parse(Files.readAllLines(file), file.toString());
@@ -83,14 +84,16 @@ public final class AccessKeys {
       }
       String[] words = text.split("\\s+");
       if (words.length != 2 || !words[0].matches("[\\w.-]{1,128}")) {
-        throw new IOException(source + ", line " + number + ": must be KEY SECRET");
+        throw new IOException(
+            source + ", line " + number + ": invalid access key: expected KEY SECRET");
       }
       if (secrets.put(words[0], words[1]) != null) {
-        throw new IOException(source + ", line " + number + ": a key that was there already");
+        throw new IOException(
+            source + ", line " + number + ": duplicate access key: remove one of the lines");
       }
     }
     if (secrets.isEmpty()) {
-      throw new IOException(source + " has no access key: a line is KEY SECRET");
+      throw new IOException(source + " has no access key: add a line of the form KEY SECRET");
     }
     return new AccessKeys(secrets, Optional.empty());
   }
@@ -109,7 +112,7 @@ public final class AccessKeys {
     Map.Entry<String, String> under = secrets.firstEntry();
     if (under.getValue().length() < UNDER_LENGTH_MIN) {
       throw new IllegalArgumentException(
-          "the secret of %s must have %d characters by chance"
+          "secret of access key %s is too short: use at least %d random characters"
               .formatted(under.getKey(), UNDER_LENGTH_MIN));
     }
     String name = PREFIX + "%016X".formatted(new SecureRandom().nextLong());
@@ -136,7 +139,8 @@ public final class AccessKeys {
           .map(under -> derived(under, name, found.get().getOwner()));
     } catch (IOException e) {
       throw S3Error.SLOW_DOWN.with(
-          "the cluster does not answer, or this gateway is no admin of it");
+          "cannot look up the access key: the cluster is unavailable,"
+              + " or the gateway lacks the admin role");
     }
   }
 

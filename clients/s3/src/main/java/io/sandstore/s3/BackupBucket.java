@@ -2,6 +2,7 @@ package io.sandstore.s3;
 
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.host.Failures;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.URI;
@@ -65,8 +66,8 @@ public final class BackupBucket implements BackupPlace {
       String secret = environment.getOrDefault("AWS_SECRET_ACCESS_KEY", "");
       if (key.isEmpty() || secret.isEmpty()) {
         throw new IllegalArgumentException(
-            "s3:// needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment, and "
-                + "AWS_ENDPOINT_URL for a store that is not Amazon's");
+            "s3:// needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment;"
+                + " for a store other than Amazon S3, also set AWS_ENDPOINT_URL");
       }
       return new Access(
           URI.create(endpoint.replaceAll("/+$", "")),
@@ -124,7 +125,8 @@ public final class BackupBucket implements BackupPlace {
     String rest = slash < 0 ? "" : place.substring(slash).replaceAll("^/+|/+$", "");
     this.prefix = rest.isEmpty() ? "" : rest + "/";
     if (bucket.isEmpty()) {
-      throw new IllegalArgumentException("s3://BUCKET/PREFIX names a bucket");
+      throw new IllegalArgumentException(
+          "the backup location has no bucket: use s3://BUCKET/PREFIX");
     }
   }
 
@@ -142,7 +144,7 @@ public final class BackupBucket implements BackupPlace {
       try {
         next = read(answer.body(), files);
       } catch (S3Exception e) {
-        throw new IOException("a list that cannot be read: " + e.getMessage(), e);
+        throw new IOException("cannot parse the bucket listing: " + e.getMessage(), e);
       }
     } while (!next.isEmpty());
     return files;
@@ -177,14 +179,14 @@ public final class BackupBucket implements BackupPlace {
     if (length > SMALL_BYTES || offset / CHUNK_BYTES != (offset + length) / CHUNK_BYTES) {
       byte[] bytes = get(name, offset, length);
       if (bytes.length != length) {
-        throw new DamagedBackupException(name, "is cut off");
+        throw new DamagedBackupException(name, "is truncated");
       }
       return bytes;
     }
     byte[] chunk = chunk(new Chunk(name, offset / CHUNK_BYTES));
     int from = (int) (offset % CHUNK_BYTES);
     if (from + length > chunk.length) {
-      throw new DamagedBackupException(name, "is cut off");
+      throw new DamagedBackupException(name, "is truncated");
     }
     return Arrays.copyOfRange(chunk, from, from + length);
   }
@@ -236,7 +238,7 @@ public final class BackupBucket implements BackupPlace {
     if (answer.statusCode() / 100 != 2) {
       String code = new String(answer.body(), java.nio.charset.StandardCharsets.UTF_8);
       throw new IOException(
-          "%s: the store of the backup answers %d %s"
+          "%s: the backup store returned HTTP %d %s"
               .formatted(
                   what,
                   answer.statusCode(),
@@ -261,7 +263,7 @@ public final class BackupBucket implements BackupPlace {
         throw new IOException(e);
       } catch (IOException e) {
         if (attempt == ATTEMPTS) {
-          throw new IOException(access.endpoint + ": " + e, e);
+          throw new IOException(access.endpoint + ": " + Failures.describe(e), e);
         }
       } catch (InterruptedException e) {
         throw interrupted();
@@ -285,7 +287,7 @@ public final class BackupBucket implements BackupPlace {
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException io ? io : new IOException(e.getCause());
     } catch (TimeoutException e) {
-      throw new HttpTimeoutException("no whole answer within " + limit.toSeconds() + " s");
+      throw new HttpTimeoutException("no complete response within " + limit.toSeconds() + " s");
     } finally {
       answer.cancel(true);
     }

@@ -54,7 +54,8 @@ final class Body {
       boolean trailers = kind.endsWith("-TRAILER");
       boolean signed = kind.startsWith("STREAMING-AWS4-HMAC-SHA256-PAYLOAD");
       if (!signed && !kind.equals("STREAMING-UNSIGNED-PAYLOAD-TRAILER")) {
-        throw S3Error.NOT_IMPLEMENTED.with("bodies of kind " + kind + " are not supported");
+        throw S3Error.NOT_IMPLEMENTED.with(
+            "x-amz-content-sha256 value " + kind + " is not supported");
       }
       chunked =
           Optional.of(new ChunkedBody(in, signed ? Optional.of(seal) : Optional.empty(), trailers));
@@ -63,7 +64,9 @@ final class Body {
     boolean none = said.isEmpty() && message.header("transfer-encoding").isEmpty();
     boolean open = said.isEmpty() && !none && !streaming;
     if (!none && !open && !said.matches("[0-9]{1,18}")) {
-      throw S3Error.MISSING_LENGTH.with("a body says its length");
+      throw S3Error.MISSING_LENGTH.with(
+          "the request needs a valid Content-Length, or"
+              + " x-amz-decoded-content-length if streamed");
     }
     boolean hashed = kind.matches("[0-9a-f]{64}");
     Body body =
@@ -105,7 +108,7 @@ final class Body {
     try {
       read = in.read(bytes, offset, most);
     } catch (EOFException e) {
-      throw S3Error.INCOMPLETE_BODY.with("the body is shorter than it says");
+      throw S3Error.INCOMPLETE_BODY.with("the request body is shorter than its declared length");
     }
     if (read > 0) {
       pace.add(System.nanoTime() - begin, read);
@@ -113,7 +116,7 @@ final class Body {
       if (count > length.orElse(Objects.BYTES_MAX)) {
         throw length.isEmpty()
             ? tooLarge(Objects.BYTES_MAX)
-            : S3Error.INCOMPLETE_BODY.with("the body is longer than it says");
+            : S3Error.INCOMPLETE_BODY.with("the request body is longer than its declared length");
       }
       for (Sum.Digest digest : digests.values()) {
         digest.update(bytes, offset, read);
@@ -150,7 +153,8 @@ final class Body {
   }
 
   private static S3Exception tooLarge(long most) {
-    return S3Error.ENTITY_TOO_LARGE.with("at most " + most + " bytes");
+    return S3Error.ENTITY_TOO_LARGE.with(
+        "the request body exceeds the limit of " + most + " bytes");
   }
 
   /**
@@ -170,7 +174,7 @@ final class Body {
     byte[] more = new byte[1];
     if (read(more, 0, 1) > 0 || count != length.orElse(count)) {
       throw S3Error.INCOMPLETE_BODY.with(
-          "the body has %d bytes and should have %d".formatted(count, length.orElse(count)));
+          "the request body has %d bytes, expected %d".formatted(count, length.orElse(count)));
     }
     for (Map.Entry<String, String> trailer :
         chunked.map(ChunkedBody::trailers).orElse(Map.of()).entrySet()) {
@@ -180,18 +184,19 @@ final class Body {
       }
     }
     if (!claimed.keySet().containsAll(announced)) {
-      throw S3Error.INCOMPLETE_BODY.with("a sum that x-amz-trailer names did not come");
+      throw S3Error.INCOMPLETE_BODY.with(
+          "the checksum declared in x-amz-trailer is missing from the trailer");
     }
     Map<Sum, byte[]> made = new EnumMap<>(Sum.class);
     digests.forEach((sum, digest) -> made.put(sum, digest.done()));
     byte[] madeHash = made.getOrDefault(Sum.SHA256, new byte[0]);
     if (!hash.isEmpty() && !Seal.same(hash, Seal.hex(madeHash))) {
-      throw S3Error.WRONG_BODY_HASH.with("the body is not the one that was signed");
+      throw S3Error.WRONG_BODY_HASH.with("the request body does not match x-amz-content-sha256");
     }
     for (Map.Entry<Sum, byte[]> claim : claimed.entrySet()) {
       if (!Arrays.equals(claim.getValue(), made.get(claim.getKey()))) {
         throw S3Error.BAD_DIGEST.with(
-            "the body does not have the sum in " + claim.getKey().header());
+            "the request body does not match the checksum in " + claim.getKey().header());
       }
     }
   }

@@ -48,7 +48,7 @@ final class Buckets {
   void list(Exchange exchange) throws IOException {
     int most = exchange.number("max-buckets", BUCKETS_MAX, BUCKETS_MAX);
     if (most == 0) {
-      throw S3Error.INVALID_ARGUMENT.with("max-buckets must be 1 at least");
+      throw S3Error.INVALID_ARGUMENT.with("max-buckets must be at least 1");
     }
     String prefix = exchange.parameter("prefix");
     String after = decoded(exchange.parameter("continuation-token"));
@@ -79,7 +79,7 @@ final class Buckets {
   void create(Exchange exchange) throws IOException {
     if (!isName(exchange.bucket())) {
       throw S3Error.INVALID_BUCKET_NAME.with(
-          "a name of 3 to 63 lower-case letters, digits, dots and hyphens");
+          "invalid bucket name: use 3 to 63 lower-case letters, digits, dots and hyphens");
     }
     String path = store.path(exchange.bucket());
     try {
@@ -90,7 +90,8 @@ final class Buckets {
       }
       // Whoever makes it again has it, as in the region that this seems to be.
       if (store.files().find(path).filter(found -> found.stat().isDirectory()).isEmpty()) {
-        throw S3Error.BUCKET_EXISTS.with("there is a file " + exchange.bucket());
+        throw S3Error.BUCKET_EXISTS.with(
+            "cannot create bucket " + exchange.bucket() + ": a file with that name exists");
       }
     }
     exchange.set("Location", "/" + exchange.bucket());
@@ -109,7 +110,9 @@ final class Buckets {
           directories.add(below.path());
           keys.open(below);
         }
-        default -> throw S3Error.BUCKET_NOT_EMPTY.with("there are objects in it");
+        default ->
+            throw S3Error.BUCKET_NOT_EMPTY.with(
+                "cannot delete the bucket: it contains objects; delete them first");
       }
     }
     try {
@@ -119,7 +122,7 @@ final class Buckets {
       store.client().rmdir(path);
     } catch (PosixException e) {
       if (e.errno() == Errno.ENOTEMPTY) {
-        throw S3Error.BUCKET_NOT_EMPTY.with("there is something in it");
+        throw S3Error.BUCKET_NOT_EMPTY.with("cannot delete the bucket: its directory is not empty");
       }
       throw e;
     }
@@ -165,7 +168,8 @@ final class Buckets {
   /** What is private stays so: others were refused before. */
   void setAccessControl(Exchange exchange) throws IOException {
     if (exchange.header("x-amz-acl").isEmpty()) {
-      throw S3Error.NOT_IMPLEMENTED.with("access lists are not supported: all is private");
+      throw S3Error.NOT_IMPLEMENTED.with(
+          "ACLs are not supported: all buckets and objects are private");
     }
     if (exchange.key().isEmpty()) {
       store.requireBucket(exchange.bucket());
@@ -260,7 +264,7 @@ final class Buckets {
     try {
       return new String(Base64.getUrlDecoder().decode(token), StandardCharsets.UTF_8);
     } catch (IllegalArgumentException e) {
-      throw S3Error.INVALID_ARGUMENT.with("not a continuation token of this gateway");
+      throw S3Error.INVALID_ARGUMENT.with("invalid continuation token: restart the listing");
     }
   }
 
@@ -308,7 +312,8 @@ final class Buckets {
   }
 
   private static S3Exception wrongNumber() {
-    return S3Error.MALFORMED_XML.with("1 to %d objects at a time".formatted(KEYS_MAX));
+    return S3Error.MALFORMED_XML.with(
+        "a delete request must list 1 to %d objects".formatted(KEYS_MAX));
   }
 
   private void delete(Exchange exchange, List<Unwanted> objects, boolean quiet) throws IOException {
@@ -317,7 +322,7 @@ final class Buckets {
       try {
         if (!object.understood) {
           throw S3Error.NOT_IMPLEMENTED.with(
-              "versions, and conditions but ETag, are not supported");
+              "deleting by version, or with a condition other than ETag, is not supported");
         }
         store.delete(exchange.bucket(), object.key, new Conditions(object.etag, "", "", ""));
         if (!quiet) {

@@ -82,7 +82,7 @@ final class ChunkedBody extends InputStream {
     int semicolon = line.indexOf(';');
     String size = semicolon < 0 ? line : line.substring(0, semicolon);
     if (!size.matches("[0-9a-fA-F]{1,15}")) {
-      throw S3Error.INVALID_REQUEST.with("a chunk begins with its length");
+      throw S3Error.INVALID_REQUEST.with("invalid chunk header: expected the chunk length");
     }
     String extension = semicolon < 0 ? "" : line.substring(semicolon + 1).strip();
     claimed =
@@ -98,7 +98,7 @@ final class ChunkedBody extends InputStream {
 
   private void endChunk() throws IOException {
     if (!line().isEmpty()) {
-      throw S3Error.INVALID_REQUEST.with("a chunk is longer than it says");
+      throw S3Error.INVALID_REQUEST.with("a chunk is longer than its declared length");
     }
     verifyChunk();
     inChunk = false;
@@ -114,7 +114,7 @@ final class ChunkedBody extends InputStream {
   private void verify(String algorithm, String signature, String... hashes) throws S3Exception {
     String right = seal.orElseThrow().next(algorithm, before, hashes);
     if (!Seal.same(right, signature)) {
-      throw S3Error.SIGNATURE_DOES_NOT_MATCH.with("the signature of a chunk is wrong");
+      throw S3Error.SIGNATURE_DOES_NOT_MATCH.with("a chunk signature does not match");
     }
     before = right;
   }
@@ -128,7 +128,7 @@ final class ChunkedBody extends InputStream {
     for (String line = line(); !line.isEmpty(); line = line()) {
       int colon = line.indexOf(':');
       if (!hasTrailers || colon <= 0 || ++lines > TRAILERS_MAX) {
-        throw S3Error.INVALID_REQUEST.with("not what follows the last chunk");
+        throw S3Error.INVALID_REQUEST.with("invalid trailer after the last chunk");
       }
       String name = line.substring(0, colon).strip().toLowerCase(Locale.ROOT);
       String value = line.substring(colon + 1).strip();
@@ -161,13 +161,13 @@ final class ChunkedBody extends InputStream {
         return text.endsWith("\r") ? text.substring(0, text.length() - 1) : text;
       }
       if (line.size() == LINE_BYTES_MAX) {
-        throw S3Error.INVALID_REQUEST.with("a line between chunks is too long");
+        throw S3Error.INVALID_REQUEST.with("a chunk header or trailer line is too long");
       }
       line.write(next);
     }
   }
 
   private static S3Exception cut() {
-    return S3Error.INCOMPLETE_BODY.with("the body ended before it was complete");
+    return S3Error.INCOMPLETE_BODY.with("the request body is truncated");
   }
 }

@@ -60,7 +60,7 @@ record Conditions(String match, String noneMatch, String modifiedSince, String u
   void requireToWrite(Optional<StoredObject> object) throws S3Exception {
     if (!match.isEmpty()) {
       if (object.isEmpty()) {
-        throw S3Error.NO_SUCH_KEY.with("If-Match, and there is no such object");
+        throw S3Error.NO_SUCH_KEY.with("If-Match was given, but the object does not exist");
       }
       if (!lists(match, object.get().etag())) {
         throw S3Error.PRECONDITION_FAILED.with("If-Match");

@@ -20,7 +20,7 @@ final class CrcParts {
           case CRC64NVME -> 0x9A6C9329AC4BC9B5L;
           case MD5, SHA1, SHA256 ->
               throw S3Error.INVALID_REQUEST.with(
-                  sum + " has no sum of a whole object made of parts");
+                  sum + " does not support full-object checksums in multipart uploads");
         };
   }
 

@@ -56,11 +56,11 @@ final class Documents {
   private void take(int count) throws S3Exception {
     try {
       if (count > 0 && !bytes.tryAcquire(count, patience.toMillis(), TimeUnit.MILLISECONDS)) {
-        throw S3Error.SLOW_DOWN.with("others send large documents");
+        throw S3Error.SLOW_DOWN.with("too many large XML requests are in flight: retry later");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw S3Error.SLOW_DOWN.with("the gateway ends");
+      throw S3Error.SLOW_DOWN.with("the gateway is shutting down: retry later");
     }
   }
 }

@@ -70,7 +70,8 @@ public final class Gateway implements Closeable {
       throws IOException {
     URI address = URI.create("http://" + options.listen());
     if (address.getHost() == null || address.getPort() < 0) {
-      throw new IOException("the address must be HOST:PORT, not '" + options.listen() + "'");
+      throw new IOException(
+          "invalid listen address '" + options.listen() + "': expected HOST:PORT");
     }
     client.mkdirs(options.root());
     ObjectStore store = new ObjectStore(client, options.root());
@@ -97,7 +98,7 @@ public final class Gateway implements Closeable {
       server.start();
     } catch (Exception e) { // it says no more of what it throws
       gateway.close();
-      throw new IOException("cannot serve at " + options.listen() + ": " + e.getMessage(), e);
+      throw new IOException("cannot listen on " + options.listen() + ": " + e.getMessage(), e);
     }
     sweeper.scheduleWithFixedDelay(
         () -> sweep(store, options.uploadsKept()),
@@ -124,11 +125,11 @@ public final class Gateway implements Closeable {
         try {
           removeForgotten(users.forUploads(user), kept); // as that one, who may have laid links
         } catch (IOException e) {
-          log.debug("forgotten uploads of {} stay for now: {}", user, e.getMessage());
+          log.debug("cannot remove abandoned uploads of {}; will retry: {}", user, e.getMessage());
         }
       }
     } catch (IOException | RuntimeException | Error e) { // else there is no next time
-      log.warn("forgotten uploads stay for now: {}", e.getMessage());
+      log.warn("cannot remove abandoned uploads; will retry: {}", e.getMessage());
     }
   }
 
@@ -137,7 +138,7 @@ public final class Gateway implements Closeable {
     for (String bucket : uploads.buckets()) {
       int removed = uploads.removeForgotten(bucket, Instant.now(), kept);
       if (removed > 0) {
-        log.info("removed {} forgotten uploads of bucket {}", removed, bucket);
+        log.info("removed {} abandoned uploads from bucket {}", removed, bucket);
       }
     }
   }
@@ -169,7 +170,7 @@ public final class Gateway implements Closeable {
     try {
       server.stop();
     } catch (Exception e) {
-      throw new IOException("the server did not stop: " + e.getMessage(), e);
+      throw new IOException("cannot stop the HTTP server: " + e.getMessage(), e);
     }
   }
 }

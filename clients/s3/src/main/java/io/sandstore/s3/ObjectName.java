@@ -21,10 +21,11 @@ record ObjectName(List<String> path, List<String> beside) {
    */
   static ObjectName of(String key) throws S3Exception {
     if (KeyNames.bytes(key) > KEY_BYTES_MAX) {
-      throw S3Error.KEY_TOO_LONG.with("a key has at most " + KEY_BYTES_MAX + " bytes");
+      throw S3Error.KEY_TOO_LONG.with(
+          "the object key exceeds the limit of " + KEY_BYTES_MAX + " bytes");
     }
     if (key.indexOf('\0') >= 0) {
-      throw S3Error.INVALID_ARGUMENT.with("a key has no NUL");
+      throw S3Error.INVALID_ARGUMENT.with("an object key must not contain NUL");
     }
     String[] parts = key.split("/", -1);
     List<String> directories = new ArrayList<>();
@@ -34,7 +35,7 @@ record ObjectName(List<String> path, List<String> beside) {
     String last = parts[parts.length - 1];
     List<String> path = joined(directories, KeyNames.ofObject(last));
     if (KeyNames.bytes(String.join("/", path)) > PATH_BYTES_MAX) {
-      throw S3Error.KEY_TOO_LONG.with("too many slashes in succession");
+      throw S3Error.KEY_TOO_LONG.with("the object key has too many consecutive slashes");
     }
     return new ObjectName(path, joined(directories, KeyNames.besideDirectory(last)));
   }

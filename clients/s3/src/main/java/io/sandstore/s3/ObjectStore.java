@@ -93,7 +93,7 @@ final class ObjectStore {
 
   void requireBucket(String bucket) throws IOException {
     if (files.find(path(bucket)).filter(found -> found.stat().isDirectory()).isEmpty()) {
-      throw S3Error.NO_SUCH_BUCKET.with("there is no bucket " + bucket);
+      throw S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist");
     }
   }
 
@@ -122,7 +122,7 @@ final class ObjectStore {
 
   private S3Exception missing(String bucket, String key) throws IOException {
     requireBucket(bucket);
-    return S3Error.NO_SUCH_KEY.with("there is no object " + key);
+    return S3Error.NO_SUCH_KEY.with("object " + key + " does not exist");
   }
 
   /** An object and its bytes as they were at one moment. */
@@ -227,7 +227,7 @@ final class ObjectStore {
         }
       }
     }
-    throw S3Error.CONFLICT.with("others change this object all the time");
+    throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
   }
 
   private List<String> parents(String path, String bucket) {
@@ -276,7 +276,8 @@ final class ObjectStore {
       return;
     }
     if (!found.get().isFile()) {
-      throw S3Error.CONFLICT.with("a link or a special file is where a directory is needed");
+      throw S3Error.CONFLICT.with(
+          "a prefix of the key is a symbolic link or a special file, not a directory");
     }
     makeDirectories(directory, names.subList(0, names.size() - 1));
     try {
@@ -364,7 +365,7 @@ final class ObjectStore {
         }
       }
     }
-    throw S3Error.CONFLICT.with("others change this object all the time");
+    throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
   }
 
   private void removeEmpty(String bucket, List<String> names) throws IOException {

@@ -75,7 +75,8 @@ final class Objects {
       }
     }
     if (bytes > META_BYTES_MAX) {
-      throw S3Error.METADATA_TOO_LARGE.with("at most " + META_BYTES_MAX + " bytes of headers");
+      throw S3Error.METADATA_TOO_LARGE.with(
+          "the metadata headers exceed the limit of " + META_BYTES_MAX + " bytes");
     }
     Map<String, String> tags = new TreeMap<>();
     for (Uris.Parameter tag : Uris.parameters(exchange.header("x-amz-tagging"))) {
@@ -89,7 +90,9 @@ final class Objects {
     boolean fits = !key.isEmpty() && key.length() <= 128 && value.length() <= 256;
     boolean plain = (key + value).chars().noneMatch(c -> c < ' ') && !key.contains(": ");
     if (!fits || !plain || tags.size() == TAGS_MAX || tags.put(key, value) != null) {
-      throw S3Error.INVALID_TAG.with("at most 10 tags, each once, of 128 and 256 characters");
+      throw S3Error.INVALID_TAG.with(
+          "invalid tags: use at most 10, with unique keys of 1 to 128 characters"
+              + " and values of at most 256, without control characters");
     }
   }
 
@@ -139,7 +142,8 @@ final class Objects {
         return Optional.empty();
       }
       if (start >= size || (suffix && second == 0)) {
-        throw S3Error.INVALID_RANGE.with("the object has %d bytes".formatted(size));
+        throw S3Error.INVALID_RANGE.with(
+            "the range is outside the object, which has %d bytes".formatted(size));
       }
       return Optional.of(new Range(start, suffix ? size : Math.min(size, second + 1)));
     }
@@ -159,7 +163,8 @@ final class Objects {
       long start = whole ? 0 : Long.parseLong(matcher.group(1));
       long end = whole ? size : Long.parseLong(matcher.group(2)) + 1;
       if (!whole && (start >= end || end > size)) {
-        throw S3Error.INVALID_RANGE.with("the source has %d bytes".formatted(size));
+        throw S3Error.INVALID_RANGE.with(
+            "the range is outside the source object, which has %d bytes".formatted(size));
       }
       return new Range(start, end);
     }
@@ -207,7 +212,7 @@ final class Objects {
     String range = exchange.header("range");
     if (exchange.has("partNumber")) {
       if (!range.isEmpty()) {
-        throw S3Error.INVALID_REQUEST.with("either a range or the number of a part");
+        throw S3Error.INVALID_REQUEST.with("specify either Range or partNumber, not both");
       }
       PartSizes parts = PartSizes.of(object);
       if (parts.known()) {
@@ -266,7 +271,7 @@ final class Objects {
   /** Writes a body to a file; its sums, which are right. */
   Map<Sum, byte[]> receive(Body body, SandFile file) throws IOException {
     if (body.length().orElse(0) > BYTES_MAX) {
-      throw S3Error.ENTITY_TOO_LARGE.with("at most 5 TiB");
+      throw S3Error.ENTITY_TOO_LARGE.with("the object exceeds the limit of 5 TiB");
     }
     byte[] buffer = new byte[RECEIVED_BYTES];
     for (int count; (count = body.readFully(buffer)) > 0; ) {
@@ -282,7 +287,7 @@ final class Objects {
     String source = exchange.header("x-amz-copy-source").replaceFirst("^/", "");
     int version = source.indexOf("?versionId=");
     if (version >= 0 && !source.endsWith("?versionId=null")) {
-      throw S3Error.NOT_IMPLEMENTED.with("versions are not supported");
+      throw S3Error.NOT_IMPLEMENTED.with("object versions are not supported");
     }
     String path = Uris.decode(version < 0 ? source : source.substring(0, version), false);
     int slash = path.indexOf('/');
@@ -320,7 +325,8 @@ final class Objects {
     boolean retags = replaces(exchange, "x-amz-tagging-directive");
     boolean same = sourceName(exchange).equals(new Name(exchange.bucket(), exchange.key()));
     if (same && !replaces && !retags && exchange.header("x-amz-storage-class").isEmpty()) {
-      throw S3Error.INVALID_REQUEST.with("a copy of an object to itself that changes nothing");
+      throw S3Error.INVALID_REQUEST.with(
+          "cannot copy an object to itself without changing its metadata");
     }
     Attributes given = attributes(exchange);
     Attributes attributes =
@@ -353,7 +359,8 @@ final class Objects {
         boolean all = to.copyFrom(file, start, 0, length) == length;
         FileStat now = file.stat();
         if (!all || now.size() != from.size() || !now.mtime().equals(from.mtime())) {
-          throw S3Error.CONFLICT.with("the source changed while it was copied");
+          throw S3Error.CONFLICT.with(
+              "the source object changed during the copy: retry the request");
         }
       }
     }

@@ -20,7 +20,8 @@ final class Pace {
     bytes += moved;
     if (nanos > FIRST_NANOS && bytes < nanos / 1_000_000_000 * BYTES_PER_SECOND_MIN) {
       throw S3Error.REQUEST_TIMEOUT.with(
-          "less than %d bytes a second".formatted(BYTES_PER_SECOND_MIN));
+          "the transfer is slower than the minimum of %d bytes per second"
+              .formatted(BYTES_PER_SECOND_MIN));
     }
   }
 }

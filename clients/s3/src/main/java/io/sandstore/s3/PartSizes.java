@@ -62,7 +62,8 @@ record PartSizes(boolean known, List<Long> sizes) {
    */
   Objects.Range range(int number) throws S3Exception {
     if (number < 1 || number > sizes.size()) {
-      throw S3Error.INVALID_PART.with("the object has %d parts".formatted(sizes.size()));
+      throw S3Error.INVALID_PART.with(
+          "partNumber is out of range: the object has %d parts".formatted(sizes.size()));
     }
     long start = sizes.subList(0, number - 1).stream().mapToLong(s -> s).sum();
     return new Objects.Range(start, start + sizes.get(number - 1));

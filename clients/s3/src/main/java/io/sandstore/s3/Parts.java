@@ -51,7 +51,8 @@ final class Parts {
   void put(Exchange exchange) throws IOException {
     int number = exchange.number("partNumber", 0, Integer.MAX_VALUE);
     if (number < 1 || number > Uploads.PARTS_MAX) {
-      throw S3Error.INVALID_ARGUMENT.with("a part's number is 1 to " + Uploads.PARTS_MAX);
+      throw S3Error.INVALID_ARGUMENT.with(
+          "partNumber is " + number + ": it must be 1 to " + Uploads.PARTS_MAX);
     }
     String id = exchange.parameter("uploadId");
     uploads.require(exchange.bucket(), exchange.key(), id);
@@ -89,7 +90,8 @@ final class Parts {
         child -> {
           if (child.name().equals("Part")) {
             if (wanted.size() == Uploads.PARTS_MAX) {
-              throw S3Error.MALFORMED_XML.with("at most %d parts".formatted(Uploads.PARTS_MAX));
+              throw S3Error.MALFORMED_XML.with(
+                  "the request lists more than the limit of %d parts".formatted(Uploads.PARTS_MAX));
             }
             wanted.add(wanted(child));
           }
@@ -102,7 +104,7 @@ final class Parts {
   private static Uploads.Wanted wanted(Xml.Element part) throws S3Exception {
     String number = part.child("PartNumber");
     if (!number.matches("[0-9]{1,5}")) {
-      throw S3Error.MALFORMED_XML.with("a part has a number");
+      throw S3Error.MALFORMED_XML.with("each Part needs a valid PartNumber");
     }
     Map<Sum, byte[]> sums = new EnumMap<>(Sum.class);
     for (Sum sum : Sum.values()) {
@@ -116,7 +118,7 @@ final class Parts {
 
   private void complete(Exchange exchange, List<Uploads.Wanted> wanted) throws IOException {
     if (wanted.isEmpty()) {
-      throw S3Error.MALFORMED_XML.with("an object has a part at least");
+      throw S3Error.MALFORMED_XML.with("the request must list at least one part");
     }
     Map<Sum, String> whole = new EnumMap<>(Sum.class);
     for (Sum sum : Sum.values()) {
@@ -180,7 +182,7 @@ final class Parts {
             .map(String::strip)
             .collect(Collectors.toSet());
     if (wanted.isEmpty() || !DESCRIBED.containsAll(wanted)) {
-      throw S3Error.INVALID_ARGUMENT.with("x-amz-object-attributes must be of " + DESCRIBED);
+      throw S3Error.INVALID_ARGUMENT.with("x-amz-object-attributes must contain only " + DESCRIBED);
     }
     Xml xml = Xml.document("GetObjectAttributesResponse");
     if (wanted.contains("ETag")) {
@@ -208,7 +210,7 @@ final class Parts {
   private static void describe(Exchange exchange, Xml xml, List<Long> sizes) throws S3Exception {
     String marker = exchange.header("x-amz-part-number-marker");
     String limit = exchange.header("x-amz-max-parts");
-    int after = Math.min(sizes.size(), Exchange.number("the marker", marker, 0));
+    int after = Math.min(sizes.size(), Exchange.number("x-amz-part-number-marker", marker, 0));
     int most = Math.min(LISTED_MAX, Exchange.number("x-amz-max-parts", limit, LISTED_MAX));
     int last = Math.min(sizes.size(), after + most);
     xml.open("ObjectParts").element("PartsCount", sizes.size());

@@ -70,7 +70,7 @@ final class Pieces implements AutoCloseable {
   private ByteBuffer read(byte[] into, long from) throws IOException {
     ByteBuffer piece = ByteBuffer.wrap(into, 0, (int) Math.min(into.length, end - from));
     if (file.read(piece, from) <= 0) {
-      throw new IOException("the file became shorter while it was read");
+      throw new IOException("the file was truncated during the read");
     }
     return piece.flip();
   }

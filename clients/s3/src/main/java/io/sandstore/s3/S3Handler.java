@@ -12,8 +12,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 import org.eclipse.jetty.http.HttpField;
 import org.eclipse.jetty.http.HttpFields;
@@ -82,7 +82,7 @@ final class S3Handler extends Handler.Abstract {
     try {
       if (inFlight.incrementAndGet() > options.requestsMax()) {
         throw S3Error.SLOW_DOWN.with(
-            "more than %d requests at a time".formatted(options.requestsMax()));
+            "more than %d concurrent requests: retry later".formatted(options.requestsMax()));
       }
       call.run();
       callback.succeeded();
@@ -94,7 +94,7 @@ final class S3Handler extends Handler.Abstract {
       metrics.record(call.title, response.getStatus(), took);
       if (took > SLOW_NANOS) {
         log.info(
-            "{} of {} took {} ms: {}",
+            "{} from {} took {} ms: {}",
             call.title,
             Request.getRemoteAddr(request),
             took / 1_000_000,
@@ -116,7 +116,7 @@ final class S3Handler extends Handler.Abstract {
           text = "ok\n";
         } catch (IOException e) {
           status = 503;
-          text = "the cluster does not answer: " + e.getMessage() + "\n";
+          text = "the cluster is unavailable: " + e.getMessage() + "\n";
         }
       }
       default -> {
@@ -181,8 +181,8 @@ final class S3Handler extends Handler.Abstract {
       String key = virtual ? rest : slash < 0 ? "" : rest.substring(slash + 1);
       if (!bucket.isEmpty() && !Buckets.isName(bucket)) {
         throw message.method().equals("PUT")
-            ? S3Error.INVALID_BUCKET_NAME.with("no bucket can have this name")
-            : S3Error.NO_SUCH_BUCKET.with("no bucket can have this name");
+            ? S3Error.INVALID_BUCKET_NAME.with("invalid bucket name")
+            : S3Error.NO_SUCH_BUCKET.with("invalid bucket name");
       }
       Map<String, String> parameters = new LinkedHashMap<>();
       for (Uris.Parameter parameter : Uris.parameters(message.query())) {
@@ -243,20 +243,22 @@ final class S3Handler extends Handler.Abstract {
     private S3Exception refusal(Exception e) {
       return switch (e) {
         case S3Exception refused -> refused;
-        case EofException gone -> S3Error.INCOMPLETE_BODY.with("the body is shorter than it says");
+        case EofException gone ->
+            S3Error.INCOMPLETE_BODY.with("the request body is shorter than its declared length");
         case PosixException posix -> refusal(posix);
         default -> {
           log.warn("{} {} failed", title, resource, e);
-          yield S3Error.INTERNAL.with("the request failed: it may be sent again");
+          yield S3Error.INTERNAL.with("internal error: retry the request");
         }
       };
     }
 
     private S3Exception refusal(PosixException e) {
       return switch (e.errno()) {
-        case ETIMEDOUT, EAGAIN -> S3Error.SLOW_DOWN.with("the cluster does not answer in time");
+        case ETIMEDOUT, EAGAIN ->
+            S3Error.SLOW_DOWN.with("the request to the cluster timed out: retry later");
         case ENAMETOOLONG -> S3Error.KEY_TOO_LONG.with("the key is too long");
-        case EACCES, EPERM -> S3Error.ACCESS_DENIED.with("the cluster does not allow it");
+        case EACCES, EPERM -> S3Error.ACCESS_DENIED.with("the cluster denied access");
         default -> {
           log.warn("{} {} failed", title, resource, e);
           yield S3Error.INTERNAL.with(e.errno() + ": " + e.getMessage());
@@ -291,11 +293,12 @@ final class S3Handler extends Handler.Abstract {
       }
     }
     if (!PRIVATE.contains(exchange.header("x-amz-acl"))) {
-      throw S3Error.NOT_IMPLEMENTED.with("x-amz-acl is not supported: all is private");
+      throw S3Error.NOT_IMPLEMENTED.with(
+          "x-amz-acl is not supported: all buckets and objects are private");
     }
     String version = exchange.parameter("versionId");
     if (!version.isEmpty() && !version.equals("null")) {
-      throw S3Error.NOT_IMPLEMENTED.with("versions are not supported");
+      throw S3Error.NOT_IMPLEMENTED.with("object versions are not supported");
     }
   }
 

@@ -78,14 +78,14 @@ final class Signatures {
     }
     AccessKeys.Key known =
         keys.find(claim.key)
-            .orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("no such access key"));
+            .orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("unknown access key"));
     requireSigned(message, claim.signed);
     SecretKeySpec key = Seal.keyOf(known.secret(), claim.scope);
     String signature =
         signature(key, message, claim.signed, claim.time, claim.scope, claim.bodyHash);
     if (!Seal.same(signature, claim.signature)) {
       throw S3Error.SIGNATURE_DOES_NOT_MATCH.with(
-          "the signature is not that of this request with the secret of this key");
+          "the request signature does not match: check the secret key");
     }
     return new Seal(key, claim.time, claim.scope, claim.signature, known.user());
   }
@@ -131,10 +131,10 @@ final class Signatures {
   private Claim inHeader(Message message) throws S3Exception {
     String authorization = message.header("authorization");
     if (authorization.isEmpty()) {
-      throw S3Error.ACCESS_DENIED.with("a request must be signed");
+      throw S3Error.ACCESS_DENIED.with("anonymous requests are not allowed: sign the request");
     }
     if (!authorization.startsWith(ALGORITHM + " ")) {
-      throw S3Error.INVALID_REQUEST.with("the signature must be of " + ALGORITHM);
+      throw S3Error.INVALID_REQUEST.with("unsupported signature algorithm: use " + ALGORITHM);
     }
     Map<String, String> parts = new HashMap<>();
     for (String part : authorization.substring(ALGORITHM.length()).split(",", -1)) {
@@ -147,7 +147,8 @@ final class Signatures {
     Instant signedAt = parse(time);
     if (Duration.between(signedAt, now.get()).abs().compareTo(SKEW_MAX) > 0) {
       throw S3Error.TIME_TOO_SKEWED.with(
-          "the request is of %s, here it is %s".formatted(time, TIME.format(now.get())));
+          "the request time is %s but the gateway time is %s: synchronize the clocks"
+              .formatted(time, TIME.format(now.get())));
     }
     String bodyHash = message.header("x-amz-content-sha256");
     if (bodyHash.isEmpty()) {
@@ -167,14 +168,14 @@ final class Signatures {
       parts.put(parameter.name(), parameter.value());
     }
     if (!ALGORITHM.equals(parts.get("X-Amz-Algorithm"))) {
-      throw S3Error.INVALID_REQUEST.with("the signature must be of " + ALGORITHM);
+      throw S3Error.INVALID_REQUEST.with("unsupported signature algorithm: use " + ALGORITHM);
     }
     String time = parts.getOrDefault("X-Amz-Date", "");
     String seconds = parts.getOrDefault("X-Amz-Expires", "");
     if (!seconds.matches("[0-9]{1,6}")
         || Long.parseLong(seconds) < 1
         || Long.parseLong(seconds) > PRESIGNED_MAX.toSeconds()) {
-      throw S3Error.REQUEST_EXPIRED.with("X-Amz-Expires must be 1 to 604800");
+      throw S3Error.REQUEST_EXPIRED.with("X-Amz-Expires must be 1 to 604800 seconds");
     }
     Instant signedAt = parse(time);
     if (signedAt.minus(SKEW_MAX).isAfter(now.get())) {
@@ -198,7 +199,7 @@ final class Signatures {
     int slash = credential.indexOf('/');
     if (slash <= 0 || signed.isEmpty() || signature.isEmpty()) {
       throw S3Error.AUTHORIZATION_MALFORMED.with(
-          "a signature has a credential, the names of signed headers and itself");
+          "the authorization needs Credential, SignedHeaders and Signature");
     }
     return new Claim(
         credential.substring(0, slash),
@@ -213,7 +214,7 @@ final class Signatures {
     try {
       return TIME.parse(time, Instant::from);
     } catch (DateTimeParseException e) {
-      throw S3Error.ACCESS_DENIED.with("a signed request says its time: x-amz-date");
+      throw S3Error.ACCESS_DENIED.with("a signed request needs a valid x-amz-date");
     }
   }
 
@@ -223,7 +224,7 @@ final class Signatures {
     // Each time its value would be copied: megabytes for a request of kilobytes.
     if (names.stream().map(name -> name.toLowerCase(Locale.ROOT)).distinct().count()
         < names.size()) {
-      throw S3Error.AUTHORIZATION_MALFORMED.with("a header is signed twice");
+      throw S3Error.AUTHORIZATION_MALFORMED.with("SignedHeaders lists a header twice");
     }
     Optional<String> missing =
         new TreeSet<>(message.headers().names())
@@ -233,7 +234,7 @@ final class Signatures {
                 .filter(name -> !names.contains(name))
                 .findFirst();
     if (missing.isPresent()) {
-      throw S3Error.ACCESS_DENIED.with("a header is not signed: " + missing.get());
+      throw S3Error.ACCESS_DENIED.with("header " + missing.get() + " must be signed");
     }
   }
 

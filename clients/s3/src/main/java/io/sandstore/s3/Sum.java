@@ -148,7 +148,7 @@ enum Sum {
       // As if it were too short.
     }
     throw this == MD5
-        ? S3Error.INVALID_DIGEST.with("not an MD5 in base64")
-        : S3Error.BAD_DIGEST.with("the value of " + header() + " is no such sum");
+        ? S3Error.INVALID_DIGEST.with("Content-MD5 is not a base64-encoded MD5 digest")
+        : S3Error.BAD_DIGEST.with("the value of " + header() + " is not a valid checksum");
   }
 }

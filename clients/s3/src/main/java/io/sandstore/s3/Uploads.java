@@ -77,7 +77,7 @@ final class Uploads {
   }
 
   private static S3Exception noSuchUpload() {
-    return S3Error.NO_SUCH_UPLOAD.with("there is no such upload, or it has ended");
+    return S3Error.NO_SUCH_UPLOAD.with("the upload does not exist, or was completed or aborted");
   }
 
   /**
@@ -220,7 +220,7 @@ final class Uploads {
         }
       }
       if (size != parts.stream().mapToLong(part -> part.file().size()).sum()) {
-        throw S3Error.INVALID_PART.with("a part was changed meanwhile");
+        throw S3Error.INVALID_PART.with("a part was replaced while the upload was being completed");
       }
       require(bucket, key, id); // if it was completed meanwhile, there may be a newer object
       return store.put(bucket, key, target, attributes, conditions);
@@ -247,19 +247,21 @@ final class Uploads {
       last = want.number();
       Part part = there.get(want.number());
       if (part == null || !part.etag().equals(want.etag().replace("\"", ""))) {
-        throw S3Error.INVALID_PART.with("part " + want.number() + " is not there, or another one");
+        throw S3Error.INVALID_PART.with(
+            "part " + want.number() + " was not uploaded, or its ETag does not match");
       }
       for (Map.Entry<Sum, byte[]> sum : want.sums().entrySet()) {
         String kept = part.attributes().sums().get(sum.getKey().header());
         if (kept != null && !kept.equals(Base64.getEncoder().encodeToString(sum.getValue()))) {
-          throw S3Error.INVALID_PART.with("part " + want.number() + " has another sum");
+          throw S3Error.INVALID_PART.with(
+              "the checksum of part " + want.number() + " does not match");
         }
       }
       chosen.add(part);
     }
     for (Part part : chosen.subList(0, Math.max(0, chosen.size() - 1))) {
       if (part.file().size() < PART_BYTES_MIN) {
-        throw S3Error.ENTITY_TOO_SMALL.with("a part but the last has at least 5 MiB");
+        throw S3Error.ENTITY_TOO_SMALL.with("every part except the last must be at least 5 MiB");
       }
     }
     return chosen;
@@ -279,7 +281,8 @@ final class Uploads {
       String said = whole.getOrDefault(sum, "");
       if (each.isEmpty() || each.size() != parts.size()) {
         if (!said.isEmpty()) {
-          throw S3Error.BAD_DIGEST.with("not all parts have the sum in " + sum.header());
+          throw S3Error.BAD_DIGEST.with(
+              "not every part was uploaded with the checksum " + sum.header());
         }
         continue;
       }
@@ -301,7 +304,7 @@ final class Uploads {
             sum.header(), Base64.getEncoder().encodeToString(digest.done()) + "-" + each.size());
       }
       if (!said.isEmpty() && !said.equals(sums.get(sum.header()))) {
-        throw S3Error.BAD_DIGEST.with("the object does not have the sum in " + sum.header());
+        throw S3Error.BAD_DIGEST.with("the object does not match the checksum in " + sum.header());
       }
     }
     return sums;

@@ -47,7 +47,7 @@ final class Uris {
         if (i + 2 >= text.length()
             || !HexFormat.isHexDigit(text.charAt(i + 1))
             || !HexFormat.isHexDigit(text.charAt(i + 2))) {
-          throw S3Error.INVALID_URI.with("not a percent-encoding");
+          throw S3Error.INVALID_URI.with("the URI has invalid percent-encoding");
         }
         bytes.write(HexFormat.fromHexDigits(text, i + 1, i + 3));
         i += 2;
@@ -63,7 +63,7 @@ final class Uris {
           .decode(ByteBuffer.wrap(bytes.toByteArray()))
           .toString();
     } catch (CharacterCodingException e) {
-      throw S3Error.INVALID_URI.with("not UTF-8");
+      throw S3Error.INVALID_URI.with("the URI is not valid UTF-8");
     }
   }
 

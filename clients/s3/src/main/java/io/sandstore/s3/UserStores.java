@@ -37,14 +37,14 @@ final class UserStores {
     Account.User user =
         accounts
             .find(Account.KindCase.USER, name)
-            .orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("no such access key"))
+            .orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("unknown access key"))
             .getUser();
     if (!user.getRole().equals("user")) {
       return of(name); // which may use the gateway's place, or none
     }
     FileStat all = directory(own.path(DIRECTORY), 0711);
     if (!all.isDirectory() || all.uid() != 0) {
-      throw S3Error.ACCESS_DENIED.with(own.path(DIRECTORY) + " must be a directory of root's");
+      throw S3Error.ACCESS_DENIED.with(own.path(DIRECTORY) + " must be a directory owned by root");
     }
     String scratch = own.path(DIRECTORY) + "/" + Integer.toUnsignedString(user.getUid());
     FileStat its = directory(scratch, 0700);

@@ -142,14 +142,19 @@ final class Xml {
           case XMLStreamConstants.START_ELEMENT -> {
             if (!inRoot) {
               if (!xml.getLocalName().equals(root)) {
-                throw S3Error.MALFORMED_XML.with("no " + root);
+                throw S3Error.MALFORMED_XML.with("the XML root element must be " + root);
               }
               inRoot = true;
               continue;
             }
             elements = path.isEmpty() ? 1 : elements + 1;
             if (path.size() == DEPTH_MAX || elements > ELEMENTS_MAX) {
-              throw S3Error.MALFORMED_XML.with("too deep, or too much");
+              throw S3Error.MALFORMED_XML.with(
+                  "the XML exceeds the limit of "
+                      + DEPTH_MAX
+                      + " levels or "
+                      + ELEMENTS_MAX
+                      + " elements per entry");
             }
             Element element =
                 new Element(xml.getLocalName(), new StringBuilder(), new ArrayList<>());
@@ -170,18 +175,19 @@ final class Xml {
             if (!path.isEmpty()) {
               StringBuilder text = path.element().text;
               if (text.length() + xml.getTextLength() > TEXT_MAX) {
-                throw S3Error.MALFORMED_XML.with("a text is too long");
+                throw S3Error.MALFORMED_XML.with(
+                    "an XML text exceeds the limit of " + TEXT_MAX + " characters");
               }
               text.append(xml.getText());
             }
           }
           case XMLStreamConstants.DTD, XMLStreamConstants.ENTITY_REFERENCE ->
-              throw S3Error.MALFORMED_XML.with("declarations are not taken");
+              throw S3Error.MALFORMED_XML.with("XML document type declarations are not allowed");
           default -> {}
         }
       }
     } catch (XMLStreamException | MissingResourceException e) { // the JDK lacks some messages
-      throw S3Error.MALFORMED_XML.with("the body is no XML");
+      throw S3Error.MALFORMED_XML.with("the request body is not well-formed XML");
     }
   }
 }

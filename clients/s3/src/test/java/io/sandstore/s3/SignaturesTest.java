@@ -159,11 +159,11 @@ class SignaturesTest {
     assertThat(good.readAllBytes()).hasSize(66560).containsOnly('a');
     ChunkedBody forged =
         new ChunkedBody(new ByteArrayInputStream(chunks('b')), Optional.of(seal()), false);
-    assertThatThrownBy(forged::readAllBytes).hasMessageContaining("signature of a chunk");
+    assertThatThrownBy(forged::readAllBytes).hasMessageContaining("chunk signature");
     byte[] cut = java.util.Arrays.copyOf(chunks('a'), 66000);
     ChunkedBody shorter =
         new ChunkedBody(new ByteArrayInputStream(cut), Optional.of(seal()), false);
-    assertThatThrownBy(shorter::readAllBytes).hasMessageContaining("ended before");
+    assertThatThrownBy(shorter::readAllBytes).hasMessageContaining("is truncated");
   }
 
   @Test
@@ -186,7 +186,7 @@ class SignaturesTest {
         .isEqualTo(S3Error.AUTHORIZATION_MALFORMED);
     ChunkedBody body =
         new ChunkedBody(stream("0\r\n" + "a:b\r\n".repeat(17)), Optional.empty(), true);
-    assertThatThrownBy(body::readAllBytes).hasMessageContaining("follows the last chunk");
+    assertThatThrownBy(body::readAllBytes).hasMessageContaining("after the last chunk");
   }
 
   @Test
@@ -201,7 +201,7 @@ class SignaturesTest {
     Body good = Body.of(message, seal(), stream(whole));
     assertThat(good.readAll(3)).asString().isEqualTo("abc");
     Body cut = Body.of(message, seal(), stream(whole.substring(0, 11)));
-    assertThatThrownBy(() -> cut.readAll(3)).hasMessageContaining("did not come");
+    assertThatThrownBy(() -> cut.readAll(3)).hasMessageContaining("missing from the trailer");
   }
 
   private static ByteArrayInputStream stream(String text) {
