@@ -265,7 +265,7 @@ class KubernetesTest {
       guest
           .with("SANDSTORE_TOKEN", tokenFor("sandstore"))
           .run(MINUTES, mkdir)
-          .fails("reader 'sa.default.default' may not ask for 'mkdir'");
+          .fails("reader 'sa.default.default' may not request 'mkdir'");
     } finally {
       here.kubectl("delete", "-f", "deploy/examples/token-review.yaml");
     }
@@ -317,7 +317,7 @@ class KubernetesTest {
       Shell.await(
           "new certificates",
           MINUTES,
-          () -> here.kubectl("logs", "sandstore-0").contains("new certificates in"));
+          () -> here.kubectl("logs", "sandstore-0").contains("new certificates from"));
       load.awaitMore(20, MINUTES);
       load.verify();
     }
@@ -445,7 +445,9 @@ class KubernetesTest {
           () ->
               Files.readAllLines(output).stream()
                       .filter(
-                          line -> line.startsWith("[sandstore-2]") && line.contains(" serves at "))
+                          line ->
+                              line.startsWith("[sandstore-2]")
+                                  && line.contains(" is listening on "))
                       .count()
                   >= 2);
       // An election can be followed by reading.
@@ -641,7 +643,9 @@ class KubernetesTest {
         "the nodes say that they wait",
         MINUTES,
         () ->
-            here.tryKubectl("logs", "sandstore-0").output().contains("no cluster can be founded"));
+            here.tryKubectl("logs", "sandstore-0")
+                .output()
+                .contains("cannot bootstrap the cluster"));
     here.kubectl("apply", "-f", "deploy/k8s/statefulset-etcd.yaml");
     for (String pod : PODS) {
       Shell.await(pod + " is ready", MINUTES, () -> here.ready(pod));
@@ -702,7 +706,9 @@ class KubernetesTest {
       shown.append(here.kubectl("exec", pod, "--", "printenv"));
     }
     shown.append(here.kubectl("logs", "-l", "app=sandstore", "--all-containers", "--tail=-1"));
-    assertThat(shown).contains("SANDSTORE_CERTS=/certs", " serves at ").doesNotContain(key[1]);
+    assertThat(shown)
+        .contains("SANDSTORE_CERTS=/certs", " is listening on ")
+        .doesNotContain(key[1]);
     assertNoSecretIn(shown.toString());
   }
 

@@ -121,7 +121,7 @@ class ExtensionTest {
     Process node = node(insecure(), 1, TOY);
     assertThat(node.waitFor()).isEqualTo(ExitCode.USAGE.number());
     assertThat(Files.readString(directory.resolve("log")))
-        .contains("no profile 'toy'; there are [")
+        .contains("unknown profile 'toy'; available profiles: [")
         .contains("raft");
   }
 
@@ -150,6 +150,6 @@ class ExtensionTest {
     Process other = node(insecure(), port, Map.of());
     assertThat(other.waitFor()).isNotZero();
     assertThat(Files.readString(directory.resolve("log")))
-        .contains("the data directory is of profile mine@", "this node would run profile raft@");
+        .contains("the data directory belongs to profile mine@", "this node runs profile raft@");
   }
 }

@@ -485,7 +485,7 @@ class FileCommandsTest {
     assertThat(run("mkdir", "/people/anne/inside").code()).isZero();
     assertThat(run("ls", "/people", "--as", "anne"))
         .satisfies(r -> assertThat(r.code()).isEqualTo(ExitCode.USAGE.number()))
-        .satisfies(r -> assertThat(r.err()).contains("must be UID[:GID[,GROUP...]]"));
+        .satisfies(r -> assertThat(r.err()).contains("expected numeric UID[:GID[,GROUP...]]"));
   }
 
   @Test

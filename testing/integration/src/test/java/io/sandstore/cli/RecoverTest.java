@@ -65,13 +65,13 @@ class RecoverTest {
       loseLog(cluster.nodes.data(names.get(0)));
       loseLog(cluster.nodes.data(names.get(1)));
       cluster.nodes.startAll();
-      awaitSaid(cluster, names.get(0), "the log is gone");
-      awaitSaid(cluster, names.get(1), "not taken in yet");
+      awaitSaid(cluster, names.get(0), "the log is missing");
+      awaitSaid(cluster, names.get(1), "not admitted yet");
       cluster.nodes.stopAll();
 
       Run shown = recover(Stream.of(0, 1, 2).map(i -> data(cluster, i)).toArray(String[]::new));
       assertThat(shown.code()).isZero();
-      assertThat(shown.out()).contains("belonged to", "whole, snapshot at", "blocks");
+      assertThat(shown.out()).contains("belonged to", "intact, snapshot at", "blocks");
       assertThat(recover("--alone", data(cluster, 0), "--yes").err())
           .contains("belongs to no cluster");
       assertThat(recover("--alone", left.toString()).out()).contains("nothing was changed");
@@ -102,7 +102,7 @@ class RecoverTest {
       }
       cluster.nodes.startAll();
       for (String name : cluster.nodes.names()) {
-        awaitSaid(cluster, name, "no cluster is founded, for it would be another one");
+        awaitSaid(cluster, name, "not bootstrapping, which would create a different cluster");
       }
       cluster.nodes.stopAll();
       cluster.nodes.wipe(cluster.nodes.names().get(1)); // neither a restart nor a new disk helps
@@ -111,7 +111,7 @@ class RecoverTest {
       }
       cluster.nodes.startAll();
       for (String name : cluster.nodes.names()) {
-        awaitSaid(cluster, name, "no cluster is founded, for it would be another one");
+        awaitSaid(cluster, name, "not bootstrapping, which would create a different cluster");
       }
     }
   }

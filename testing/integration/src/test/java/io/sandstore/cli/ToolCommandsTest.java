@@ -415,7 +415,13 @@ class ToolCommandsTest {
             "added /watched/b");
     assertThat(run("watch", "-n", "1", "--json", "--after", position, "/watched").out())
         .contains("\"change\":\"added\"", "\"path\":\"/watched/a\"", "\"type\":\"REGULAR\"");
-    refused(ExitCode.REFUSED, "no position", "watch", "--after", "yesterday", "/watched");
+    refused(
+        ExitCode.REFUSED,
+        "not a valid change feed position",
+        "watch",
+        "--after",
+        "yesterday",
+        "/watched");
   }
 
   // --- cp ---

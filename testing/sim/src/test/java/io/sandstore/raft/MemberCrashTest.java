@@ -300,7 +300,7 @@ class MemberCrashTest {
     disk.delete("raft/snapshot-%016x".formatted(999));
     assertThatThrownBy(() -> standing(disk))
         .isInstanceOf(CorruptLogException.class)
-        .hasMessageContaining("entries 1 to 999 are gone");
+        .hasMessageContaining("entries 1 to 999 are missing");
   }
 
   /** Nothing was appended since: only the log's own beginning tells. */
@@ -314,7 +314,7 @@ class MemberCrashTest {
     disk.delete("raft/snapshot-%016x".formatted(999));
     assertThatThrownBy(() -> standing(disk))
         .isInstanceOf(CorruptLogException.class)
-        .hasMessageContaining("behind a snapshot at 999");
+        .hasMessageContaining("after a snapshot at index 999");
   }
 
   /** Its segments went with all entries, and what is left of it is a vote. */
@@ -332,7 +332,7 @@ class MemberCrashTest {
     disk.delete("raft/snapshot-%016x".formatted(8));
     assertThatThrownBy(() -> standing(disk))
         .isInstanceOf(CorruptLogException.class)
-        .hasMessageContaining("behind a snapshot at 8");
+        .hasMessageContaining("after a snapshot at index 8");
   }
 
   @Test
@@ -341,7 +341,7 @@ class MemberCrashTest {
     takeSnapshot(disk, meta(15, 4));
     assertThatThrownBy(() -> standing(disk))
         .isInstanceOf(CorruptLogException.class)
-        .hasMessageContaining("the log is gone");
+        .hasMessageContaining("the log is missing");
   }
 
   /** The disk says so for what lies there: the same as if it were damaged. */

@@ -86,7 +86,7 @@ class BackupTest {
       }
       byte[] file = files.get(name);
       if (file == null || offset + length > file.length) {
-        throw new DamagedBackupException(name, "is cut off");
+        throw new DamagedBackupException(name, "is truncated");
       }
       return Arrays.copyOfRange(file, (int) offset, (int) offset + length);
     }
@@ -113,7 +113,7 @@ class BackupTest {
   void aPlaceWithoutAnyBackupIsNotSaidToBeWhole() {
     assertThatThrownBy(() -> Backups.check(place, Progress.NONE))
         .isInstanceOf(NoSuchFileException.class)
-        .hasMessageContaining("there is none in it");
+        .hasMessageContaining("contains no backups");
   }
 
   private static void write(SandstoreClient client, String path, byte[] bytes) throws IOException {
@@ -475,7 +475,8 @@ class BackupTest {
           }
           BackupTree.Builder forged = tree.toBuilder().setPacks(0, "packs/../../secret");
           place.files.put(name, file(forged.build()));
-          assertThatThrownBy(() -> restore(client, "/back")).hasMessageContaining("lead elsewhere");
+          assertThatThrownBy(() -> restore(client, "/back"))
+              .hasMessageContaining("unsafe path names");
           assertThat(client.readdir("/outside")).isEmpty();
         });
   }

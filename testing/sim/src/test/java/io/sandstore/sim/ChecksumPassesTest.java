@@ -172,7 +172,7 @@ class ChecksumPassesTest {
           assertThatThrownBy(() -> node.call(node.bulkLane(), write, content, deadline))
               .isInstanceOfSatisfying(
                   PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EAGAIN))
-              .hasMessageContaining("is damaged");
+              .hasMessageContaining("is corrupt");
           assertThat(passes()).isEqualTo(Map.of("sandstore-0", 1L));
           node.close();
         });

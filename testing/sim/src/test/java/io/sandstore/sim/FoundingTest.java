@@ -48,7 +48,7 @@ class FoundingTest {
     cluster.world.run(A_WHILE.toNanos(), () -> false);
     assertThat(cluster.inspections()).isEmpty();
     assertThat(cluster.node("n-0").status().ofThis().getNotReadyList().toString())
-        .contains("1 of 2 other nodes answer");
+        .contains("1 of 2 other nodes responded");
     cluster.restart("n-2", false);
     cluster.awaitWhole();
     assertThat(configurations(cluster).stream().distinct()).hasSize(1);

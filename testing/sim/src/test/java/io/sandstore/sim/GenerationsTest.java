@@ -167,7 +167,7 @@ class GenerationsTest {
     assertThat(cluster.inspections()).isEmpty();
     for (String name : List.of("n-1", "n-2")) {
       assertThat(notReady(cluster, name))
-          .contains("1 of 2 other nodes answer", "'sandstore recover --anew'");
+          .contains("1 of 2 other nodes responded", "'sandstore recover --anew'");
     }
     SandstoreClient operator = cluster.anotherClient();
     cluster.inClient(
@@ -175,7 +175,7 @@ class GenerationsTest {
           operator.askToBeginAnew("n-2:9070");
           assertThat(operator.readdir("/")).isEmpty();
           assertThatThrownBy(() -> operator.askToBeginAnew("n-2:9070"))
-              .hasMessageContaining("n-2 is in cluster");
+              .hasMessageContaining("n-2 is already in cluster");
           isStale(() -> cluster.client.stat("/f"));
         });
     cluster.restart("n-0", false);

@@ -169,9 +169,9 @@ class LoginsTest {
               .hasMessageContaining("SANDSTORE_TOKEN");
           String guessed = new Token(token.name(), "0".repeat(64)).text();
           assertThatThrownBy(() -> call(link(guest, "n-0", guessed), "ping {}"))
-              .hasMessageContaining("is wrong");
+              .hasMessageContaining("is invalid");
           guest.clock().sleep(Duration.ofSeconds(31));
-          assertThatThrownBy(() -> call(rob, "ping {}")).hasMessageContaining("has ended");
+          assertThatThrownBy(() -> call(rob, "ping {}")).hasMessageContaining("has expired");
         });
   }
 
@@ -238,6 +238,6 @@ class LoginsTest {
             assertThatThrownBy(
                     () ->
                         link(ann, "n-0", "").call(request, cluster.deadline(Duration.ofSeconds(5))))
-                .hasMessageContaining("short"));
+                .hasMessageContaining("is too long"));
   }
 }

@@ -95,7 +95,7 @@ class ManySessionsTest {
               .isInstanceOf(PosixException.class);
 
           assertThat(node.status().ofThis().getNotReadyList())
-              .anyMatch(why -> why.contains("all connections"));
+              .anyMatch(why -> why.contains("limit of client connections"));
           links.forEach(RpcClient::close);
           host.clock().sleep(Duration.ofSeconds(1));
           assertThat(node.status().ofThis().getReady()).isTrue();

@@ -30,7 +30,7 @@ class ProfilesTest {
     assertThatThrownBy(() -> Profile.named("rafd"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage(
-            "no profile 'rafd'; there are [chain, flash, memory, other, raft, read, relay, toy]");
+            "unknown profile 'rafd'; available profiles: [chain, flash, memory, other, raft, read, relay, toy]");
   }
 
   /** Other words would keep every disk that there is out of its own cluster. */
@@ -74,7 +74,7 @@ class ProfilesTest {
     cluster.restart("n-1", false);
     cluster.world.run(A_WHILE.toNanos(), () -> !cluster.haltedBy("n-1").isEmpty());
     assertThat(cluster.haltedBy("n-1"))
-        .contains("the data directory is of profile raft@", "this node would run profile other@");
+        .contains("the data directory belongs to profile raft@", "this node runs profile other@");
     profile.set("raft");
     cluster.restart("n-1", false);
     cluster.awaitWhole();
@@ -136,6 +136,6 @@ class ProfilesTest {
     SimCluster cluster = new SimCluster(6, SimCluster.NAMES, name -> "toy");
     cluster.world.run(A_WHILE.toNanos(), () -> !cluster.haltedBy("n-2").isEmpty());
     assertThat(cluster.haltedBy("n-1"))
-        .contains("profile toy runs on 1 node at most, and there are 3");
+        .contains("profile toy supports at most 1 node, but 3 are configured");
   }
 }

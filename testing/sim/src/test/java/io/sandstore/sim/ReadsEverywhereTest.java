@@ -192,7 +192,7 @@ class ReadsEverywhereTest {
           try (SandstoreClient client = new SandstoreClient(host, onlyIt)) {
             client.stat("/");
             cluster.isolate(alone);
-            assertThat(catchThrowable(client)).hasMessageContaining("no answer in time");
+            assertThat(catchThrowable(client)).hasMessageMatching("request to .* timed out: .*");
             cluster.heal();
             client.stat("/");
           }

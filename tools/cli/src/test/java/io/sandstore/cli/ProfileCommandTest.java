@@ -85,9 +85,7 @@ class ProfileCommandTest {
   void aChainSaysWhatItDoesNotSurvive() {
     assertThat(done("show", "chain"))
         .contains(
-            "of f+1 processes any f may be lost",
-            "lose power at once, everything is lost",
-            "ESTALE");
+            "any f of f+1 processes may fail", "lose power at once, everything is lost", "ESTALE");
   }
 
   @Test
@@ -110,7 +108,7 @@ class ProfileCommandTest {
   void aFileThatIsRefusedIsSaidToBeWithTheLineAndTheReason() throws Exception {
     Map<String, String> reasons =
         Map.of(
-            "store = memory", "line 3: store = memory does not go with log = raft",
+            "store = memory", "line 3: store = memory is incompatible with log = raft",
             "bolcks = files", "line 3: unknown key 'bolcks'",
             "SANDSTORE_BUFFERS = 1", "SANDSTORE_BUFFERS must be a number from 2",
             "SANDSTORE_ORPHAN_GRACE_S = 3", "SANDSTORE_ORPHAN_GRACE_S must be at least 30, not 3");
@@ -132,7 +130,7 @@ class ProfileCommandTest {
         .isEqualTo(ExitCode.NOT_FOUND.number());
     Run run = run("show", "rafd");
     assertThat(run.code).isEqualTo(ExitCode.USAGE.number());
-    assertThat(run.err).contains("no profile 'rafd'; there are ");
+    assertThat(run.err).contains("unknown profile 'rafd'; available profiles: ");
     assertThat(run().code).isEqualTo(ExitCode.USAGE.number());
   }
 
@@ -142,7 +140,7 @@ class ProfileCommandTest {
     assertThat(done("explain", "raft", file))
         .containsPattern("(?m)^ +raft +mine *$")
         .containsPattern("(?m)^SANDSTORE_ELECTION_MS +700 +1500 *$")
-        .contains("silence after which", "Data of raft cannot be opened with mine")
+        .contains("time without heartbeats after which", "Data of raft cannot be opened with mine")
         .containsPattern("(?m)^SANDSTORE_BUFFERS +6 +3 *$")
         .doesNotContain("SANDSTORE_HEARTBEAT_MS", "reads");
     JsonNode json = new ObjectMapper().readTree(done("explain", "--json", "raft", file));

@@ -300,7 +300,7 @@ class MountKeeperTest {
     String certs = mounted.nodes.certificates;
     String[] mount =
         program("mount", at.toString(), "--target", seeds, "--certs", certs, "--log", log);
-    assertThat(asUser(few, 69, mount)).contains("Debian's package fuse3");
+    assertThat(asUser(few, 69, mount)).contains("install fuse3");
     String said = asUser(programs, 0, mount);
     try {
       asUser(programs, 0, "sh", "-c", "echo mine > %s/own/file".formatted(at));

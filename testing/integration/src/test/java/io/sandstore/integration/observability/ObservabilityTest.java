@@ -228,16 +228,20 @@ class ObservabilityTest {
       assertThat(browser.evaluate("$('warnings').textContent").asText()).startsWith("INSECURE");
       gateway.showAsDoor("s3", "<b>there</b>:9000", () -> 7);
       TestCluster.await(
-          () -> browser.evaluate("$('doors').textContent").asText().contains("by 7<b>there</b>"));
+          () ->
+              browser
+                  .evaluate("$('doors').textContent")
+                  .asText()
+                  .contains("clients: 7<b>there</b>"));
       writer.awaitMore(50);
       TestCluster.await(
           () -> browser.evaluate("+document.getElementById('ops').textContent").asInt() > 0);
       browser.screenshot(SCREENSHOTS.resolve("healthy-light.png"));
 
       cluster.nodes.kill(primary);
-      TestCluster.await(() -> state(browser).contains(primary + " does not answer"));
+      TestCluster.await(() -> state(browser).contains(primary + " is unresponsive"));
       assertThat(browser.evaluate("document.querySelector('.silent h3').textContent").asText())
-          .contains(primary, "does not answer");
+          .contains(primary, "unresponsive");
       TestCluster.await(
           () -> browser.evaluate("document.querySelectorAll('.primary').length").asInt() == 1);
       writer.awaitMore(10);

@@ -123,7 +123,7 @@ class RolesTest {
       uma.mkdir("/plans", 0755);
       assertThat(rob.readdir("/")).hasSize(1);
       assertThatThrownBy(() -> rob.mkdir("/plans/own", 0755))
-          .hasMessage("reader 'rob' may not ask for 'mkdir': that is for node, admin, user");
+          .hasMessage("reader 'rob' may not request 'mkdir': allowed roles are node, admin, user");
       assertThatThrownBy(() -> stranger.readdir("/")).isInstanceOf(UntrustedException.class);
     }
     List<JsonNode> told = told();

@@ -229,7 +229,7 @@ class UsersTest {
     try (Browser browser = new Browser(apart)) {
       // By another name than the machine's own, as a hostile site would come.
       browser.open(cluster.nodes.dashboard(NODE).replace("127.0.0.1", "elsewhere.localhost"));
-      assertThat(awaitShown(browser, "this needs a token")).doesNotContain(NODE);
+      assertThat(awaitShown(browser, "authentication required")).doesNotContain(NODE);
       browser.screenshot(Path.of("target/screenshots/login.png"));
       browser.evaluate(
           "(document.forms[0].token.value = '%s', document.forms[0].requestSubmit())"
