@@ -5,8 +5,8 @@ export JAVA_HOME := $(shell bin/find-jdk 2>/dev/null)
 MVN := mvn -B -ntp
 SOURCES := $(shell find . \( -path ./.git -o -name target \) -prune -o \( -path '*/src/main/*' -o -name pom.xml -o -path './profiles/*.conf' \) -print 2>/dev/null)
 
-# The cluster and the registry of the k8s targets; see docs/kubernetes.md. The profile is a name in profiles/, or a
-# file: PROFILE=../mine.conf; see docs/profiles.md.
+# The cluster and the registry of the k8s targets; see docs/operations/kubernetes.md. The profile is a name in profiles/, or a
+# file: PROFILE=../mine.conf; see docs/guides/custom-profile.md.
 KUBE_CONTEXT ?= minikube-laptop
 PROFILE ?= raft
 export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS

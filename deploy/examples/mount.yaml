@@ -1,4 +1,4 @@
-# A pod, in the store's namespace, whose program has the store as a directory: docs/mount.md. The mount is the
+# A pod, in the store's namespace, whose program has the store as a directory: docs/guides/mount.md. The mount is the
 # container's own and ends with it: none is left on the machine, where the kubelet would empty it with a volume.
 apiVersion: v1
 kind: Pod
@@ -33,4 +33,4 @@ spec:
       volumeMounts: [{name: tools, mountPath: /tools}, {name: certs, mountPath: /certs, readOnly: true}]
   volumes:
     - {name: tools, emptyDir: {}}
-    - {name: certs, secret: {secretName: sandstore-client-tls}} # an admin's; docs/kubernetes.md makes others
+    - {name: certs, secret: {secretName: sandstore-client-tls}} # an admin's; docs/operations/kubernetes.md makes others

@@ -1,4 +1,4 @@
-# Lets the nodes ask whose a token is, so that pods can come as their service accounts (docs/security.md).
+# Lets the nodes ask whose a token is, so that pods can come as their service accounts (docs/operations/security.md).
 # It is a right in the whole cluster, which no deploy gives itself: apply it, and delete it, by hand.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -60,7 +60,7 @@ swap() {
   local file=$rendered/$1.yaml
   [ "$2" != "$3" ] || return 0
   grep -qF "$2" "$file" || die "$1.yaml does not say '$2' any more, so it cannot be made '$3'" \
-    "take that edit back and use the variable for it: see docs/kubernetes.md, Environments"
+    "take that edit back and use the variable for it: see docs/operations/kubernetes.md, Environments"
   sed "s|$2|$3|" "$file" >"$scratch/swapped"
   mv "$scratch/swapped" "$file"
 }

@@ -5,7 +5,7 @@ own_keys=target/k8s/s3.keys
 
 require_gateway() {
   ! has_load_balancer || die "the gateway for S3 is reached by a NodePort, and environment '$ENVIRONMENT' by a load balancer" \
-    "deploy without S3=1, and run 'sandstore s3' beside your clients: see docs/s3.md"
+    "deploy without S3=1, and run 'sandstore s3' beside your clients: see docs/guides/s3.md"
   require_number S3_PORT 30000 32767 "the machines' port for S3"
   [ "$S3_PORT" != "$NODE_PORT" ] || die "S3_PORT and NODE_PORT are both $S3_PORT: give each its own"
   require_s3_keys

@@ -82,7 +82,7 @@ require_profile() {
   esac
   die "there is no profile '$PROFILE'" \
     "profiles: $(for f in profiles/*.conf; do basename "$f" .conf; done | tr '\n' ' ')" \
-    "or the path of a file: PROFILE=../mine.conf (see docs/profiles.md)"
+    "or the path of a file: PROFILE=../mine.conf (see docs/guides/custom-profile.md)"
 }
 
 has_extensions() { ls extensions/*.jar >/dev/null 2>&1; }

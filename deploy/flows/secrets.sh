@@ -23,7 +23,7 @@ find_brought() {
     if [[ " $names " = *" $each "* ]]; then brought="$brought $each"; else lacking="$lacking $each"; fi
   done
   [ -z "$brought" ] || [ -z "$lacking" ] || die "there are Secrets with the names of Sand Store that no deploy made:$brought" \
-    "remove them; or, if they are your own certificates, add:$lacking" "see docs/kubernetes.md, Certificates"
+    "remove them; or, if they are your own certificates, add:$lacking" "see docs/operations/kubernetes.md, Certificates"
 }
 
 certs() { bin/sandstore certs "$@" >"$scratch/words" 2>&1 || die "sandstore certs $1 failed" "$(cat "$scratch/words")"; }

@@ -11,7 +11,7 @@ source "$flows/gateway.sh"
 names_its_end=yes
 
 # why_fixed KEY: why it cannot change while the cluster runs; nothing if it can. A profile's settings can: they are no
-# part of what data remembers (docs/profiles.md).
+# part of what data remembers (docs/concepts/profiles.md).
 why_fixed() {
   case ${1#SANDSTORE_} in
   PROFILE_PARTS) say "the data was written by these parts" ;;

@@ -1,6 +1,6 @@
 /*
  * The chain protocol with its reconfiguration, for spin. bin/check-models runs it, and each of the
- * faults named below, which must be found. docs/reliability.md says what this shows and what not.
+ * faults named below, which must be found. docs/internals/verification.md says what this shows and what not.
  *
  * The protocol: chain replication (van Renesse, Schneider, OSDI 2004) whose members all answer reads
  * (CRAQ; Terrace, Freedman, USENIX ATC 2009), with views in one record that is changed by

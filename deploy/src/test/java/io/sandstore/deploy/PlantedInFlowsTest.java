@@ -26,7 +26,8 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
  * that copy: it must fail, and for this reason, which its message says.
  *
  * <p>The first fault of each kind is planted by default, all with {@code -Dflows.planted=.*}, and
- * some by a regular expression of their names. The kinds are those of docs/kubernetes.md.
+ * some by a regular expression of their names. The kinds are those of
+ * docs/internals/verification.md.
  */
 @Tag("long")
 @Tag("mutation")

@@ -28,7 +28,7 @@ final class ReadAhead {
   /** How far ahead of the reader. */
   static final int WINDOW_BYTES = 4 << 20;
 
-  /** Measured: 1 MiB gives two thirds of the rate (docs/performance.md). */
+  /** Measured: 1 MiB gives two thirds of the rate. */
   private static final int CHUNK_BYTES = 512 << 10;
 
   /** A part of a block that is fetched as one. */

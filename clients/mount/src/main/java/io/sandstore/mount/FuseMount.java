@@ -8,7 +8,7 @@ import java.time.Duration;
 
 /**
  * A cluster that is mounted by this process. What programs do below the directory goes to the
- * cluster on their behalf; docs/mount.md says what they can rely on.
+ * cluster on their behalf; docs/guides/mount.md says what they can rely on.
  */
 public final class FuseMount implements Closeable {
 

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A cluster as an object store over HTTP. Keeps nothing of its own: any number of gateways may
- * serve the same buckets. docs/s3.md says what is supported.
+ * serve the same buckets. docs/guides/s3.md says what is supported.
  */
 public final class Gateway implements Closeable {
 

@@ -439,7 +439,7 @@ class BackupTest {
         });
   }
 
-  /** A file of the place as docs/backup.md says. */
+  /** A file of the place as docs/internals/formats.md says. */
   private static byte[] file(BackupTree tree) {
     byte[] message = tree.toByteArray();
     CRC32C crc = new CRC32C();

@@ -24,7 +24,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 
 /**
  * What S3 answers to whom, rule by rule: what ceph's s3-tests ask, in requests of our own. A prefix
- * a test; docs/s3.md counts what is refused.
+ * a test; docs/guides/s3.md lists what is refused.
  */
 @Tag("slow")
 class S3RulesTest {
