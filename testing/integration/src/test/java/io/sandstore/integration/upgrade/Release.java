@@ -1,0 +1,58 @@
+package io.sandstore.integration.upgrade;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.File;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** The jars of one release, from which tests start nodes, commands and client programs. */
+record Release(String version, String classPath) {
+
+  static final Release CURRENT = new Release("current", System.getProperty("java.class.path"));
+
+  /** Filled by {@code testing/suites/upgrade.sh}. */
+  private static final Path CACHE = Path.of("../../target/releases").toAbsolutePath().normalize();
+
+  /** Returns an earlier release, and fails if it has not been built. */
+  static Release of(String version) {
+    Path lib = CACHE.resolve(version).resolve("lib");
+    assertThat(lib).as("release %s: run 'make test-long SUITE=upgrade'", version).isDirectory();
+    return new Release(version, lib + File.separator + "*");
+  }
+
+  /** Returns the source of the example profile as this release had it. */
+  Path extensionSource() {
+    return CACHE.resolve(version).resolve("ToyProfile.java");
+  }
+
+  /** Returns this release with one more jar or directory at the end of its class path. */
+  Release with(Path entry) {
+    return new Release(version, classPath + File.pathSeparator + entry);
+  }
+
+  /** Release 0.1.0 has no TLS, and so no {@code --insecure} either. */
+  boolean supportsTls() {
+    return !version.equals("0.1.0");
+  }
+
+  /** Prepares {@code sandstore ARGUMENTS}. */
+  ProcessBuilder command(Map<String, String> environment, String... arguments) {
+    return program("io.sandstore.cli.Main", environment, arguments);
+  }
+
+  /** Prepares a JVM that inherits no setting of Sand Store. */
+  ProcessBuilder program(String mainClass, Map<String, String> environment, String... arguments) {
+    List<String> command = new ArrayList<>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(List.of("-Xmx364m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
+    command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-cp", classPath, mainClass));
+    command.addAll(List.of(arguments));
+    ProcessBuilder builder = new ProcessBuilder(command);
+    builder.environment().keySet().removeIf(name -> name.startsWith("SANDSTORE_"));
+    builder.environment().putAll(environment);
+    return builder;
+  }
+}

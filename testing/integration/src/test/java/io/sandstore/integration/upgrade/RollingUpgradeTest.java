@@ -1,0 +1,189 @@
+package io.sandstore.integration.upgrade;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.AccountBook;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.wire.Account;
+import io.sandstore.wire.NodeStatus;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import software.amazon.awssdk.services.s3.model.S3Object;
+
+/**
+ * Upgrades real clusters of earlier releases under load, and rolls them back. A failed test keeps
+ * its directory, which has the output of every process.
+ */
+@Tag("long")
+@Tag("upgrade")
+class RollingUpgradeTest {
+
+  @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+  Path directory;
+
+  private final List<Load> loads = new ArrayList<>();
+
+  @Test
+  void clusterOfRelease010KeepsItsDataThroughUpgradeSnapshotAndRollback() throws Exception {
+    Release old = Release.of("0.1.0");
+    try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
+      cluster.startAll(old);
+      Load.spawnProgram(cluster, old, "files").awaitSuccess();
+      verifyFiles(cluster.client());
+      Map<String, String> data = TreeListing.of(cluster.client(), "/data", false);
+      cluster.takeSnapshots();
+
+      roll(cluster, Release.CURRENT, old);
+      assertThat(cluster.statuses().values())
+          .allMatch(node -> node.getFeatureLevel() == 0 && node.getKnownLevel() > 0);
+      verifyOnEveryNode(cluster, data, false);
+      cluster.takeSnapshots();
+
+      roll(cluster, old, Release.CURRENT);
+      assertThat(cluster.statuses().values()).allMatch(node -> node.getKnownLevel() == 0);
+      verifyOnEveryNode(cluster, data, false);
+    }
+  }
+
+  /** Release 0.2.0 wrote version 3 of the snapshot at level 0, where release 0.1.0 needs 2. */
+  @Test
+  void snapshotsThatRelease020WroteAtLevelZeroOpenAndAreReplacedByOnesThat010Reads()
+      throws Exception {
+    Release first = Release.of("0.1.0");
+    try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
+      cluster.startAll(first);
+      Load.spawnProgram(cluster, first, "files").awaitSuccess();
+      Map<String, String> data = TreeListing.of(cluster.client(), "/data", false);
+      List<Long> members = cluster.memberIds();
+
+      for (Release release : List.of(Release.of("0.2.0"), Release.CURRENT, first)) {
+        cluster.restartAll(release);
+        assertThat(cluster.memberIds()).isEqualTo(members);
+        assertThat(TreeListing.of(cluster.client(), "/data", false)).isEqualTo(data);
+        cluster.takeSnapshots();
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "flash"})
+  void tlsClusterOfRelease020KeepsItsDataThroughUpgradeSnapshotAndRollback(String profile)
+      throws Exception {
+    Release old = Release.of("0.2.0");
+    try (MixedCluster cluster = MixedCluster.ofThree(directory, profile)) {
+      cluster.enableTls(old);
+      cluster.startAll(old);
+      SandstoreClient client = cluster.client();
+      writePosixDataAndUser(cluster, old);
+      Map<String, String> data = TreeListing.of(client, "/data", true);
+      List<Account> users = new AccountBook(client).list(Account.KindCase.USER);
+      int level = cluster.statuses().get("node-0").getFeatureLevel();
+
+      try (S3Gateway oldGateway = new S3Gateway(cluster, old, directory)) {
+        oldGateway.putObjects();
+        List<S3Object> objects = oldGateway.verifyObjects();
+        Map<String, String> bucket = TreeListing.of(client, "/" + S3Gateway.BUCKET, true);
+        String backup = directory.resolve("backup").toString();
+        cluster.run(old, "backup", "/", backup);
+        cluster.takeSnapshots();
+
+        roll(cluster, Release.CURRENT, old);
+        verifyOnEveryNode(cluster, data, true);
+        assertThat(new AccountBook(client).list(Account.KindCase.USER)).isEqualTo(users);
+        verifyRightsOfUser(cluster, old);
+        assertThat(oldGateway.verifyObjects()).isEqualTo(objects);
+        try (S3Gateway newGateway = new S3Gateway(cluster, Release.CURRENT, directory)) {
+          assertThat(newGateway.verifyObjects()).isEqualTo(objects);
+        }
+        cluster.run(Release.CURRENT, "restore", backup, "/restored");
+        assertThat(TreeListing.of(client, "/restored/data", true)).isEqualTo(data);
+        assertThat(TreeListing.of(client, "/restored/" + S3Gateway.BUCKET, true)).isEqualTo(bucket);
+        cluster.takeSnapshots();
+        assertThat(cluster.statuses().values())
+            .extracting(NodeStatus::getFeatureLevel)
+            .containsOnly(level);
+
+        roll(cluster, old, Release.CURRENT);
+        verifyOnEveryNode(cluster, data, true);
+        assertThat(TreeListing.of(client, "/restored/data", true)).isEqualTo(data);
+        assertThat(new AccountBook(client).list(Account.KindCase.USER)).isEqualTo(users);
+        verifyRightsOfUser(cluster, old);
+        assertThat(oldGateway.verifyObjects()).isEqualTo(objects);
+      }
+    }
+  }
+
+  /**
+   * Replaces all nodes, one at a time, while a client writes. The first node installs a snapshot of
+   * the other release, and then leads the nodes that still run that release.
+   */
+  private void roll(MixedCluster cluster, Release nodes, Release client) throws Exception {
+    List<Long> members = cluster.memberIds();
+    Load load = new Load(cluster, client, "/load-" + loads.size());
+    loads.add(load);
+    List<String> names = cluster.names();
+    cluster.replaceAfterCompaction(names.getFirst(), nodes);
+    load.awaitProgress();
+    cluster.makePrimary(names.getFirst());
+    load.awaitProgress();
+    for (String name : names.subList(1, names.size())) {
+      cluster.replace(name, nodes);
+      load.awaitProgress();
+    }
+    load.stop();
+    assertThat(cluster.memberIds()).as("no node discarded its log").isEqualTo(members);
+  }
+
+  private void verifyOnEveryNode(MixedCluster cluster, Map<String, String> data, boolean withXattrs)
+      throws Exception {
+    for (String name : cluster.names()) {
+      cluster.makePrimary(name);
+      assertThat(TreeListing.of(cluster.client(), "/data", withXattrs)).as(name).isEqualTo(data);
+      verifyFiles(cluster.client());
+      for (Load load : loads) {
+        load.verify();
+      }
+    }
+  }
+
+  private static void verifyFiles(SandstoreClient client) throws IOException {
+    for (Map.Entry<String, Integer> file : ClientProgram.FILES.entrySet()) {
+      byte[] expected = ClientProgram.content(file.getKey(), file.getValue());
+      assertThat(Arrays.mismatch(TreeListing.read(client, file.getKey()), expected))
+          .as("first wrong byte of %s", file.getKey())
+          .isEqualTo(-1);
+    }
+  }
+
+  private static void writePosixDataAndUser(MixedCluster cluster, Release release)
+      throws Exception {
+    Load.spawnProgram(cluster, release, "files").awaitSuccess();
+    Load.spawnProgram(cluster, release, "posix").awaitSuccess();
+    cluster.run(release, "user", "add", "ann", "--uid", "1001", "--tree", "/data=reader");
+    SandstoreClient client = cluster.client();
+    verifyFiles(client);
+    assertThat(client.stat("/data/hard-link").inode())
+        .isEqualTo(client.stat("/data/a/blocks").inode());
+    assertThat(client.xattrs("/data/small").get("user.colour")).asString(UTF_8).isEqualTo("blue");
+  }
+
+  /** The user may read {@code /data} and nothing else, with the command line of a release. */
+  private static void verifyRightsOfUser(MixedCluster cluster, Release release) throws Exception {
+    Map<String, String> ann = cluster.environmentOf("ann");
+    assertThat(cluster.spawn("ls", release.command(ann, "ls", "/data")).awaitSuccess())
+        .contains("hard-link");
+    Child denied = cluster.spawn("ls", release.command(ann, "ls", "/" + S3Gateway.BUCKET));
+    assertThat(denied.awaitExit()).as("EX_NOPERM: %s", denied.output()).isEqualTo(77);
+  }
+}

@@ -1,0 +1,119 @@
+package io.sandstore.integration.upgrade;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.S3Object;
+
+/** The S3 gateway of one release as a process, and the objects that tests store through it. */
+final class S3Gateway implements AutoCloseable {
+
+  static final String BUCKET = "photos";
+
+  private static final String KEY = "upgrade";
+  private static final String SECRET = "jG4vXq8Lz2Rb7TnW5cYd9KsH3mPf6AeU";
+  private static final int PART_BYTES = 5 << 20;
+  private static final byte[] SMALL = ClientProgram.content("small object", 2000);
+  private static final byte[] MULTIPART = ClientProgram.content("parts", PART_BYTES + 1234);
+  private static final Map<String, String> METADATA = Map.of("camera", "pinhole");
+
+  private final Child process;
+  private final S3Client s3;
+
+  S3Gateway(MixedCluster cluster, Release release, Path directory) throws Exception {
+    Path keys = Files.writeString(directory.resolve("s3.keys"), KEY + " " + SECRET + "\n");
+    Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rw-------"));
+    String address = cluster.freeAddress();
+    URI endpoint = URI.create("http://" + address);
+    process =
+        cluster.spawn(
+            "s3",
+            release.command(
+                cluster.environmentOf("admin"),
+                "s3",
+                "--keys",
+                keys.toString(),
+                "--listen",
+                address));
+    cluster.await("the gateway listens", () -> listens(endpoint));
+    s3 =
+        S3Client.builder()
+            .endpointOverride(endpoint)
+            .region(Region.US_EAST_1)
+            .forcePathStyle(true)
+            .credentialsProvider(
+                StaticCredentialsProvider.create(AwsBasicCredentials.create(KEY, SECRET)))
+            .httpClientBuilder(UrlConnectionHttpClient.builder())
+            .build();
+  }
+
+  private boolean listens(URI endpoint) throws IOException {
+    process.assertRunning();
+    try {
+      new Socket(endpoint.getHost(), endpoint.getPort()).close();
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  void putObjects() {
+    s3.createBucket(request -> request.bucket(BUCKET));
+    s3.putObject(
+        request -> request.bucket(BUCKET).key("2026/small").metadata(METADATA),
+        RequestBody.fromBytes(SMALL));
+    String upload =
+        s3.createMultipartUpload(request -> request.bucket(BUCKET).key("parts")).uploadId();
+    List<CompletedPart> parts = new ArrayList<>();
+    for (int from = 0; from < MULTIPART.length; from += PART_BYTES) {
+      int number = parts.size() + 1;
+      int to = Math.min(from + PART_BYTES, MULTIPART.length);
+      String etag =
+          s3.uploadPart(
+                  request ->
+                      request.bucket(BUCKET).key("parts").uploadId(upload).partNumber(number),
+                  RequestBody.fromBytes(Arrays.copyOfRange(MULTIPART, from, to)))
+              .eTag();
+      parts.add(CompletedPart.builder().partNumber(number).eTag(etag).build());
+    }
+    s3.completeMultipartUpload(
+        request ->
+            request
+                .bucket(BUCKET)
+                .key("parts")
+                .uploadId(upload)
+                .multipartUpload(u -> u.parts(parts)));
+  }
+
+  /** Checks the bytes and metadata of the objects, and returns their listing with the ETags. */
+  List<S3Object> verifyObjects() {
+    var small = s3.getObjectAsBytes(request -> request.bucket(BUCKET).key("2026/small"));
+    assertThat(small.asByteArray()).isEqualTo(SMALL);
+    assertThat(small.response().metadata()).isEqualTo(METADATA);
+    var multipart = s3.getObjectAsBytes(request -> request.bucket(BUCKET).key("parts"));
+    assertThat(Arrays.mismatch(multipart.asByteArray(), MULTIPART)).isEqualTo(-1);
+    return s3.listObjectsV2(request -> request.bucket(BUCKET)).contents();
+  }
+
+  @Override
+  public void close() {
+    s3.close();
+    process.close();
+  }
+}
