@@ -12,6 +12,12 @@ public interface Telemetry {
   /** What clients experience at this process, over the last seconds. */
   record Rates(double operationsPerSecond, double p50Millis, double p99Millis) {}
 
+  /**
+   * @deprecated Renamed to {@link Rates}.
+   */
+  @Deprecated(since = "0.2.0")
+  record Load(double operationsPerSecond, double p50Millis, double p99Millis) {}
+
   /** A change of state, as it was logged. */
   record Event(long timeMs, String text) {}
 
@@ -27,7 +33,7 @@ public interface Telemetry {
   void network(long sent, long received);
 
   /** A checksum was computed over this many bytes of a block or a payload: one pass. */
-  void summed(int bytes);
+  default void summed(int bytes) {}
 
   /** Entries were appended to the log and forced. */
   void logged(int entries, long bytes, long nanos);
@@ -65,7 +71,20 @@ public interface Telemetry {
   /** Something was dropped or refused because a queue was full. */
   void rejected(String queue);
 
-  Rates rates();
+  default Rates rates() {
+    Load load = load();
+    return new Rates(load.operationsPerSecond(), load.p50Millis(), load.p99Millis());
+  }
+
+  /**
+   * Returns zeros unless it is overridden.
+   *
+   * @deprecated Call and override {@link #rates}.
+   */
+  @Deprecated(since = "0.2.0")
+  default Load load() {
+    return new Load(0, 0, 0);
+  }
 
   /** The latest changes of state, oldest first. */
   List<Event> events();

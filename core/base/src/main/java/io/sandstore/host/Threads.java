@@ -10,7 +10,9 @@ public interface Threads {
   void startDedicated(String name, Runnable task);
 
   /** False where one thread is as good as two: a simulation runs one at a time. */
-  boolean runAtOnce();
+  default boolean runAtOnce() {
+    return true;
+  }
 
   /** The number of the process that they belong to. */
   default long processId() {
