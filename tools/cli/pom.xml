@@ -5,6 +5,11 @@
   <artifactId>sandstore-cli</artifactId>
   <name>Sand Store: cli</name>
 
+  <properties>
+    <!-- The commit in the version. Empty: ask git. -->
+    <sandstore.commit/>
+  </properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-control</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-profiles</artifactId><version>${project.version}</version></dependency>
@@ -23,6 +28,29 @@
 
   <build>
     <plugins>
+      <plugin>
+        <!-- Beside the jar, not in it: a changed jar would recompile every module that depends on it. -->
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>record-commit</id>
+            <phase>generate-resources</phase>
+            <goals><goal>run</goal></goals>
+            <configuration>
+              <target>
+                <exec executable="git" outputproperty="head" errorproperty="ignored" resultproperty="status" failifexecutionfails="false">
+                  <arg value="--git-dir=${project.basedir}/../../.git"/>
+                  <arg line="rev-parse --short=8 HEAD"/>
+                </exec>
+                <condition property="commit" value="${sandstore.commit}"><length string="${sandstore.commit}" when="greater" length="0"/></condition>
+                <condition property="commit" value="${head}" else="unknown"><equals arg1="${status}" arg2="0"/></condition>
+                <echo file="${project.build.directory}/lib/commit" message="${commit}"/>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>

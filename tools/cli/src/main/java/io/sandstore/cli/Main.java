@@ -1,6 +1,5 @@
 package io.sandstore.cli;
 
-import io.sandstore.node.Node;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -8,7 +7,6 @@ import java.util.List;
 import java.util.Set;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.IVersionProvider;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
@@ -20,7 +18,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
     name = "sandstore",
     description = "A distributed file store.",
     mixinStandardHelpOptions = true,
-    versionProvider = Main.Version.class)
+    versionProvider = Version.class)
 public final class Main {
 
   /** Those that log what they do. */
@@ -113,13 +111,5 @@ public final class Main {
     String operation = e instanceof FileSystemException ? line.getCommandName() + ": " : "";
     line.getErr().println("sandstore: " + operation + ErrorText.of(e));
     return code.number();
-  }
-
-  /** The version of every part. */
-  static final class Version implements IVersionProvider {
-    @Override
-    public String[] getVersion() {
-      return new String[] {"sandstore " + Node.VERSION};
-    }
   }
 }

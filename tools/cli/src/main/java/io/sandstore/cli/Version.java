@@ -1,0 +1,22 @@
+package io.sandstore.cli;
+
+import io.sandstore.node.Node;
+import java.io.IOException;
+import java.net.URISyntaxException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import picocli.CommandLine.IVersionProvider;
+
+/**
+ * Supplies {@code --version}: the release, and the commit that the build recorded in lib/commit.
+ */
+final class Version implements IVersionProvider {
+
+  @Override
+  public String[] getVersion() throws IOException, URISyntaxException {
+    Path code = Path.of(Version.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+    Path file = code.resolveSibling(Files.isDirectory(code) ? "lib/commit" : "commit");
+    String commit = Files.exists(file) ? Files.readString(file).strip() : "unknown";
+    return new String[] {"sandstore %s (commit %s)".formatted(Node.VERSION, commit)};
+  }
+}
