@@ -1,0 +1,61 @@
+package io.sandstore.checks.compatibility;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.cli.SampleCluster;
+import io.sandstore.cli.Surface;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/** Compares what scripts can depend on with the record of the earlier releases. */
+class SurfaceTest {
+
+  private static final Path ROOT = Path.of("../..");
+
+  private static Surface today;
+
+  @BeforeAll
+  static void queryTheProduct() throws Exception {
+    try (SampleCluster cluster = SampleCluster.start()) {
+      today = Surface.of(ROOT, cluster);
+    }
+  }
+
+  @Test
+  void everyRecordedEntryIsStillOffered() throws IOException {
+    assertThat(today.missing(record()))
+        .as("entries of %s that are gone; keep them as deprecated aliases", Surface.RECORD)
+        .isEmpty();
+  }
+
+  @Test
+  void anEntryThatIsNotOfferedIsReported() {
+    List<String> gone =
+        List.of(
+            "command sandstore gone",
+            "exit 3 of: stat /missing",
+            "flag sandstore ls --gone",
+            "json status [].gone string",
+            "json status [].term string",
+            "make gone",
+            "metric sandstore_gone gauge",
+            "route node GET /livez 404",
+            "setting node SANDSTORE_GONE");
+    assertThat(today.missing(gone)).isEqualTo(gone);
+  }
+
+  @Test
+  void theRecordIsSortedAndHasEveryKindOfEntry() throws IOException {
+    assertThat(record()).isSorted().doesNotHaveDuplicates();
+    assertThat(record().stream().map(entry -> entry.split(" ")[0]))
+        .contains("command", "exit", "flag", "json", "make", "metric", "route", "setting");
+  }
+
+  private static List<String> record() throws IOException {
+    return Files.readAllLines(ROOT.resolve(Surface.RECORD));
+  }
+}

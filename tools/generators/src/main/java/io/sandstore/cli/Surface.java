@@ -1,0 +1,175 @@
+package io.sandstore.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.replication.Profile;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+
+/**
+ * Everything outside the Java API that a script can depend on, one entry per line: commands, flags,
+ * exit codes, JSON fields, settings, profiles, metrics, HTTP routes and make targets.
+ */
+public final class Surface {
+
+  /** The entries of all releases, relative to the root of the repository. */
+  public static final Path RECORD =
+      Path.of("testing/checks/src/test/resources/compatibility/surface.txt");
+
+  /** A server cannot list its routes, so these are requested. Add new routes here. */
+  private static final List<String> NODE_ROUTES =
+      List.of("/", "/livez", "/readyz", "/metrics", "/ui", "/ui/events", "/log-level");
+
+  private static final List<String> GATEWAY_ROUTES = List.of("/-/healthz", "/-/metrics");
+
+  private static final Pattern DOCUMENTED_TARGET = Pattern.compile("(?m)^([a-z][a-z0-9-]*) ");
+  private static final Pattern TARGET =
+      Pattern.compile("(?m)(?<!# Not a target:\n)^([a-z][a-z0-9-]*):(?!=)");
+
+  private final SortedSet<String> documented = new TreeSet<>();
+  private final SortedSet<String> hidden = new TreeSet<>();
+
+  private Surface() {}
+
+  /** Adds today's documented entries to the record. Takes the root of the repository. */
+  public static void main(String[] args) throws IOException, InterruptedException {
+    Path root = Path.of(args[0]);
+    SortedSet<String> entries = new TreeSet<>(Files.readAllLines(root.resolve(RECORD)));
+    int before = entries.size();
+    try (SampleCluster cluster = SampleCluster.start()) {
+      entries.addAll(of(root, cluster).documented);
+    }
+    Files.write(root.resolve(RECORD), entries);
+    System.out.printf("added %d entries to %s%n", entries.size() - before, RECORD);
+  }
+
+  /** Queries the product. Leaves files and accounts in the cluster, so call it once per cluster. */
+  public static Surface of(Path root, SampleCluster cluster)
+      throws IOException, InterruptedException {
+    Surface surface = new Surface();
+    surface.addCommands();
+    surface.addNodeSettings();
+    surface.addMakeTargets(root);
+    JsonFields.of(cluster).forEach(field -> surface.documented.add("json " + field));
+    surface.addExitCodes(cluster);
+    surface.addClientSettings(cluster);
+    surface.addMetrics(Metric.ofNodes(cluster));
+    surface.addMetrics(Metric.ofGateway(cluster));
+    surface.addRoutes(cluster, "node", cluster.nodes().getFirst(), NODE_ROUTES);
+    surface.addRoutes(cluster, "s3", cluster.gateway(), GATEWAY_ROUTES);
+    return surface;
+  }
+
+  /** Returns the given entries that the product no longer offers, documented or hidden. */
+  public List<String> missing(List<String> entries) {
+    return entries.stream().filter(e -> !documented.contains(e) && !hidden.contains(e)).toList();
+  }
+
+  private void addCommands() {
+    for (CommandSpec command : CommandTree.all()) {
+      String name = command.qualifiedName();
+      (command.usageMessage().hidden() ? hidden : documented).add("command " + name);
+      for (OptionSpec option : command.options()) {
+        String value = option.arity().min() > 0 ? " VALUE" : "";
+        for (String flag : option.names()) {
+          (option.hidden() ? hidden : documented).add("flag " + name + " " + flag + value);
+        }
+      }
+    }
+  }
+
+  private void addNodeSettings() {
+    NodeSettings.all().keySet().forEach(name -> documented.add("setting node " + name));
+    for (Profile profile : NodeSettings.profiles()) {
+      documented.add("profile " + profile.name());
+    }
+  }
+
+  private void addMakeTargets(Path root) throws IOException, InterruptedException {
+    DOCUMENTED_TARGET
+        .matcher(make(root, "-s"))
+        .results()
+        .forEach(target -> documented.add("make " + target.group(1)));
+    TARGET
+        .matcher(make(root, "-npr"))
+        .results()
+        .forEach(target -> hidden.add("make " + target.group(1)));
+  }
+
+  private static String make(Path root, String flags) throws IOException, InterruptedException {
+    ProcessBuilder builder = new ProcessBuilder("make", flags, "help").directory(root.toFile());
+    builder.environment().keySet().removeAll(List.of("MAKEFLAGS", "MFLAGS", "MAKELEVEL"));
+    builder.environment().put("LC_ALL", "C");
+    Process make = builder.redirectErrorStream(true).start();
+    String output = new String(make.getInputStream().readAllBytes(), UTF_8);
+    if (make.waitFor() != 0) {
+      throw new IOException("'make " + flags + " help' failed with status " + make.exitValue());
+    }
+    return output;
+  }
+
+  private void addExitCodes(SampleCluster cluster) {
+    for (ExitCode code : ExitCode.values()) {
+      documented.add("exit " + code.number() + " " + code);
+    }
+    for (String line :
+        List.of(
+            "stat /data",
+            "stat /missing",
+            "stat --no-such-flag /data",
+            "mkdir /data",
+            "mkdir --as 1234 /data/denied",
+            "mv /data /data/inside")) {
+      documented.add("exit " + cluster.run(line.split(" ")).code() + " of: " + line);
+    }
+  }
+
+  /** Clients have no table of their variables, so each is shown to have its effect. */
+  private void addClientSettings(SampleCluster cluster) throws IOException, InterruptedException {
+    // The gateway has started and reached the cluster with these alone.
+    List.of("SANDSTORE_SEEDS", "SANDSTORE_CERTS", "SANDSTORE_S3_KEYS")
+        .forEach(name -> documented.add("setting client " + name));
+    cluster.run("mkdir", "/shared");
+    cluster.run("chmod", "777", "/shared");
+    cluster.spawn(Map.of("SANDSTORE_AS", "1234"), "mkdir", "/shared/own").waitFor();
+    try (SandstoreClient client = cluster.client()) {
+      if (client.stat("/shared/own").uid() == 1234) {
+        documented.add("setting client SANDSTORE_AS");
+      }
+    }
+    Path home = cluster.certificates();
+    SampleCluster.runLocally("certs", "create", home.toString(), "--client=guest", "--role=guest");
+    Map<String, String> guest =
+        Map.of(
+            "SANDSTORE_CERTS", home.resolve("guest").toString(),
+            "SANDSTORE_TOKEN", cluster.run("token", "add", "ann").out().strip());
+    if (cluster.spawn(guest, "stat", "/shared").waitFor() == 0) {
+      documented.add("setting client SANDSTORE_TOKEN");
+    }
+  }
+
+  private void addMetrics(List<Metric> metrics) {
+    for (Metric metric : metrics) {
+      documented.add("metric " + metric.name() + " " + metric.type());
+      metric.labels().forEach(l -> documented.add("metric " + metric.name() + " label " + l));
+    }
+  }
+
+  private void addRoutes(SampleCluster cluster, String server, URI base, List<String> routes)
+      throws IOException, InterruptedException {
+    for (String route : routes) {
+      documented.add(
+          "route %s GET %s %d".formatted(server, route, cluster.status(base.resolve(route))));
+    }
+  }
+}
