@@ -40,7 +40,17 @@ man: build ## generate man pages in target/man
 	@$(JAVA_HOME)/bin/java -cp 'tools/generators/target/classes:tools/cli/target/lib/*' io.sandstore.cli.ManPages target/man
 	@echo "read one: man -l target/man/man1/sandstore-put.1"
 
+.PHONY: reference record-surface
+GENERATE = $(JAVA_HOME)/bin/java --enable-native-access=ALL-UNNAMED -Dsandstore.log=ERROR -cp 'tools/generators/target/classes:tools/cli/target/lib/*'
+reference: build ## regenerate the command, configuration and metrics pages in docs/reference
+	@$(GENERATE) io.sandstore.cli.Reference .
+
+record-surface: build ## at a release: record the commands, flags, JSON fields, settings and metrics that later releases must keep
+	@$(GENERATE) io.sandstore.cli.Surface .
+
+# A commit that changes no source runs no Maven, but --version prints it.
 build: tools/cli/target/lib/.built ## compile and package the jars that bin/sandstore runs
+	@if head=$$(git --git-dir=.git rev-parse --short=8 HEAD 2>/dev/null); then echo "$$head" > tools/cli/target/lib/commit; fi
 
 tools/cli/target/lib/.built: $(SOURCES) | jdk tools
 	@echo "building (the first time takes a minute)"
