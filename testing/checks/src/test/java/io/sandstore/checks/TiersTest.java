@@ -30,7 +30,7 @@ class TiersTest {
   private static final Pattern QUOTED = Pattern.compile("\"([^\"]*)\"");
 
   /** Benchmarks that use JUnit to start a cluster. They assert nothing and are run by name. */
-  private static final Set<String> BENCHMARKS = Set.of("S3Speed");
+  private static final Set<String> BENCHMARKS = Set.of("S3Speed", "TlsSpeed");
 
   @Test
   void everyTestClassIsInATier() throws IOException {

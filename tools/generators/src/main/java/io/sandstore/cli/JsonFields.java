@@ -61,6 +61,10 @@ final class JsonFields {
     String backups = cluster.file("backups").toString();
     add("put", cluster.run("put", "--json", local, "/data/file"));
     add("get", cluster.run("get", "--json", "/data/file", local + ".copy"));
+    add("cp", cluster.run("cp", "--json", "/data/file", "/data/copy"));
+    String tree = Files.createDirectory(cluster.file("tree")).toString();
+    Files.writeString(cluster.file("tree/file"), "content");
+    add("sync", cluster.run("sync", "--json", tree, "sand:/synced"));
     add("ls", cluster.run("ls", "--json", "/data"));
     add("stat", cluster.run("stat", "--json", "/data/file", "/data/link"));
     add("df", cluster.run("df", "--json"));
