@@ -40,36 +40,49 @@ public final class Metrics implements Telemetry {
   private final PrometheusRegistry registry = new PrometheusRegistry();
   private final long slowNanos;
   private final Histogram requests =
-      histogram("request_duration_seconds", "requests answered", "operation", "origin", "outcome");
+      histogram(
+          "request_duration_seconds",
+          "Request latency, by operation, origin and outcome",
+          "operation",
+          "origin",
+          "outcome");
   private final Map<Kind, DistributionDataPoint> kinds = new ConcurrentHashMap<>();
   private final Histogram forces =
-      histogram("log_append_duration_seconds", "appends to the log, their force included");
+      histogram("log_append_duration_seconds", "Latency of log appends, including fsync");
   private final Histogram commits =
-      histogram("log_commit_duration_seconds", "of an entry on the primary, by stage", "stage");
+      histogram(
+          "log_commit_duration_seconds",
+          "Commit latency of a log entry on the primary, by stage",
+          "stage");
   private final DistributionDataPoint queueing = commits.labelValues("queue");
   private final DistributionDataPoint replicating = commits.labelValues("replicate");
   private final DistributionDataPoint applying = commits.labelValues("apply");
   private final Histogram batches =
       Histogram.builder()
           .name("sandstore_log_batch_commands")
-          .help("commands in one entry of the log")
+          .help("Commands per log entry")
           .classicUpperBounds(1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024)
           .classicOnly()
           .withoutExemplars()
           .register(registry);
   private final Histogram blockWrites =
-      histogram("block_write_duration_seconds", "of a new block, by stage", "stage");
+      histogram("block_write_duration_seconds", "Latency of writing a block, by stage", "stage");
   private final Histogram blockReads =
-      histogram("block_read_duration_seconds", "of a part of a block, by where it was", "source");
+      histogram("block_read_duration_seconds", "Latency of block reads, by source", "source");
   private final Map<String, IntSupplier> queues = new ConcurrentHashMap<>();
-  private final Counter logged = counter("log_append_bytes", "bytes appended to the log");
-  private final Counter roles = counter("log_role_changes", "roles this member took", "role");
+  private final Counter logged = counter("log_append_bytes", "Bytes appended to the log");
+  private final Counter roles =
+      counter("log_role_changes", "Role changes of this member, by new role", "role");
   private final Counter rejections =
-      counter("rejections", "refused: no room, or no right", "queue");
-  private final Counter network = counter("network_bytes", "bytes over all links", "direction");
+      counter(
+          "rejections",
+          "Requests and connections rejected for lack of capacity or permission",
+          "queue");
+  private final Counter network =
+      counter("network_bytes", "Bytes transferred over all connections, by direction", "direction");
   private final CounterDataPoint sentBytes = network.labelValues("sent");
   private final CounterDataPoint receivedBytes = network.labelValues("received");
-  private final Counter summed = counter("checksum_bytes", "bytes that went through a checksum");
+  private final Counter summed = counter("checksum_bytes", "Bytes checksummed");
 
   private final Recorder latencies = new Recorder(HIGHEST_MICROS, 2);
   private final ArrayDeque<Event> events = new ArrayDeque<>();
@@ -88,7 +101,7 @@ public final class Metrics implements Telemetry {
     List.of("id", "copies").forEach(blockWrites::initLabelValues);
     GaugeWithCallback.builder()
         .name("sandstore_queue_depth")
-        .help("what waits, or buffers in use")
+        .help("Items waiting in a queue, or buffers in use")
         .labelNames("queue")
         .callback(
             callback -> queues.forEach((name, depth) -> callback.call(depth.getAsInt(), name)))
@@ -184,7 +197,7 @@ public final class Metrics implements Telemetry {
     forces.observe(nanos / 1e9);
     logged.inc(bytes);
     if (nanos > slowNanos) {
-      log.warn("{} bytes took {} ms to be appended to the log", bytes, millis(nanos));
+      log.warn("appending {} bytes to the log took {} ms", bytes, millis(nanos));
     }
   }
 
@@ -196,8 +209,8 @@ public final class Metrics implements Telemetry {
     batches.observe(commands);
     if (queued + replicated + applied > slowNanos) {
       log.warn(
-          "{} commands of one entry: {} ms in the queue, {} ms until a majority had forced "
-              + "them, {} ms to apply",
+          "slow log entry with {} commands: {} ms queued, {}"
+              + " ms to replicate to a majority, {} ms to apply",
           commands,
           millis(queued),
           millis(replicated),
@@ -211,7 +224,7 @@ public final class Metrics implements Telemetry {
     blockWrites.labelValues("copies").observe(copied / 1e9);
     if (named + copied > slowNanos) {
       log.warn(
-          "a block: {} ms to get an id, {} ms until its holders had forced it",
+          "slow block write: {} ms to allocate an id, {} ms to store the replicas",
           millis(named),
           millis(copied));
     }
@@ -221,7 +234,7 @@ public final class Metrics implements Telemetry {
   public void blockRead(String source, long nanos) {
     blockReads.labelValues(source).observe(nanos / 1e9);
     if (nanos > slowNanos) {
-      log.warn("a part of a block took {} ms to be read from {}", millis(nanos), source);
+      log.warn("slow block read: {} ms from {}", millis(nanos), source);
     }
   }
 

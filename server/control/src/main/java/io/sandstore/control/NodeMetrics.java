@@ -52,22 +52,31 @@ final class NodeMetrics {
   }
 
   private void registerAll() {
-    gauge("ready", "1 if the node is in the quorum, caught up and whole", s -> flag(s.getReady()));
-    gauge("log_primary", "1 if commands are ordered here", s -> flag(isPrimary(s)));
-    gauge("log_primary_known", "1 if it is known where", s -> flag(!s.getPrimary().isEmpty()));
-    gauge("log_term", "current term", NodeStatus::getTerm);
-    gauge("log_commit_index", "last entry known to be committed", NodeStatus::getCommitIndex);
-    gauge("log_applied_index", "last entry applied", NodeStatus::getAppliedIndex);
-    gauge("log_last_index", "last entry in the log", NodeStatus::getLastIndex);
+    gauge(
+        "ready",
+        "1 if the node is in the quorum, is caught up and has all its blocks",
+        s -> flag(s.getReady()));
+    gauge("log_primary", "1 if this node is the primary", s -> flag(isPrimary(s)));
+    gauge(
+        "log_primary_known",
+        "1 if this node knows the primary",
+        s -> flag(!s.getPrimary().isEmpty()));
+    gauge("log_term", "Current term", NodeStatus::getTerm);
+    gauge(
+        "log_commit_index",
+        "Index of the last log entry known to be committed",
+        NodeStatus::getCommitIndex);
+    gauge("log_applied_index", "Index of the last applied log entry", NodeStatus::getAppliedIndex);
+    gauge("log_last_index", "Index of the last log entry", NodeStatus::getLastIndex);
     GaugeWithCallback.builder()
         .name("sandstore_log_member_lag_entries")
-        .help("on the primary: entries that a member is behind its log")
+        .help("Log entries by which a member lags, reported by the primary")
         .labelNames("member")
         .callback(callback -> status().getBehindMap().forEach((n, lag) -> callback.call(lag, n)))
         .register(registry);
     GaugeWithCallback.builder()
         .name("sandstore_door_clients")
-        .help("who uses a mount or a gateway that spoke to this node lately")
+        .help("Clients of each mount or gateway that recently contacted this node")
         .labelNames("kind", "door")
         .callback(
             callback ->
@@ -75,20 +84,20 @@ final class NodeMetrics {
                     .getDoorsList()
                     .forEach(d -> callback.call(d.getClients(), d.getKind(), d.getName())))
         .register(registry);
-    gauge("blocks", "blocks on this disk", NodeStatus::getBlocks);
+    gauge("blocks", "Blocks stored on this node", NodeStatus::getBlocks);
     gauge(
         "blocks_under_replicated",
-        "blocks with fewer copies than they should have",
+        "Blocks with fewer replicas than required",
         NodeStatus::getUnderReplicatedBlocks);
-    gauge("disk_free_bytes", "free on the data's file system", NodeStatus::getDiskFreeBytes);
-    gauge("disk_size_bytes", "size of the data's file system", NodeStatus::getDiskTotalBytes);
-    gauge("uptime_seconds", "since this process began", s -> s.getUptimeMs() / 1e3);
-    counter("blocks_corrupt_found", "damaged blocks found", NodeStatus::getCorruptFound);
-    counter("blocks_corrupt_repaired", "damaged blocks replaced", NodeStatus::getCorruptRepaired);
-    counter("log_snapshots", "snapshots taken", NodeStatus::getSnapshots);
+    gauge("disk_free_bytes", "Free space on the data file system", NodeStatus::getDiskFreeBytes);
+    gauge("disk_size_bytes", "Size of the data file system", NodeStatus::getDiskTotalBytes);
+    gauge("uptime_seconds", "Time since this process started", s -> s.getUptimeMs() / 1e3);
+    counter("blocks_corrupt_found", "Corrupt blocks found", NodeStatus::getCorruptFound);
+    counter("blocks_corrupt_repaired", "Corrupt blocks repaired", NodeStatus::getCorruptRepaired);
+    counter("log_snapshots", "Snapshots taken", NodeStatus::getSnapshots);
     counter(
         "log_snapshots_damaged",
-        "snapshots of its own found damaged, and replaced",
+        "Corrupt local snapshots found and replaced",
         NodeStatus::getSnapshotsDamaged);
   }
 

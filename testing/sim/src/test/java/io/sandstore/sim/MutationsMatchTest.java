@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Checks that the mutations of the Java sources still apply and compile, without running them. */
 class MutationsMatchTest {
 
-  private record Mutation(String name, List<Edit> edits) {
+  record Mutation(String name, List<Edit> edits) {
 
     List<Path> fileNames() {
       return edits.stream().map(edit -> edit.source().getFileName()).toList();
