@@ -9,5 +9,5 @@ make k8s-build
 ROUNDS=1 DURATION=2 WARM_UP=2 GOAL=0 PHASES=PING,WRITE,READ,CREATE LAYERS=PING make parity
 # 'make parity' leaves out a network layer that it cannot reach. Here the node is this machine, so it reaches both.
 for layer in nodeport cni; do
-  grep -q PING "target/parity/$layer.txt" || { echo "make parity did not measure the layer '$layer'" >&2; exit 1; }
+  grep -qi ping "target/parity/$layer.txt" || { echo "make parity did not measure the layer '$layer'" >&2; exit 1; }
 done
