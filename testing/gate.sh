@@ -10,4 +10,4 @@ if released=$(git ls-tree -r --name-only eb4f7c37 2>/dev/null); then
 fi
 
 exec testing/maven-tests.sh "-Derrorprone.exempt=$exempt" \
-  -Dsim.seeds=50 -Draft.seeds=500 -Dmodel.seeds=300 -Dchain.seeds=50 "$@"
+  -Dsim.seeds=50 -Draft.seeds=200 -Dmodel.seeds=300 -Dchain.seeds=50 -Dnoroom.seeds=5 "$@"

@@ -87,7 +87,7 @@ public final class SampleCluster implements AutoCloseable {
   }
 
   private static int freePorts() throws IOException {
-    return IntStream.generate(() -> ThreadLocalRandom.current().nextInt(12_000, 19_000))
+    return IntStream.generate(() -> ThreadLocalRandom.current().nextInt(29_800, 32_000))
         .limit(100)
         .filter(base -> IntStream.range(base, base + PORTS).allMatch(SampleCluster::isFree))
         .findFirst()
