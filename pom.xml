@@ -52,7 +52,8 @@
     <!-- Tags of tests: see docs/internals/testing.md. -->
     <test.groups/>
     <test.excluded>long</test.excluded>
-    <argLine>-Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
+    <test.compiler>-XX:+TieredCompilation</test.compiler>
+    <argLine>${test.compiler} -Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
   </properties>
 
   <dependencyManagement>

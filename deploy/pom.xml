@@ -6,6 +6,11 @@
   <name>Sand Store: deploy</name>
   <description>Tests of the manifests and flows; nothing here ships in a jar.</description>
 
+  <properties>
+    <!-- These tests mostly wait for other processes, which need the CPU time that C2 would take. -->
+    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
+  </properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version><scope>test</scope></dependency>
     <dependency><groupId>org.snakeyaml</groupId><artifactId>snakeyaml-engine</artifactId><version>3.0.1</version><scope>test</scope></dependency>

@@ -9,5 +9,5 @@ if released=$(git ls-tree -r --name-only eb4f7c37 2>/dev/null); then
   exempt=".*/($(sed -n 's|.*/src/test/.*/\(.*\)\.java$|\1|p' <<<"$released" | paste -s -d '|' -))\\.java"
 fi
 
-exec testing/maven-tests.sh "-Derrorprone.exempt=$exempt" \
+exec testing/maven-tests.sh --threads 2 "-Derrorprone.exempt=$exempt" \
   -Dsim.seeds=50 -Draft.seeds=200 -Dmodel.seeds=300 -Dchain.seeds=50 -Dnoroom.seeds=5 "$@"

@@ -6,10 +6,20 @@
   <name>Sand Store: integration</name>
   <description>Tests that start real nodes, one package per subject.</description>
 
+  <properties>
+    <!-- These tests mostly wait for other processes, which need the CPU time that C2 would take. -->
+    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
+  </properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version><scope>test</scope></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-testkit</artifactId><version>${project.version}</version><scope>test</scope></dependency>
     <dependency><groupId>software.amazon.awssdk</groupId><artifactId>s3</artifactId><scope>test</scope></dependency>
     <dependency><groupId>software.amazon.awssdk</groupId><artifactId>url-connection-client</artifactId><scope>test</scope></dependency>
+    <!-- Only for the order of a parallel build: real nodes should not share the CPUs with the simulation. -->
+    <dependency>
+      <groupId>io.sandstore</groupId><artifactId>sandstore-sim</artifactId><version>${project.version}</version><type>pom</type><scope>test</scope>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
   </dependencies>
 </project>

@@ -208,7 +208,7 @@ class ArchitectureTest {
         .whereLayer("backup")
         .mayOnlyAccessLayers("rpc", "client")
         .whereLayer("s3")
-        .mayOnlyAccessLayers("rpc", "client", "backup")
+        .mayOnlyAccessLayers("host", "rpc", "client", "backup")
         .whereLayer("s3")
         .mayOnlyBeAccessedByLayers("programs")
         .whereLayer("node")

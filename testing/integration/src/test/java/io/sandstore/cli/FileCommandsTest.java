@@ -34,7 +34,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What a shell user does on a bad day: nothing may be lost, or pass for done, without a word. */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class FileCommandsTest {
 
   @TempDir static Path directory;

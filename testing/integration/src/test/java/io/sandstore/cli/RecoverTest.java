@@ -18,7 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** More disks lost their logs than a cluster survives. */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class RecoverTest {
 
   private record Run(int code, String out, String err) {}

@@ -36,7 +36,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The tools of a shell, on the cluster. */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class ToolCommandsTest {
 
   @TempDir static Path directory;

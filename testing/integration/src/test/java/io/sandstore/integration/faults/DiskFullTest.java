@@ -24,7 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
  * A disk that really is full: a small tmpfs where it may be mounted, else a reserve that leaves
  * little.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class DiskFullTest {
 
   private static final long ROOM_MB = 160;

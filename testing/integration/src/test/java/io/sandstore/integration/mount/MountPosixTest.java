@@ -50,8 +50,9 @@ import org.junit.jupiter.api.io.TempDir;
  * Each is tried on a directory of this machine as well, so that what is expected here is what Linux
  * does.
  */
-@Tag("slow")
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("long")
+@Tag("integration")
 class MountPosixTest {
 
   private static final int O_NOFOLLOW = 0400000;

@@ -82,7 +82,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The same calls on a local file system and on a cluster must do the same, and refuse the same. */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class NioTest extends BothFileSystems {
 
   private static final LinkOption NOFOLLOW = LinkOption.NOFOLLOW_LINKS;

@@ -26,7 +26,8 @@ import software.amazon.awssdk.core.sync.RequestBody;
  * What S3 answers to whom, rule by rule: what ceph's s3-tests ask, in requests of our own. A prefix
  * a test; docs/guides/s3.md lists what is refused.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class S3RulesTest {
 
   private static final String BUCKET = "/rules/";
