@@ -352,7 +352,7 @@ class S3RulesTest {
     for (int i = 0; i < 100 && shown.isEmpty(); i++) { // it is said by a thread of its own
       shown = door.nodes.run("status").lines().stream().filter(l -> l.startsWith("s3 ")).toList();
     }
-    assertThat(shown).contains("s3 here:1, used by 3");
+    assertThat(shown).contains("s3 here:1, clients: 3");
   }
 
   // --- What is wrong with a request is said by its name, and nothing is written ---
