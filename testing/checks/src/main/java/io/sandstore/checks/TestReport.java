@@ -92,7 +92,7 @@ final class TestReport {
                 .lines()
                 .findFirst()
                 .orElse("no reason given")
-                .replaceFirst("^(\\S+Exception: )?(Assumption failed: )?", ""));
+                .replaceFirst("^\\S+Exception: ", ""));
     return true;
   }
 

@@ -45,7 +45,7 @@ class TestReportTest {
     TestReport report = TestReport.of(root);
     assertThat(report.text())
         .contains(
-            "MountTest#works: needs root\n",
+            "MountTest#works: Assumption failed: needs root\n",
             "WrongTest#works: expected 2",
             "CrashTest#works: disk full",
             "1 passed, 2 failed, 1 skipped");
