@@ -4,3 +4,4 @@
 . testing/suites/lib.sh
 
 run_tagged integration
+.ci/demo raft
