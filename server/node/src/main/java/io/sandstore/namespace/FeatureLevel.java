@@ -58,7 +58,10 @@ public enum FeatureLevel {
   TREE_COPIES("0.2"),
 
   /** Users, groups, tokens and keys. */
-  ACCOUNTS("0.2");
+  ACCOUNTS("0.2"),
+
+  /** All new commands, and all changes to how a command applies, of release 0.3.0. */
+  RELEASE_0_3("0.3");
 
   private final String since;
 
