@@ -102,7 +102,8 @@ class SessionTest {
       if (command.hasOpenSession()) {
         if (undecided) {
           clock.leap(LIMIT);
-          throw new PosixException(Errno.ETIMEDOUT, "no majority answered in time");
+          throw new PosixException(
+              Errno.ETIMEDOUT, "timed out waiting for a majority of the members");
         }
         return Outcome.newBuilder().setValue(++sessions).build();
       }
@@ -189,7 +190,8 @@ class SessionTest {
     for (Errno errno : List.of(Errno.ENOSPC, Errno.ENOLCK, Errno.EPROTO, Errno.EACCES)) {
       reply(
           command -> {
-            throw new PosixException(Errno.ETIMEDOUT, "no majority answered in time");
+            throw new PosixException(
+                Errno.ETIMEDOUT, "timed out waiting for a majority of the members");
           });
       reply(
           command -> {

@@ -54,7 +54,7 @@ public interface DiskFile extends Closeable {
     while (into.hasRemaining()) {
       int n = read(into, position);
       if (n < 0) {
-        throw new EOFException("file ends at " + position);
+        throw new EOFException("unexpected end of file at offset " + position);
       }
       position += n;
     }

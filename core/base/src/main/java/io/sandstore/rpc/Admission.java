@@ -107,16 +107,16 @@ final class Admission<L> {
   Optional<String> admit(L link, Kind kind) {
     Entry stranger = links.get(link);
     if (stranger == null) {
-      return Optional.of("it had to make room for others before it said who it is");
+      return Optional.of("evicted for a new connection before it completed the handshake");
     }
     if (count(kind) >= places.of(kind)) {
-      return Optional.of("all " + places.of(kind) + " connections for its kind are taken");
+      return Optional.of(
+          "the limit of " + places.of(kind) + " connections of this kind is reached");
     }
     Entry entry = new Entry(kind, stranger.address);
     if (kind == Kind.CLIENT && alike(entry) >= places.ofOneAddress) {
       return Optional.of(
-          "its address has all the %d connections that one may have"
-              .formatted(places.ofOneAddress));
+          "the limit of %d connections per address is reached".formatted(places.ofOneAddress));
     }
     leave(link);
     add(link, entry);
@@ -127,7 +127,8 @@ final class Admission<L> {
   Optional<String> admitClient(L link, String name) {
     if (Collections.frequency(names.values(), name) >= places.ofOneName()) {
       return Optional.of(
-          "'%s' has all the %d connections that one may have".formatted(name, places.ofOneName()));
+          "'%s' has reached the limit of %d connections per identity"
+              .formatted(name, places.ofOneName()));
     }
     Optional<String> refusal = admit(link, Kind.CLIENT);
     if (refusal.isEmpty()) {

@@ -1,6 +1,7 @@
 package io.sandstore.rpc;
 
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Link;
@@ -360,7 +361,7 @@ public final class RpcClient implements Closeable {
         }
         throw new IOException(reason(e), e);
       } catch (TimeoutException e) {
-        IOException silent = new IOException("cannot reach " + address + " in time", e);
+        IOException silent = new IOException("cannot reach " + address + ": timed out", e);
         giveUp(attempt, silent);
         throw silent;
       }
@@ -458,10 +459,10 @@ public final class RpcClient implements Closeable {
         health.answered(host.clock().nanos());
         return checked(new Frame(frame.header(), frame.payload(), frame.release()));
       } catch (ExecutionException e) {
-        throw new LostException("link to " + address + " broke: " + reason(e), e);
+        throw new LostException("connection to " + address + " lost: " + reason(e), e);
       } catch (TimeoutException e) {
         discard();
-        throw new LostException("no answer from " + address + " in time", e);
+        throw new LostException("request to " + address + " timed out", e);
       } catch (InterruptedException e) {
         discard();
         throw e;
@@ -537,7 +538,7 @@ public final class RpcClient implements Closeable {
         return call;
       } catch (IOException e) {
         call.giveUp();
-        throw new LostException("link to " + address + " broke: " + e.getMessage(), e);
+        throw new LostException("connection to " + address + " lost: " + e.getMessage(), e);
       } catch (InterruptedException e) {
         call.giveUp();
         throw e;
@@ -582,11 +583,11 @@ public final class RpcClient implements Closeable {
             frame.close();
           }
         }
-        end(new IOException("closed by the other side"));
+        end(new IOException("closed by the peer"));
       } catch (IOException e) {
         end(e);
       } catch (RuntimeException | Error e) { // no memory for an answer, say
-        end(new IOException(e.toString(), e));
+        end(new IOException(Failures.describe(e), e));
         throw e;
       }
     }

@@ -314,7 +314,8 @@ public final class RpcServer implements Closeable {
         return Optional.empty();
       }
       if (!first.header().hasHello()) {
-        throw new PosixException(Errno.EPROTO, "a connection begins with a hello");
+        throw new PosixException(
+            Errno.EPROTO, "the first message on a connection must be the handshake");
       }
       Caller caller = Caller.of(hello, link.proof());
       HelloReply reply = handler.hello(caller, hello);

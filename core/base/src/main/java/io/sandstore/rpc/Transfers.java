@@ -126,7 +126,7 @@ public final class Transfers {
       return withoutProgress(since, limit);
     } catch (ExecutionException | TimeoutException e) {
       withdraw(waiter);
-      throw new PosixException(Errno.ETIMEDOUT, "no block that was under way arrived in time");
+      throw new PosixException(Errno.ETIMEDOUT, "timed out waiting for a block in flight");
     } catch (InterruptedException e) {
       withdraw(waiter);
       throw e;

@@ -86,7 +86,7 @@ public final class BlockReader {
     try {
       if (inDoubt.test(request.getBlock())) {
         throw new PosixException(
-            Errno.ENOENT, "block " + request.getBlock() + " may be another one here");
+            Errno.ENOENT, "the local copy of block " + request.getBlock() + " may be stale");
       }
       if (request.getUnchecked() && !store.isStaged(request.getBlock())) {
         return find(request, begin);
@@ -168,7 +168,8 @@ public final class BlockReader {
     ReadBlock request = asked.toBuilder().setLocal(true).build();
     for (String name : others(block)) {
       if (deadline.passed()) {
-        throw new PosixException(Errno.EAGAIN, "no time was left to ask " + name);
+        throw new PosixException(
+            Errno.EAGAIN, "timed out before requesting the block from " + name);
       }
       long begin = clock.nanos();
       try {
@@ -186,7 +187,7 @@ public final class BlockReader {
         refusal = e.errno() == Errno.ENOENT || refusal.errno() == Errno.EAGAIN ? refusal : e;
       } catch (IOException e) {
         silent(name);
-        refusal = new PosixException(Errno.EAGAIN, name + " does not answer: " + e.getMessage());
+        refusal = new PosixException(Errno.EAGAIN, name + " is unresponsive: " + e.getMessage());
       } finally {
         transfers.attempted(begin);
       }

@@ -310,7 +310,8 @@ public final class BlockWriter {
     }
     return new PosixException(
         Errno.EAGAIN,
-        "only %d of %d holders took the block: %s".formatted(having, holders, failure));
+        "cannot write the block: only %d of %d replicas stored it: %s"
+            .formatted(having, holders, Failures.describe(failure)));
   }
 
   private boolean isLeftOut(Member member) {

@@ -71,7 +71,7 @@ abstract class CommonBlockStore implements BlockStore {
       throw new IllegalArgumentException("the checksums do not match the block's chunks");
     }
     if (!inProgress.add(id)) {
-      throw new PosixException(Errno.EAGAIN, "block " + id + " is being stored already");
+      throw new PosixException(Errno.EAGAIN, "block " + id + " is already being stored");
     }
     try {
       if (isWhole(id)) {
@@ -80,7 +80,7 @@ abstract class CommonBlockStore implements BlockStore {
         how.store(id, data, sums);
       }
     } catch (NoRoomException e) {
-      throw new PosixException(Errno.ENOSPC, "no room on this node: " + e.getMessage());
+      throw new PosixException(Errno.ENOSPC, "no space left on this node: " + e.getMessage());
     } finally {
       inProgress.remove(id);
     }

@@ -126,7 +126,7 @@ final class CopyChain {
       clock.await(rest, limit(then).plusSeconds(1));
     } catch (ExecutionException | TimeoutException e) {
       cluster.peer(then.getFirst()).drop();
-      throw new IOException("a copy to " + then.getFirst() + " does not end", e);
+      throw new IOException("a block transfer to " + then.getFirst() + " timed out", e);
     }
   }
 

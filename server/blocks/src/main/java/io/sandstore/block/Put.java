@@ -64,7 +64,7 @@ final class Put implements SegmentWriter.Block {
     if (!done) {
       throw failure != null
           ? failure
-          : new IOException("block " + id + " was not written: who wrote it failed");
+          : new IOException("block " + id + " was not written: the writer failed");
     }
   }
 }

@@ -236,7 +236,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
               .orElseThrow(
                   () ->
                       new CorruptBlockException(
-                          "what describes block " + found.id() + " is damaged"));
+                          "the metadata of block " + found.id() + " is corrupt"));
       return new StoredBlock(entry.id(), this, entry.data(), entry.length(), entry.crcs());
     }
 

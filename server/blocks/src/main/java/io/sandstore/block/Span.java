@@ -28,7 +28,9 @@ record Span(int start, int end) {
   static Span of(long id, int offset, int length, int blockLength) throws PosixException {
     if (offset < 0 || length <= 0 || offset > blockLength - length) {
       throw new PosixException(
-          Errno.EINVAL, "no bytes %d + %d in block %d".formatted(offset, length, id));
+          Errno.EINVAL,
+          "the range at offset %d with length %d is outside block %d"
+              .formatted(offset, length, id));
     }
     int end = Math.min(blockLength, chunks(offset + length) * BlockStore.CHUNK_BYTES);
     return new Span(offset / BlockStore.CHUNK_BYTES * BlockStore.CHUNK_BYTES, end);
@@ -54,7 +56,7 @@ record Span(int start, int end) {
       int part = Math.min(BlockStore.CHUNK_BYTES, end - at);
       int crc = Crc32c.of(bytes.slice(at - start, part), telemetry);
       if (crc != crcs.applyAsInt(chunk)) {
-        throw new CorruptBlockException("block %d is corrupt at %d".formatted(id, at));
+        throw new CorruptBlockException("block %d is corrupt at offset %d".formatted(id, at));
       }
     }
   }

@@ -130,7 +130,7 @@ final class StagedBlocks {
             some.forEach(this::unstage);
             continue;
           } catch (NoRoomException e) {
-            why = "small blocks wait for room: " + e.getMessage();
+            why = "small blocks are waiting for free space: " + e.getMessage();
           }
         }
         some.forEach(this::keepOrOwe);

@@ -45,7 +45,8 @@ record StoredBlock(long id, DiskFile file, long position, int length, List<Integ
     try {
       file.readFully(into, position);
     } catch (IOException e) {
-      throw new CorruptBlockException("block " + id + " cannot be read here: " + e.getMessage());
+      throw new CorruptBlockException(
+          "cannot read block " + id + " on this node: " + e.getMessage());
     }
   }
 

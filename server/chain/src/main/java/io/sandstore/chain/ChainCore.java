@@ -291,7 +291,7 @@ public final class ChainCore {
       return;
     }
     if (!newest.cluster().equals(view.cluster())) {
-      stop("the chain is of another cluster now: " + newest.cluster());
+      stop("the chain now belongs to another cluster: " + newest.cluster());
       return;
     }
     if (newest.epoch() <= view.epoch()) {
@@ -302,7 +302,7 @@ public final class ChainCore {
       adopt(newest, now);
     } else if (isMember()) {
       view = newest;
-      stop(leaving ? "it left" : "the others went on without it");
+      stop(leaving ? "it left" : "the other members removed it");
     } else {
       view = newest; // there is another tail, or the same one in another epoch
       beatAt = now;
@@ -408,7 +408,7 @@ public final class ChainCore {
       } else {
         joinAgain();
         if (now - heardAt > JOIN_PATIENCE * timing.leaseNanos()) {
-          stop("nobody of the chain that it would join answers");
+          stop("no member of the chain that it tried to join responds");
           return;
         }
       }
@@ -485,7 +485,7 @@ public final class ChainCore {
       if (whole.getAsBoolean()) {
         want(rest, now);
       } else if (now >= suspectedAt + WHOLE_PATIENCE * timing.leaseNanos()) {
-        stop("it lacks what others had, and they are silent");
+        stop("it lacks entries that other members had, and they are unresponsive");
       }
     }
   }
@@ -879,7 +879,7 @@ public final class ChainCore {
         .formatted(
             name,
             role,
-            inStep || !isMember() ? "" : " not in step",
+            inStep || !isMember() ? "" : " not in sync",
             view.epoch(),
             chain,
             commit,

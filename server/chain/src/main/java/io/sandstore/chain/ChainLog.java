@@ -203,7 +203,7 @@ public final class ChainLog implements CommandLog {
             applied,
             members,
             List.of());
-    LostException lost = new LostException("this member is in the chain no more");
+    LostException lost = new LostException("this member is no longer in the chain");
     proposals.giveUp(lost);
     barriers.values().forEach(barrier -> barrier.completeExceptionally(lost));
   }
@@ -271,13 +271,14 @@ public final class ChainLog implements CommandLog {
         CompletableFuture<Boolean> barrier = barriers.remove(id);
         if (barrier != null) {
           barrier.completeExceptionally(
-              new PosixException(Errno.NOT_PRIMARY, "this member has no leases of the others"));
+              new PosixException(
+                  Errno.NOT_PRIMARY, "this member does not hold leases from the other members"));
         }
       }
       case Output.Stop(String why) -> {
         running = false;
         if (!closing) {
-          String whole = "this member is in the chain no more: " + why;
+          String whole = "this member is no longer in the chain: " + why;
           host.halt().halt(whole, new LeftOutException(whole));
         }
       }
@@ -326,7 +327,7 @@ public final class ChainLog implements CommandLog {
     }
     if (before.view.epoch() != shown.view.epoch()) {
       log.info(
-          "epoch {} of the chain: {} of {}",
+          "chain epoch {}: {} of {}",
           shown.view.epoch(),
           role(shown.role),
           shown.view.chain().stream().map(ChainView.Link::name).toList());
@@ -443,8 +444,7 @@ public final class ChainLog implements CommandLog {
       joined.completeExceptionally(busy("adding " + joins));
     } else if (former.isPresent()) {
       joined.completeExceptionally(
-          busy(
-              joins + " is in the chain under another identity: it is left out when it is silent"));
+          busy(joins + " is in the chain under another identity: retry after that one times out"));
     } else if (latest.getMembersCount() >= ChainView.MEMBERS_MAX) {
       joined.completeExceptionally(
           new PosixException(
@@ -535,7 +535,8 @@ public final class ChainLog implements CommandLog {
     while (coordinates()) {
       if (deadline.passed()) {
         tell(at -> core.stay());
-        throw new PosixException(Errno.ETIMEDOUT, "nobody took over in time");
+        throw new PosixException(
+            Errno.ETIMEDOUT, "primary transfer timed out: no member took over");
       }
       enqueue(
           new Task(
@@ -614,7 +615,7 @@ public final class ChainLog implements CommandLog {
     }
     String head = head(now);
     return head.isEmpty() || head.equals(name)
-        ? new Route.Nobody("the chain has no head that is in step")
+        ? new Route.Nobody("the chain has no head that is in sync")
         : new Route.At(head);
   }
 
@@ -636,7 +637,7 @@ public final class ChainLog implements CommandLog {
     }
     String head = head(now);
     return head.isEmpty() || now.role != ChainCore.Role.JOINING
-        ? new Route.Nobody("this member has no leases of the others")
+        ? new Route.Nobody("this member does not hold leases from the other members")
         : new Route.At(head);
   }
 
@@ -709,7 +710,7 @@ public final class ChainLog implements CommandLog {
     }
     if (!inbox.offer(event)) {
       host.telemetry().rejected("log requests");
-      throw busy("too many requests wait at this node");
+      throw busy("too many requests are queued on this node");
     }
   }
 
@@ -723,7 +724,7 @@ public final class ChainLog implements CommandLog {
       }
       throw new LostException("not applied while this node was in the chain; retry", e);
     } catch (TimeoutException e) {
-      throw new LostException("the chain did not answer in time", e);
+      throw new LostException("the request to the chain timed out", e);
     }
   }
 

@@ -114,7 +114,7 @@ public record ChainView(
           new ChainView(record.version(), cluster, generation, before.epoch + 1, 0, chain);
       Views.View now = views.compareAndSet(RECORD, record.version(), first.fields());
       if (!of(now).map(ChainView::cluster).equals(Optional.of(cluster))) {
-        throw new IOException(views.place(RECORD) + " was changed by somebody else");
+        throw new IOException(views.place(RECORD) + " was changed concurrently");
       }
       return new Succession(first.generation, List.of());
     } catch (IllegalArgumentException e) {

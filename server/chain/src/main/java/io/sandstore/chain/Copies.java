@@ -145,7 +145,8 @@ final class Copies {
         throw new PosixException(Errno.EPROTO, "malformed state transfer chunk");
       }
       if (piece.getTo() != self) {
-        throw new PosixException(Errno.MISMATCH, "a copy for another incarnation");
+        throw new PosixException(
+            Errno.MISMATCH, "the state transfer is for another incarnation of this member");
       }
       return receive(piece, payload);
     } catch (InvalidProtocolBufferException e) {
@@ -164,13 +165,13 @@ final class Copies {
         || current.from != piece.getFrom()
         || current.index != piece.getIndex()
         || current.bytes != piece.getOffset()) {
-      throw new PosixException(Errno.EAGAIN, "a piece that does not continue what came before");
+      throw new PosixException(Errno.EAGAIN, "state transfer chunk is out of order");
     }
     if (!memory.hasRoom(current.bytes + payload.remaining())) {
       incoming = null;
       throw new PosixException(
           Errno.ENOSPC,
-          "a state of more than " + current.bytes + " bytes, for which no memory is left");
+          "no memory left for a state transfer of more than " + current.bytes + " bytes");
     }
     current.bytes += payload.remaining();
     current.pieces.add(ByteString.copyFrom(payload));

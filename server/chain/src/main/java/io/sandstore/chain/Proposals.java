@@ -80,12 +80,13 @@ final class Proposals {
           batch.add(proposal);
           bytes += size;
         }
-        case EAGAIN -> refuse(proposal, Errno.EAGAIN, "too much is on its way down the chain");
+        case EAGAIN ->
+            refuse(proposal, Errno.EAGAIN, "too many commands are in flight in the chain");
         default ->
             refuse(
                 proposal,
                 Errno.ENOSPC,
-                "no memory left: names, clients and the log take all of it");
+                "no memory left: metadata, client sessions and the log use all of it");
       }
     }
     if (!batch.isEmpty()) {

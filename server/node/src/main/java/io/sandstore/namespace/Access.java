@@ -95,7 +95,8 @@ interface Access {
    */
   default void requireOwner(Inode inode, String name) {
     if (!owns(inode)) {
-      throw new Refused(Errno.EPERM, called(name) + " belongs to somebody else");
+      throw new Refused(
+          Errno.EPERM, "not permitted: " + called(name) + " is owned by another user");
     }
   }
 
@@ -109,7 +110,8 @@ interface Access {
     boolean stays = owns(inode) && uid == inode.uid();
     boolean ownGroup = gid == inode.gid() || isIn(gid);
     if (!isRoot() && !(stays && ownGroup)) {
-      throw new Refused(Errno.EPERM, "only root gives %s away".formatted(called(name)));
+      throw new Refused(
+          Errno.EPERM, "only root can change the owner or group of %s".formatted(called(name)));
     }
   }
 
@@ -131,8 +133,7 @@ interface Access {
   default void requireRemove(Inode directory, Inode named, String name) {
     require(directory, WRITE | EXECUTE, "the directory of " + name);
     if ((directory.mode() & STICKY) != 0 && !owns(directory) && !owns(named)) {
-      throw new Refused(
-          Errno.EPERM, name + " is in a sticky directory, and belongs to somebody else");
+      throw new Refused(Errno.EPERM, "sticky directory: " + name + " is owned by another user");
     }
   }
 
@@ -146,7 +147,7 @@ interface Access {
     boolean device =
         draft.type() == FileType.CHARACTER_DEVICE || draft.type() == FileType.BLOCK_DEVICE;
     if (device && !isRoot()) {
-      throw new Refused(Errno.EPERM, "only root makes devices");
+      throw new Refused(Errno.EPERM, "only root can create device files");
     }
     return draft;
   }
@@ -159,11 +160,12 @@ interface Access {
   default void requireXattr(Inode inode, String name, boolean write) {
     if (name.startsWith(TRUSTED)) {
       if (!isRoot()) {
-        throw new Refused(write ? Errno.EPERM : Errno.ENODATA, "only root sees " + name);
+        throw new Refused(
+            write ? Errno.EPERM : Errno.ENODATA, "only root can access extended attribute " + name);
       }
     } else if (name.startsWith("security.")) {
       if (write && !isRoot()) {
-        throw new Refused(Errno.EPERM, "only root sets " + name);
+        throw new Refused(Errno.EPERM, "only root can set extended attribute " + name);
       }
     } else if (name.startsWith("system.")) {
       if (write) {

@@ -38,16 +38,24 @@ final class Accounts {
   /** Refuses what no state can take. */
   static void check(SetAccount op) {
     Account account = op.getAccount();
-    require(account.getKindCase() != KindCase.KIND_NOT_SET, "an account of no kind");
-    require(account.getSerializedSize() <= BYTES_MAX, "an account of over " + BYTES_MAX + " bytes");
-    require(Subject.isName(account.getName()), "names have up to 63 letters, digits, dots, dashes");
+    require(account.getKindCase() != KindCase.KIND_NOT_SET, "the account has no type");
+    require(
+        account.getSerializedSize() <= BYTES_MAX,
+        "the account exceeds the limit of " + BYTES_MAX + " bytes");
+    require(
+        Subject.isName(account.getName()),
+        "invalid account name: use up to 63 letters, digits, dots and dashes");
     if (op.getRevoke()) {
       return;
     }
     boolean owned = account.hasToken() || account.hasKey();
-    require(owned != account.getOwner().isEmpty(), "tokens and keys have owners, others none");
-    require(account.getGroup().getGid() != -1, "no group has that number");
-    require(!account.hasToken() || account.getToken().getHash().size() == SECRET_BYTES, "no hash");
+    require(
+        owned != account.getOwner().isEmpty(),
+        "tokens and keys must have an owner, and other accounts must not");
+    require(account.getGroup().getGid() != -1, "invalid gid: 4294967295 is reserved");
+    require(
+        !account.hasToken() || account.getToken().getHash().size() == SECRET_BYTES,
+        "the token has no valid hash");
     if (account.hasUser()) {
       check(account.getUser());
     }
@@ -55,14 +63,19 @@ final class Accounts {
 
   private static void check(Account.User user) {
     Role role = Role.of(user.getRole()).orElse(Role.NODE);
-    require(role != Role.NODE && role != Role.GUEST, "a role is admin, operator, user or reader");
-    require(user.getUid() != -1 && user.getGid() != -1, "no user or group has that number");
-    require(user.getCapabilityKey().size() == SECRET_BYTES, "no key for capabilities");
-    require(user.getGroupsCount() <= GROUPS_MAX, "more than " + GROUPS_MAX + " groups");
-    require(user.getTreesCount() <= TREES_MAX, "more than " + TREES_MAX + " trees");
-    require(role.isConfined() || user.getTreesCount() == 0, "trees are for users and readers");
+    require(
+        role != Role.NODE && role != Role.GUEST,
+        "invalid role: use admin, operator, user or reader");
+    require(
+        user.getUid() != -1 && user.getGid() != -1, "invalid uid or gid: 4294967295 is reserved");
+    require(user.getCapabilityKey().size() == SECRET_BYTES, "the user has no valid capability key");
+    require(user.getGroupsCount() <= GROUPS_MAX, "too many groups: the limit is " + GROUPS_MAX);
+    require(user.getTreesCount() <= TREES_MAX, "too many trees: the limit is " + TREES_MAX);
+    require(
+        role.isConfined() || user.getTreesCount() == 0,
+        "only users and readers can be granted trees");
     boolean writes = user.getTreesList().stream().anyMatch(Account.Grant::getWrites);
-    require(role == Role.USER || !writes, "a reader changes no tree");
+    require(role == Role.USER || !writes, "a reader cannot be granted write access to a tree");
   }
 
   private static void require(boolean holds, String otherwise) {
@@ -115,7 +128,8 @@ final class Accounts {
   private void add(Account account) {
     Optional<Account> former = find(account.getKindCase(), account.getName());
     if (former.isEmpty() && all.live.size() >= ACCOUNTS_MAX) {
-      throw new Refused(Errno.ENOSPC, "there are " + ACCOUNTS_MAX + " accounts: revoke some");
+      throw new Refused(
+          Errno.ENOSPC, "too many accounts: the limit is " + ACCOUNTS_MAX + "; revoke unused ones");
     }
     account.getUser().getGroupsList().forEach(name -> known(KindCase.GROUP, name));
     if (!account.getOwner().isEmpty()) {

@@ -77,13 +77,14 @@ final class Blocks {
       throw new Refused(Errno.EINVAL, "no such block: " + id);
     }
     if (id < floor) {
-      throw new Refused(Errno.ESTALE, "block " + id + " waited too long; write it again");
+      throw new Refused(
+          Errno.ESTALE, "block " + id + " expired before it was committed: write it again");
     }
     if (blocks.get(id) != null || spent.get(id) != null) {
       throw new Refused(Errno.EINVAL, "block " + id + " is in use");
     }
     if (whereabouts.among(where, configuration) == 0) {
-      throw new Refused(Errno.ESTALE, "no member that held block " + id + " is left");
+      throw new Refused(Errno.ESTALE, "all replicas of block " + id + " were lost: write it again");
     }
   }
 
@@ -132,7 +133,8 @@ final class Blocks {
   void addHolder(long memberId, List<Long> ids) {
     Member member =
         Configurations.byId(configuration, memberId)
-            .orElseThrow(() -> new Refused(Errno.MISMATCH, "no member any more"));
+            .orElseThrow(
+                () -> new Refused(Errno.MISMATCH, "the member is no longer in the cluster"));
     for (long id : ids) {
       Keys.Block block = blocks.get(id);
       if (block != null) {

@@ -104,7 +104,7 @@ public final class CommandCheck {
   /** Two operations in one: this release would carry out one of them, and a later one the other. */
   private static void checkFields(Command command) {
     if (!command.getUnknownFields().asMap().isEmpty()) {
-      throw new Refused(Errno.EPROTO, "a command of another release");
+      throw new Refused(Errno.EPROTO, "this release does not support the command");
     }
   }
 
@@ -154,11 +154,11 @@ public final class CommandCheck {
   static void checkNumbering(Command command) {
     boolean numbered = command.getSession() != 0;
     if (numbered && (command.getSession() < 0 || command.getSequence() <= 0)) {
-      throw new Refused(Errno.EINVAL, "sessions and their requests are counted from 1");
+      throw new Refused(Errno.EINVAL, "session and request numbers must be at least 1");
     }
     long below = command.getAcknowledgedBelow();
     if (numbered && (below < 0 || below > command.getSequence())) {
-      throw new Refused(Errno.EINVAL, "a request cannot be acknowledged before it is answered");
+      throw new Refused(Errno.EINVAL, "a request cannot be acknowledged before its response");
     }
   }
 
@@ -220,7 +220,8 @@ public final class CommandCheck {
       case EVICT -> check(command.getEvict());
       case MERGE -> check(command.getMerge());
       case RAISE_LEVEL -> check(command.getRaiseLevel());
-      case OP_NOT_SET -> throw new Refused(Errno.EPROTO, "a command of another release");
+      case OP_NOT_SET ->
+          throw new Refused(Errno.EPROTO, "this release does not support the command");
     }
   }
 
@@ -249,10 +250,10 @@ public final class CommandCheck {
   private static void check(Publish op) {
     check(op.getTo());
     check(op.getExpected());
-    checkCount("bytes in the log", op.getData().size(), 0, Limits.INLINE_BYTES_MAX);
+    checkCount("inline bytes", op.getData().size(), 0, Limits.INLINE_BYTES_MAX);
     if (op.getInode() != 0) {
       checkId("inode", op.getInode());
-      checkCount("bytes of a file that is there", op.getData().size(), 0, 0);
+      checkCount("inline bytes for an existing file", op.getData().size(), 0, 0);
     }
     checkCount("attributes", op.getXattrsCount(), 0, PUBLISHED_XATTRS_MAX);
     Set<String> names = new HashSet<>();
@@ -261,13 +262,18 @@ public final class CommandCheck {
       Xattrs.checkName(xattr.getName());
       boolean ofUsers = xattr.getName().matches("(?s)user\\..+");
       if (!ofUsers || !names.add(xattr.getName())) {
-        throw new Refused(Errno.EINVAL, "an attribute of users, once: " + xattr.getName());
+        throw new Refused(
+            Errno.EINVAL,
+            "extended attribute "
+                + xattr.getName()
+                + " must start with 'user.' and occur only once");
       }
       bytes += Xattrs.bytes(xattr);
     }
     if (bytes > Xattrs.TOTAL_BYTES_MAX) {
       throw new Refused(
-          Errno.ENOSPC, "extended attributes of over " + Xattrs.TOTAL_BYTES_MAX + " bytes");
+          Errno.ENOSPC,
+          "the extended attributes exceed the limit of " + Xattrs.TOTAL_BYTES_MAX + " bytes");
     }
   }
 
@@ -276,7 +282,7 @@ public final class CommandCheck {
     switch (op.getType()) {
       case REGULAR, FIFO, SOCKET, CHARACTER_DEVICE, BLOCK_DEVICE -> {}
       case DIRECTORY, SYMLINK, FILE_TYPE_UNKNOWN, UNRECOGNIZED ->
-          throw new Refused(Errno.EINVAL, "not a type of nodes: " + op.getTypeValue());
+          throw new Refused(Errno.EINVAL, "mknod does not support file type " + op.getTypeValue());
     }
   }
 
@@ -284,7 +290,11 @@ public final class CommandCheck {
     check(op.getInode(), op.getLocation());
     Xattrs.checkName(op.getName());
     if (op.getValue().size() > Xattrs.VALUE_BYTES_MAX) {
-      throw new Refused(Errno.E2BIG, "a value over " + Xattrs.VALUE_BYTES_MAX + " bytes");
+      throw new Refused(
+          Errno.E2BIG,
+          "the extended attribute's value exceeds the limit of "
+              + Xattrs.VALUE_BYTES_MAX
+              + " bytes");
     }
   }
 
@@ -292,10 +302,10 @@ public final class CommandCheck {
     checkId("inode", op.getInode());
     checkRange(op.getOffset(), op.getLength());
     if (op.getLength() == 0) {
-      throw new Refused(Errno.EINVAL, "nothing to allocate");
+      throw new Refused(Errno.EINVAL, "the length to allocate must be at least 1");
     }
     if (op.getHow() == Allocate.How.UNRECOGNIZED) {
-      throw new Refused(Errno.EOPNOTSUPP, "not a way to allocate: " + op.getHowValue());
+      throw new Refused(Errno.EOPNOTSUPP, "unsupported allocation mode: " + op.getHowValue());
     }
   }
 
@@ -310,7 +320,8 @@ public final class CommandCheck {
     check(op.getLocation());
     if (op.getBytesMax() <= 0 || op.getBytesMax() > TreeCopies.BYTES_MAX) {
       throw new Refused(
-          Errno.EINVAL, "a copy takes 1 to %d bytes of the heap".formatted(TreeCopies.BYTES_MAX));
+          Errno.EINVAL,
+          "the memory limit of a tree copy must be 1 to %d bytes".formatted(TreeCopies.BYTES_MAX));
     }
   }
 
@@ -325,17 +336,17 @@ public final class CommandCheck {
 
   private static void checkSession(Command command) {
     if (command.getSession() == 0) {
-      throw new Refused(Errno.EINVAL, "locks belong to sessions");
+      throw new Refused(Errno.EINVAL, "a lock request needs a session");
     }
   }
 
   private static void check(LockFile op) {
     checkId("inode", op.getInode());
     if (op.getHow() == LockFile.How.UNRECOGNIZED) {
-      throw new Refused(Errno.EPROTO, "a way to lock of another release");
+      throw new Refused(Errno.EPROTO, "this release does not support the lock mode");
     }
     if (LockCommands.isNoRange(op.getStart(), op.getLength())) {
-      throw new Refused(Errno.EINVAL, "not a range of a file");
+      throw new Refused(Errno.EINVAL, "invalid byte range for a lock");
     }
   }
 
@@ -352,16 +363,16 @@ public final class CommandCheck {
     Set<Long> blocks = new HashSet<>();
     for (NewExtent extent : op.getExtentsList()) {
       checkId("block", extent.getBlock());
-      checkCount("bytes of an extent", extent.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
+      checkCount("extent length", extent.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
       checkRange(extent.getOffset(), extent.getLength());
       if (extent.getWhere() == 0) {
-        throw new Refused(Errno.EINVAL, "nobody holds block " + extent.getBlock());
+        throw new Refused(Errno.EINVAL, "block " + extent.getBlock() + " has no replicas");
       }
       if (!blocks.add(extent.getBlock())) {
-        throw new Refused(Errno.EINVAL, "block " + extent.getBlock() + " is named twice");
+        throw new Refused(Errno.EINVAL, "block " + extent.getBlock() + " is listed twice");
       }
     }
-    checkCount("bytes in the log", op.getInlineData().size(), 0, Limits.INLINE_BYTES_MAX);
+    checkCount("inline bytes", op.getInlineData().size(), 0, Limits.INLINE_BYTES_MAX);
     checkRange(op.getInlineOffset(), op.getInlineData().size());
   }
 
@@ -380,7 +391,7 @@ public final class CommandCheck {
       checkId("inode", entry.getInode());
       checkRange(entry.getSize(), 0);
       if (entry.getName().isEmpty() || entry.getName().length() > Tree.NAME_BYTES_MAX) {
-        throw new Refused(Errno.EINVAL, "no name of a file");
+        throw new Refused(Errno.EINVAL, "invalid file name in an eviction");
       }
     }
   }
@@ -390,24 +401,25 @@ public final class CommandCheck {
     checkId("inode", op.getInode());
     checkId("block", op.getBlock());
     checkCount("pieces", op.getPiecesCount(), 2, Limits.MERGE_PIECES_MAX);
-    checkCount("bytes of a block", op.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
+    checkCount("block length", op.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
     checkRange(op.getOffset(), op.getLength());
     if (op.getWhere() == 0) {
-      throw new Refused(Errno.EINVAL, "nobody holds block " + op.getBlock());
+      throw new Refused(Errno.EINVAL, "block " + op.getBlock() + " has no replicas");
     }
     long end = op.getOffset();
     for (Extent piece : op.getPiecesList()) {
       checkId("block", piece.getBlock());
-      checkCount("bytes of a piece", piece.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
+      checkCount("length of a merged extent", piece.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
       checkCount("offset in a block", piece.getBlockOffset(), 0, Frame.PAYLOAD_BYTES_MAX);
       checkRange(piece.getOffset(), piece.getLength());
       if (piece.getOffset() < end) {
-        throw new Refused(Errno.EINVAL, "pieces that overlap");
+        throw new Refused(Errno.EINVAL, "the extents to merge overlap");
       }
       end = piece.getOffset() + piece.getLength();
     }
     if (op.getPieces(0).getOffset() != op.getOffset() || end != op.getOffset() + op.getLength()) {
-      throw new Refused(Errno.EINVAL, "a block that is not as long as its pieces");
+      throw new Refused(
+          Errno.EINVAL, "the block's length differs from the total length of the merged extents");
     }
   }
 
@@ -431,7 +443,7 @@ public final class CommandCheck {
       throw new Refused(Errno.EINVAL, "negative offset or length");
     }
     if (offset > Limits.FILE_BYTES_MAX - length) {
-      throw new Refused(Errno.EFBIG, "beyond the longest file");
+      throw new Refused(Errno.EFBIG, "the range exceeds the maximum file size");
     }
   }
 
@@ -447,7 +459,7 @@ public final class CommandCheck {
 
   private static void checkTime(long timeMs) {
     if (timeMs == Long.MIN_VALUE || timeMs == Long.MAX_VALUE) {
-      throw new Refused(Errno.EINVAL, "not a time");
+      throw new Refused(Errno.EINVAL, "the timestamp is out of range");
     }
   }
 }

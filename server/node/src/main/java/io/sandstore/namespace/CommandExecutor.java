@@ -62,7 +62,8 @@ final class CommandExecutor {
       boolean empty = command.getUnknownFields().asMap().isEmpty();
       if (command.getOpCase() == Command.OpCase.OP_NOT_SET && !empty) {
         throw new LaterReleaseException(
-            "entry %d has a command that this release does not know (field %s): a later one is needed"
+            ("entry %d has a command that this release does"
+                    + " not support (field %s): upgrade this node")
                 .formatted(index, command.getUnknownFields().asMap().keySet()));
       }
     }
@@ -183,13 +184,14 @@ final class CommandExecutor {
       case MERGE -> contents.merge(command.getMerge());
       case REAP_ORPHANS -> Outcomes.value(reaper.reap(command.getReapOrphans().getUnusedSinceMs()));
       case RAISE_LEVEL -> raiseLevel(command.getRaiseLevel());
-      case OP_NOT_SET -> throw new Refused(Errno.EPROTO, "a command of another release");
+      case OP_NOT_SET ->
+          throw new Refused(Errno.EPROTO, "this release does not support the command");
     };
   }
 
   private Outcome raiseLevel(RaiseLevel op) {
     if (!listsCurrentMembers(op)) {
-      throw new Refused(Errno.EAGAIN, "the members are others by now");
+      throw new Refused(Errno.EAGAIN, "the cluster's membership has changed");
     }
     FeatureLevel raised = FeatureLevel.numbered(op.getLevel()).orElseThrow();
     state.setLevel(state.level.includes(raised) ? state.level : raised);

@@ -47,11 +47,11 @@ final class Confined implements Access {
         namespace
             .accounts
             .find(Account.KindCase.USER, credentials.getUser())
-            .orElseThrow(() -> new Refused(Errno.EACCES, "this user is not known, or was revoked"))
+            .orElseThrow(() -> new Refused(Errno.EACCES, "this user is unknown or was revoked"))
             .getUser();
     Role role = Role.of(user.getRole()).orElseThrow();
     if (role == Role.OPERATOR) {
-      throw new Refused(Errno.EACCES, "an operator sees no file");
+      throw new Refused(Errno.EACCES, "the operator role has no access to files");
     }
     return role == Role.ADMIN && !credentials.getItself()
         ? Access.unchecked()
@@ -136,7 +136,7 @@ final class Confined implements Access {
       return;
     }
     if (isCopy(inode) || namespace.linked.directories(inode).stream().noneMatch(this::getsInto)) {
-      throw new Refused(Errno.EACCES, "no permission to get to this file");
+      throw new Refused(Errno.EACCES, "no permission to reach this file from the user's trees");
     }
   }
 
@@ -222,7 +222,7 @@ final class Confined implements Access {
   }
 
   private static Refused notForUsers() {
-    return new Refused(Errno.EACCES, "that is for admins");
+    return new Refused(Errno.EACCES, "this operation needs the admin role");
   }
 
   @Override

@@ -78,11 +78,11 @@ final class Contents {
 
   private static void checkAttributes(SetAttributes op, Inode inode) {
     if (op.hasMode() && inode.isSymlink()) {
-      throw new Refused(Errno.EOPNOTSUPP, "a symbolic link has no mode to change");
+      throw new Refused(Errno.EOPNOTSUPP, "cannot change the mode of a symbolic link");
     }
     for (int nanos : new int[] {op.getAtimeNs(), op.getMtimeNs()}) {
       if (nanos < 0 || nanos > NANOS_MAX) {
-        throw new Refused(Errno.EINVAL, "not a part of a millisecond: " + nanos);
+        throw new Refused(Errno.EINVAL, "invalid nanoseconds within a millisecond: " + nanos);
       }
     }
   }
@@ -143,7 +143,7 @@ final class Contents {
 
   private static void requireResizable(Inode inode) {
     if (inode.isDirectory()) {
-      throw new Refused(Errno.EISDIR, "a directory has no size to change");
+      throw new Refused(Errno.EISDIR, "cannot truncate a directory");
     }
     requireRegular(inode);
   }
@@ -228,7 +228,7 @@ final class Contents {
     long to = op.getTargetOffset();
     long end = Math.clamp(source.size(), from, from + op.getLength());
     if (source.id() == target.id() && Math.abs(from - to) < end - from) {
-      throw new Refused(Errno.EINVAL, "ranges of one file that overlap");
+      throw new Refused(Errno.EINVAL, "the source and destination ranges overlap in the same file");
     }
     if (end <= from) {
       return Outcomes.attributes(target);
@@ -244,7 +244,7 @@ final class Contents {
     namespace.blocks.checkNew(op.getBlock(), op.getWhere());
     List<Extents.Range> ranges = namespace.extents.unchanged(inode.id(), op.getPiecesList());
     if (ranges.isEmpty()) {
-      throw new Refused(Errno.EAGAIN, "the file shows nothing of these pieces any more");
+      throw new Refused(Errno.EAGAIN, "the extents to merge were overwritten");
     }
     namespace.blocks.add(op.getBlock(), op.getLength(), op.getWhere());
     for (Extents.Range range : ranges) {

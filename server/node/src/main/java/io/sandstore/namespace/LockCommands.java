@@ -60,7 +60,8 @@ final class LockCommands {
             locks.release(op.getInode(), owner);
             yield LockState.LOCK_NONE;
           }
-          case UNRECOGNIZED -> throw new Refused(Errno.EPROTO, "a command of another release");
+          case UNRECOGNIZED ->
+              throw new Refused(Errno.EPROTO, "this release does not support the command");
         };
     return outcome(state, locks.of(op.getInode()).countOf(owner));
   }
@@ -97,7 +98,8 @@ final class LockCommands {
       return holders(op);
     }
     if (namespace.sessions.sessions.get(op.getSession()) == null) {
-      throw new Refused(Errno.SESSION_EXPIRED, "session " + op.getSession() + " is not known");
+      throw new Refused(
+          Errno.SESSION_EXPIRED, "session " + op.getSession() + " is unknown or has expired");
     }
     boolean waits = namespace.locks.isWaiting(op.getInode(), op.getSession(), op.getTicket());
     return Answer.newBuilder()
@@ -107,7 +109,7 @@ final class LockCommands {
 
   private Answer holders(GetLock op) {
     if (isNoRange(op.getStart(), op.getLength())) {
-      throw new Refused(Errno.EINVAL, "not a range of a file");
+      throw new Refused(Errno.EINVAL, "invalid byte range for a lock");
     }
     Held range =
         new Held(new Owner(0, 0), false, false, op.getStart(), end(op.getStart(), op.getLength()));

@@ -112,7 +112,7 @@ final class Locks {
    */
   Result request(long inode, Held wanted, long ticket) {
     if (waits.contains(wanted.owner())) {
-      throw new Refused(Errno.EINVAL, "this owner waits for a lock already");
+      throw new Refused(Errno.EINVAL, "this lock owner is already waiting for a lock");
     }
     FileLocks before = of(inode);
     if (hasExactly(before, wanted)) {
@@ -125,14 +125,15 @@ final class Locks {
         (held || behind)
             && waitFor(inTheWay(file, wanted, file.waiters().size()), Set.of(wanted.party()));
     if (circle && (held || overtakesWhomItWaitsFor(file, wanted))) {
-      throw new Refused(Errno.EDEADLK, "whoever has this lock waits for its owner");
+      throw new Refused(Errno.EDEADLK, "deadlock: waiting for this lock would create a cycle");
     }
     if (!held && (!behind || circle)) {
       replace(inode, before, bounded(before, file.with(wanted), wanted.owner()));
       return Result.GRANTED;
     }
     if (file.waiters().size() >= WAITERS_MAX) {
-      throw new Refused(Errno.ENOLCK, WAITERS_MAX + " wait for locks of this file already");
+      throw new Refused(
+          Errno.ENOLCK, "too many waiters for locks on this file: the limit is " + WAITERS_MAX);
     }
     Waiter waiter = new Waiter(wanted, ticket);
     replace(inode, before, bounded(before, file.withWaiter(waiter), wanted.owner()));
@@ -151,10 +152,11 @@ final class Locks {
   private FileLocks bounded(FileLocks before, FileLocks after, Owner owner) {
     int more = after.size() - before.size();
     if (more > 0 && after.held().size() > Math.max(FILE_MAX, before.held().size())) {
-      throw new Refused(Errno.ENOLCK, "a file has at most " + FILE_MAX + " locks");
+      throw new Refused(Errno.ENOLCK, "too many locks on this file: the limit is " + FILE_MAX);
     }
     if (more > 0 && ofSession.getOrDefault(owner.session(), 0) + more > SESSION_MAX) {
-      throw new Refused(Errno.ENOLCK, "a client has at most " + SESSION_MAX + " locks");
+      throw new Refused(
+          Errno.ENOLCK, "too many locks for this client: the limit is " + SESSION_MAX);
     }
     return after;
   }
@@ -294,7 +296,7 @@ final class Locks {
         Held waited = file.waiters().get(place).wanted();
         looked += file.held().size() + place;
         if (looked > SEARCH_MAX) {
-          throw new Refused(Errno.ENOLCK, "too many wait for one another to find a deadlock");
+          throw new Refused(Errno.ENOLCK, "too many lock waiters to check for a deadlock");
         }
         add(inTheWay(file, waited, place), seen, next);
       }

@@ -91,7 +91,9 @@ final class Names {
     }
     Tree.Place place = tree.resolveToMake(op.getLocation(), follow, namespace.caller);
     if (place.slash()) {
-      throw new Refused(Errno.EISDIR, place.name() + "/ is no name of a file");
+      throw new Refused(
+          Errno.EISDIR,
+          "cannot create " + place.name() + "/: a file name must not end with a slash");
     }
     return place;
   }
@@ -107,7 +109,8 @@ final class Names {
     int mask = op.getMask() & (Access.READ | Access.WRITE);
     namespace.caller.require(inode, op.getTruncate() ? mask | Access.WRITE : mask, name);
     if (inode.isSpecial()) {
-      throw new Refused(Errno.ENXIO, name + " has no bytes here: it is a " + inode.type());
+      throw new Refused(
+          Errno.ENXIO, "cannot open " + name + ": it is a special file of type " + inode.type());
     }
     return op.getTruncate() ? contents.resize(inode, 0) : inode;
   }
@@ -179,10 +182,10 @@ final class Names {
     Tree.Place place = free(op.getTo(), false);
     namespace.caller.requireAdd(place.directory());
     if (inode.isDirectory()) {
-      throw new Refused(Errno.EPERM, "a directory has one name");
+      throw new Refused(Errno.EPERM, "cannot create a hard link to a directory");
     }
     if (inode.links() >= LINKS_MAX) {
-      throw new Refused(Errno.EMLINK, "a file has at most " + LINKS_MAX + " names");
+      throw new Refused(Errno.EMLINK, "too many hard links: the limit is " + LINKS_MAX);
     }
     Inode linked = withAnotherName(inode, place);
     tree.inodes.put(inode.id(), linked);
@@ -248,12 +251,12 @@ final class Names {
       throw new Refused(Errno.EINVAL, "not a regular file");
     }
     if (inode.links() >= LINKS_MAX) {
-      throw new Refused(Errno.EMLINK, "a file has at most " + LINKS_MAX + " names");
+      throw new Refused(Errno.EMLINK, "too many hard links: the limit is " + LINKS_MAX);
     }
     if (op.getXattrsCount() > 0) {
       namespace.caller.requireOwner(inode, "");
       if (namespace.xattrs.hasAny(inode.id())) {
-        throw new Refused(Errno.EEXIST, "a file that has attributes already");
+        throw new Refused(Errno.EEXIST, "the file already has extended attributes");
       }
     }
     return inode;
@@ -273,7 +276,8 @@ final class Names {
             && found.mtimeMs() == expected.getMtimeMs()
             && found.mtimeNs() == expected.getMtimeNs();
     if (!same) {
-      throw new Refused(Errno.EEXIST, place.name() + " is not what it was");
+      throw new Refused(
+          Errno.EEXIST, "cannot replace " + place.name() + ": it was changed concurrently");
     }
   }
 
@@ -338,7 +342,7 @@ final class Names {
       return false;
     }
     if (!namespace.caller.isRoot()) {
-      throw new Refused(Errno.EPERM, "only root lets go of what it copied");
+      throw new Refused(Errno.EPERM, "only root can release a tree copy");
     }
     namespace.orphans.put(directory.id(), 0L);
     return true;

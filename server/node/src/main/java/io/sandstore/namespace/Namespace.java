@@ -176,7 +176,10 @@ public final class Namespace implements StateMachine, Catalog {
     }
     if (command.getRaiseLevel().getLevel() > state.known.number()) {
       return Optional.of(
-          new Refused(Errno.EPROTO, "no such feature level: " + command.getRaiseLevel().getLevel())
+          new Refused(
+                  Errno.EPROTO,
+                  "this release does not support feature level "
+                      + command.getRaiseLevel().getLevel())
               .fault());
     }
     return Optional.empty();

@@ -71,7 +71,7 @@ final class NamespaceState {
             .orElseThrow(
                 () ->
                     new IOException(
-                        "the snapshot: "
+                        "cannot load the snapshot: "
                             + FeatureLevel.tooOld("this node", known.number(), number))));
   }
 

@@ -61,7 +61,8 @@ final class Queries {
         case ACCESS -> access(query.getAccess(), caller);
         case GET_LOCK -> lockCommands.answer(query.getGetLock());
         case GET_ACCOUNTS -> namespace.accounts.answer(query.getGetAccounts());
-        case OP_NOT_SET -> throw new Refused(Errno.EPROTO, "a query of another release");
+        case OP_NOT_SET ->
+            throw new Refused(Errno.EPROTO, "this release does not support the query");
       };
     } catch (Refused refused) {
       return Answer.newBuilder().setFault(refused.fault()).build();
@@ -97,14 +98,16 @@ final class Queries {
 
   private static List<String> wanted(List<String> names) {
     if (names.size() > XATTRS_MAX) {
-      throw new Refused(Errno.EINVAL, "at most " + XATTRS_MAX + " attributes at a time");
+      throw new Refused(
+          Errno.EINVAL, "too many extended attributes requested: the limit is " + XATTRS_MAX);
     }
     return names;
   }
 
   private Answer access(io.sandstore.wire.Access op, Access caller) {
     if ((op.getMask() & ~7) != 0) {
-      throw new Refused(Errno.EINVAL, "not a mask of permissions: " + op.getMask());
+      throw new Refused(
+          Errno.EINVAL, "invalid permission mask " + op.getMask() + ": must be 0 to 7");
     }
     if (op.getInode() != 0) {
       Inode inode = namespace.tree.open(op.getInode());
@@ -130,7 +133,7 @@ final class Queries {
     caller.require(directory, Access.READ, place.name());
     boolean searchable = caller.may(directory, Access.EXECUTE);
     if (op.getContents() && !caller.isRoot()) {
-      throw new Refused(Errno.EPERM, "only root sees all that is kept");
+      throw new Refused(Errno.EPERM, "only root can list a directory with its files' contents");
     }
     int limit = op.getLimit() <= 0 ? ENTRIES_MAX : Math.min(op.getLimit(), ENTRIES_MAX);
     Answer.Builder answer = Answer.newBuilder().setAttributes(directory.attributes());

@@ -19,7 +19,8 @@ final class Refused extends RuntimeException {
   static Refused levelTooLow(FeatureLevel current, FeatureLevel needed) {
     return new Refused(
         Errno.EPROTO,
-        "the cluster is at feature level %d, this needs %d"
+        ("the cluster is at feature level %d, but this"
+                + " operation needs level %d: upgrade all nodes")
             .formatted(current.number(), needed.number()));
   }
 

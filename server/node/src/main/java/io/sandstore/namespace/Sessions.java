@@ -58,7 +58,7 @@ final class Sessions {
   void requireOwn(long id, int owner) {
     Keys.Session session = owner == 0 ? null : sessions.get(id);
     if (session != null && session.owner() != owner) {
-      throw new Refused(Errno.EACCES, "session " + id + " is another user's");
+      throw new Refused(Errno.EACCES, "session " + id + " belongs to another user");
     }
   }
 
@@ -76,7 +76,8 @@ final class Sessions {
       makeRoom(nowMs);
     }
     if (sessions.live.size() >= SESSIONS_MAX) {
-      throw new Refused(Errno.EAGAIN, "too many clients");
+      throw new Refused(
+          Errno.EAGAIN, "too many clients: the limit is " + SESSIONS_MAX + " sessions");
     }
     long id = next++;
     sessions.put(id, new Keys.Session(nonce, owner, nowMs, 0, 0));
@@ -92,7 +93,10 @@ final class Sessions {
               .filter(e -> e.getValue().usedMs() + IDLE_MS <= nowMs)
               .findFirst()
               .orElseThrow(
-                  () -> new Refused(Errno.EAGAIN, "a user has " + OF_ONE_MAX + " clients at most"))
+                  () ->
+                      new Refused(
+                          Errno.EAGAIN,
+                          "too many clients: the limit is " + OF_ONE_MAX + " sessions per user"))
               .getKey());
     }
   }
@@ -134,24 +138,28 @@ final class Sessions {
     long id = command.getSession();
     Keys.Session session = sessions.get(id);
     if (session == null) {
-      throw new Refused(Errno.SESSION_EXPIRED, "session " + id + " is not known");
+      throw new Refused(Errno.SESSION_EXPIRED, "session " + id + " is unknown or has expired");
     }
     ByteString known = outcomes.get(new Keys.Request(id, command.getSequence()));
     if (known != null) {
       try {
-        return Optional.of(Outcome.parseFrom(known));
+        return Optional.of(StoredFaults.fromStored(Outcome.parseFrom(known)));
       } catch (InvalidProtocolBufferException e) {
         throw new IllegalStateException("corrupt stored result in session " + id, e);
       }
     }
     if (command.getSequence() < session.acknowledgedBelow()) {
-      throw new Refused(Errno.EINVAL, "request " + command.getSequence() + " was answered before");
+      throw new Refused(
+          Errno.EINVAL,
+          "request " + command.getSequence() + " was already answered and acknowledged");
     }
     long below = Math.max(session.acknowledgedBelow(), command.getAcknowledgedBelow());
     int count = session.outcomes() - forget(id, session.acknowledgedBelow(), below);
     sessions.put(id, new Keys.Session(session.nonce(), session.owner(), nowMs, below, count));
     if (count >= OUTCOMES_MAX) {
-      throw new Refused(Errno.EAGAIN, "too many requests without acknowledgement");
+      throw new Refused(
+          Errno.EAGAIN,
+          "too many unacknowledged requests: the limit is " + OUTCOMES_MAX + " per session");
     }
     return Optional.empty();
   }
@@ -174,7 +182,9 @@ final class Sessions {
     long id = command.getSession();
     Keys.Session s = sessions.get(id);
     if (s != null) {
-      outcomes.put(new Keys.Request(id, command.getSequence()), outcome.toByteString());
+      outcomes.put(
+          new Keys.Request(id, command.getSequence()),
+          StoredFaults.toStored(outcome).toByteString());
       sessions.put(
           id,
           new Keys.Session(

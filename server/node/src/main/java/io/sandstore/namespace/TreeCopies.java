@@ -46,10 +46,10 @@ final class TreeCopies {
   Outcome copy(CopyTree op) {
     Inode directory = tree.find(op.getLocation(), true, namespace.caller);
     if (!directory.isDirectory()) {
-      throw new Refused(Errno.ENOTDIR, "only directories are copied so");
+      throw new Refused(Errno.ENOTDIR, "a tree copy needs a directory");
     }
     if (!namespace.caller.isRoot()) {
-      throw new Refused(Errno.EPERM, "only root copies what belongs to everybody");
+      throw new Refused(Errno.EPERM, "only root can copy a tree");
     }
     return Outcomes.attributes(make(plan(directory, op.getBytesMax())));
   }
@@ -85,7 +85,7 @@ final class TreeCopies {
         if (bytes > bytesMax) {
           throw new Refused(
               Errno.E2BIG,
-              "a copy of this tree takes over %d bytes of the heap".formatted(bytesMax));
+              "the tree copy needs more than the limit of %d bytes of heap".formatted(bytesMax));
         }
       }
     }

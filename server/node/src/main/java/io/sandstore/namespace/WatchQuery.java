@@ -47,11 +47,11 @@ final class WatchQuery {
     Tree.Place place = tree.look(op.getLocation(), true, caller);
     Inode root = place.require();
     if (!root.isDirectory()) {
-      throw new Refused(Errno.ENOTDIR, "only directories are watched");
+      throw new Refused(Errno.ENOTDIR, "only directories can be watched");
     }
     caller.require(root, Access.READ, place.name());
     if (!changes.hasBegun()) {
-      throw new Refused(Errno.EAGAIN, "no command was applied yet");
+      throw new Refused(Errno.EAGAIN, "no command has been applied yet");
     }
     if (!op.hasAfter()) {
       return Answer.newBuilder().setPosition(wire(changes.now())).build();
@@ -60,7 +60,8 @@ final class WatchQuery {
         new Changes.Position(op.getAfter().getIndex(), op.getAfter().getCommand());
     if (!changes.knowsAllAfter(after)) {
       throw new Refused(
-          Errno.ESTALE, "changes since then are not remembered any more: look at everything anew");
+          Errno.ESTALE,
+          "the changes since that position are no longer available: rescan the directory");
     }
     int limit = op.getLimit() <= 0 ? CHANGES_MAX : Math.min(op.getLimit(), CHANGES_MAX);
     return new WatchQuery(tree, changes, root, op.getRecursive(), caller).after(after, limit);

@@ -55,7 +55,9 @@ final class Xattrs {
     }
     int bytes = bytes(name);
     if (bytes == 0 || bytes > NAME_BYTES_MAX) {
-      throw new Refused(Errno.ERANGE, "a name of %d bytes".formatted(bytes));
+      throw new Refused(
+          Errno.ERANGE,
+          "invalid extended attribute name of %d bytes: must be 1 to 255".formatted(bytes));
     }
   }
 
@@ -99,7 +101,7 @@ final class Xattrs {
 
   private void put(Inode inode, Keys.Xattr key, ByteString value) {
     if (key.name().equals(DEFAULT_LIST) && !inode.isDirectory()) {
-      throw new Refused(Errno.EACCES, "only a directory has " + DEFAULT_LIST);
+      throw new Refused(Errno.EACCES, "only a directory can have " + DEFAULT_LIST);
     }
     long others =
         of(inode.id()).entrySet().stream()
@@ -108,7 +110,8 @@ final class Xattrs {
             .sum();
     if (others + bytes(key.name()) + value.size() > TOTAL_BYTES_MAX) {
       throw new Refused(
-          Errno.ENOSPC, "extended attributes of over " + TOTAL_BYTES_MAX + " bytes together");
+          Errno.ENOSPC,
+          "the file's extended attributes would exceed the limit of " + TOTAL_BYTES_MAX + " bytes");
     }
     keep(key, value);
   }
@@ -138,17 +141,17 @@ final class Xattrs {
     if (name.startsWith("user.") && !inode.isRegular() && !inode.isDirectory()) {
       throw new Refused(
           write ? Errno.EPERM : Errno.ENODATA,
-          "only files and directories have attributes of users");
+          "only regular files and directories can have user attributes");
     }
     caller.requireXattr(inode, name, write);
     boolean list = name.equals(ACCESS_LIST) || name.equals(DEFAULT_LIST);
     boolean prefixed =
         name.startsWith("user.") || name.startsWith("trusted.") || name.startsWith("security.");
     if (list ? inode.isSymlink() : !prefixed) {
-      throw new Refused(Errno.EOPNOTSUPP, "no such kind of attribute: " + name);
+      throw new Refused(Errno.EOPNOTSUPP, "unsupported extended attribute namespace: " + name);
     }
     if (prefixed && name.endsWith(".") && name.indexOf('.') == name.length() - 1) {
-      throw new Refused(Errno.EINVAL, "a prefix without a name");
+      throw new Refused(Errno.EINVAL, "the extended attribute has a prefix but no name");
     }
   }
 

@@ -59,7 +59,8 @@ final class AdminRequests {
   void join(Join join, Deadline deadline) throws IOException, InterruptedException {
     CommandLog commands = node.serving().log();
     if (!node.discovery().addresses().containsKey(join.getName()) || join.getMemberId() == 0) {
-      throw new PosixException(Errno.EINVAL, "'" + join.getName() + "' is not on the list");
+      throw new PosixException(
+          Errno.EINVAL, "'" + join.getName() + "' is not a configured node of this cluster");
     }
     int level = node.serving().namespace().level().number();
     if (join.getKnownLevel() < level) {

@@ -45,7 +45,8 @@ final class BlockHolds {
     if (holds.size() >= HOLDERS_MAX && !holds.containsKey(holder)) {
       dropDead();
       if (holds.size() >= HOLDERS_MAX) {
-        throw new PosixException(Errno.EAGAIN, "too many clients hold blocks");
+        throw new PosixException(
+            Errno.EAGAIN, "too many clients hold blocks: the limit is " + HOLDERS_MAX);
       }
     }
     holds.put(holder, new Hold(lowest, clock.nanos()));

@@ -123,7 +123,7 @@ final class Capabilities {
     if (claim.untilMs < nowMs) {
       throw new PosixException(
           use == Use.READ ? Errno.ENOENT : Errno.ESTALE,
-          "the capability for block " + block + " is too old, or the nodes' clocks differ");
+          "the capability for block " + block + " has expired, or the nodes' clocks differ");
     }
     return claim;
   }

@@ -251,7 +251,7 @@ final class Evictor {
       boolean another = rounds.get() > before + 1; // made room since this one asked
       boolean made = another || roomWasJustMade() || round(true) > 0;
       if (!made) {
-        throw new PosixException(Errno.ENOSPC, "no room left, and nothing to evict");
+        throw new PosixException(Errno.ENOSPC, "no space left, and no cache file to evict");
       }
     } finally {
       turn.release();

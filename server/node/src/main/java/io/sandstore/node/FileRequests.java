@@ -61,7 +61,7 @@ final class FileRequests {
     Command command = mutate.getCommand();
     if (command.getSerializedSize() > COMMAND_BYTES_MAX) {
       throw new PosixException(
-          Errno.EINVAL, "a command of more than " + COMMAND_BYTES_MAX + " bytes");
+          Errno.EINVAL, "the command exceeds the limit of " + COMMAND_BYTES_MAX + " bytes");
     }
     Optional<Fault> fault = CommandCheck.fault(command);
     if (fault.isPresent()) {
@@ -168,7 +168,7 @@ final class FileRequests {
 
   private static ByteBuffer requireNonEmpty(ByteBuffer payload) throws PosixException {
     if (!payload.hasRemaining()) {
-      throw new PosixException(Errno.EINVAL, "an empty block");
+      throw new PosixException(Errno.EINVAL, "cannot write an empty block");
     }
     return payload;
   }

@@ -167,7 +167,8 @@ final class Founding {
         throw new PosixException(Errno.MISMATCH, belonged(identity.getFormerCluster()));
       }
       if (Configurations.byId(adopt.getFounders(), identity.getMemberId()).isEmpty()) {
-        throw new PosixException(Errno.MISMATCH, "this node is not among the founders");
+        throw new PosixException(
+            Errno.MISMATCH, "this node is not one of the nodes that bootstrap the cluster");
       }
       level(adopt.getFounders());
       become(adopt.getClusterId(), adopt.getFounders());

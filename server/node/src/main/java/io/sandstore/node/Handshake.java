@@ -74,7 +74,8 @@ final class Handshake {
             .isPresent();
     if (!listed && !member) {
       // Retryable: the caller's list of nodes may be newer than this node's.
-      throw new PosixException(Errno.EAGAIN, "'" + name + "' is not on the list of nodes");
+      throw new PosixException(
+          Errno.EAGAIN, "'" + name + "' is not a configured node of this cluster");
     }
   }
 
@@ -100,14 +101,14 @@ final class Handshake {
     if (!hello.getProfile().isEmpty() && !hello.getProfile().equals(profile)) {
       throw new PosixException(
           Errno.MISMATCH,
-          "%s runs profile %s, %s profile %s: the nodes of a cluster run one"
+          "%s runs profile %s, but %s runs profile %s: all nodes must run the same profile"
               .formatted(identity.getName(), profile, hello.getFrom(), hello.getProfile()));
     }
     boolean known = !hello.getClusterId().isEmpty() && !identity.getClusterId().isEmpty();
     if (known && !hello.getClusterId().equals(identity.getClusterId())) {
       throw new PosixException(
           Errno.MISMATCH,
-          "%s belongs to cluster %s, %s to cluster %s"
+          "%s belongs to cluster %s, but %s belongs to cluster %s"
               .formatted(
                   identity.getName(),
                   identity.getClusterId(),

@@ -106,7 +106,7 @@ public final class Inspection {
               s.getAppliedIndex(),
               underReplicated(),
               namespace().sessionCount(),
-              blocks().audit().orElse("as they should be"));
+              blocks().audit().orElse("consistent"));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

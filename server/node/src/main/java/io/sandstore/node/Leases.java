@@ -201,7 +201,7 @@ final class Leases {
         lock.unlock();
       }
       if (!(log.commands() instanceof Route.Here)) {
-        throw new PosixException(Errno.NOT_PRIMARY, "commands are not taken here");
+        throw new PosixException(Errno.NOT_PRIMARY, "this node does not accept commands");
       }
       await(next, deadline, PAUSE);
     }
@@ -284,7 +284,8 @@ final class Leases {
   private void await(CompletableFuture<Boolean> next, Deadline deadline, Duration limit)
       throws IOException, InterruptedException {
     if (deadline.passed()) {
-      throw new PosixException(Errno.EAGAIN, "clients still rely on what this would change");
+      throw new PosixException(
+          Errno.EAGAIN, "timed out recalling the leases that clients hold on this data");
     }
     try {
       clock.await(next, deadline.leftAtMost(limit));

@@ -236,7 +236,7 @@ public final class Node implements Closeable {
       String lacking = planes.blocks().lacks();
       return lacking.isEmpty() ? "" : "the disk of " + config.name() + ": " + lacking;
     } catch (IOException e) {
-      return "the disk of " + config.name() + " does not say how much is free: " + e.getMessage();
+      return "cannot read the free space on the disk of " + config.name() + ": " + e.getMessage();
     }
   }
 

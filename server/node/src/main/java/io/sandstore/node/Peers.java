@@ -35,7 +35,7 @@ final class Peers implements Closeable {
   RpcClient get(String name) throws IOException {
     String address = discovery.addresses().get(name);
     if (address == null) {
-      throw new IOException("no address of " + name + " is known");
+      throw new IOException("the address of " + name + " is unknown");
     }
     RpcClient peer = peers.get(name);
     if (peer != null && peer.address().equals(address)) {

@@ -160,7 +160,7 @@ final class Router implements Cluster {
   private Header.Builder route(
       Supplier<Route> where, Deadline deadline, Local local, Supplier<Header.Builder> forward)
       throws IOException, InterruptedException {
-    String why = "nobody was asked";
+    String why = "no request was sent";
     boolean mayHaveHappened = false;
     while (true) {
       try {
@@ -269,7 +269,7 @@ final class Router implements Cluster {
 
   private void requirePrimary() throws PosixException {
     if (!(log.commands() instanceof Route.Here)) {
-      throw new PosixException(Errno.NOT_PRIMARY, "commands are not taken here");
+      throw new PosixException(Errno.NOT_PRIMARY, "this node does not accept commands");
     }
   }
 
@@ -302,7 +302,8 @@ final class Router implements Cluster {
   /** Answers when there is something to tell, or as if nothing had happened when the time is up. */
   private Answer watch(Ask ask, Deadline deadline) throws IOException, InterruptedException {
     if (!watches.tryAcquire()) {
-      throw new PosixException(Errno.EAGAIN, "this node has " + WATCHES_MAX + " watchers already");
+      throw new PosixException(
+          Errno.EAGAIN, "too many watchers: the limit is " + WATCHES_MAX + " per node");
     }
     try {
       if (!namespace.canBeWatched()) {

@@ -34,7 +34,10 @@ final class SessionRate {
     left = (int) Math.min(AT_ONCE, left + more);
     if (left == 0) {
       throw new PosixException(
-          Errno.EAGAIN, "this connection opened " + AT_ONCE + " sessions; one more in a minute");
+          Errno.EAGAIN,
+          "too many new sessions on this connection: the limit is "
+              + AT_ONCE
+              + ", then one per minute");
     }
     left--;
   }

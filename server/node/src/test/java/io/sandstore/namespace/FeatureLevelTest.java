@@ -98,7 +98,8 @@ class FeatureLevelTest {
   void aCommandAboveTheLevelIsRefusedWhereItIsProposedAndWhereItIsApplied() {
     Namespace namespace = namespace(FeatureLevel.MERGE, FeatureLevel.BASE);
     assertThat(namespace.tooEarly(MERGE).orElseThrow().getMessage())
-        .isEqualTo("the cluster is at feature level 1, this needs 2");
+        .isEqualTo(
+            "the cluster is at feature level 1, but this operation needs level 2: upgrade all nodes");
     long before = namespace.digest();
     assertThat(errno(namespace, MERGE)).isEqualTo(Errno.EPROTO);
     assertThat(namespace.digest()).isEqualTo(before);

@@ -268,7 +268,7 @@ class SnapshotFormatTest {
     assertThatThrownBy(() -> older.restore(new ByteArrayInputStream(fixture)))
         .isInstanceOf(IOException.class)
         .hasMessage(
-            "the snapshot: this node knows feature levels up to 1, the cluster is at 2: it needs"
+            "cannot load the snapshot: this node knows feature levels up to 1, the cluster is at 2: it needs"
                 + " release 0.2 or later");
   }
 

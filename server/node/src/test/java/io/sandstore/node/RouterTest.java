@@ -50,7 +50,7 @@ class RouterTest {
                 return new Route.Here();
               }
               full.set(true);
-              throw new LostException("no majority answered in time");
+              throw new LostException("timed out waiting for a majority of the members");
             });
     BlockSink nowhere = proxy(BlockSink.class, (self, method, arguments) -> null);
     Namespace namespace = new Namespace(nowhere, new HolderMask());

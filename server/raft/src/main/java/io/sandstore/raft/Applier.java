@@ -259,7 +259,7 @@ final class Applier {
     try {
       host.clock().await(reached, deadline.left());
     } catch (TimeoutException | ExecutionException e) {
-      throw new LostException("this node is behind the log", e);
+      throw new LostException("this node has not caught up with the log", e);
     }
   }
 
@@ -303,7 +303,7 @@ final class Applier {
     @Nullable Pending proposed = pending.remove(entry.index());
     if (entry.index() <= applied) { // a snapshot had it
       if (proposed != null) {
-        LostException lost = new LostException("a snapshot took the entry's place");
+        LostException lost = new LostException("the entry was replaced by a snapshot");
         proposed.fail(lost);
       }
       return;
@@ -339,7 +339,7 @@ final class Applier {
     terms.add(entry.index(), entry.term());
     replayed.addAndGet(entry.bytes());
     if (proposed != null && !ours) {
-      LostException lost = new LostException("another leader's entry took the place");
+      LostException lost = new LostException("the entry was overwritten by another leader");
       proposed.fail(lost);
     }
   }

@@ -78,7 +78,8 @@ final class MembershipChanges {
     } else if (former.isPresent() && former.get().getId() == id) {
       joined.complete(true);
     } else if (former.isPresent() && core.isAlive(former.get().getId(), at)) {
-      joined.completeExceptionally(RaftInbox.busy(name + " is alive under another identity"));
+      joined.completeExceptionally(
+          RaftInbox.busy(name + " is still running under another identity"));
     } else if (former.isPresent()) {
       log.info("{} lost its disk: removing its former member", name);
       core.proposeConfiguration(Configurations.without(members, former.get().getId()), at);

@@ -140,7 +140,7 @@ public final class RaftDriver implements CommandLog {
         reasons.add("no primary is known");
       }
       if (role.equals("LEARNER")) {
-        reasons.add("a learner: does not vote yet");
+        reasons.add("a learner: not a voter yet");
       }
       long lag = commitIndex - appliedIndex;
       if (lag > READY_LAG_MAX) {

@@ -73,7 +73,7 @@ final class RaftInbox {
     }
     if (!events.offer(request)) {
       host.telemetry().rejected("log requests");
-      throw busy("too many requests wait at this node");
+      throw busy("too many requests are queued on this node");
     }
   }
 
@@ -149,7 +149,7 @@ final class RaftInbox {
       }
       throw new LostException("not applied while this node was the primary; retry", e);
     } catch (TimeoutException e) {
-      throw new LostException("no majority answered in time", e);
+      throw new LostException("timed out waiting for a majority of the members", e);
     }
   }
 

@@ -72,7 +72,8 @@ final class SnapshotInstaller {
   /** Implements {@link RaftDriver#receiveChunk}. */
   long receive(SnapshotChunk chunk, ByteBuffer bytes) throws IOException, InterruptedException {
     if (chunk.getTo() != self) {
-      throw new PosixException(Errno.MISMATCH, "snapshot for another incarnation");
+      throw new PosixException(
+          Errno.MISMATCH, "the snapshot is for another incarnation of this member");
     }
     if (installing) {
       throw RaftInbox.busy("a snapshot is being installed");

@@ -72,7 +72,7 @@ final class SnapshotReceiver {
     receiving.lock();
     try {
       if (chunk.getTerm() < term) {
-        throw new PosixException(Errno.EINVAL, "a piece of a former leader's snapshot");
+        throw new PosixException(Errno.EINVAL, "the snapshot chunk is from a former leader");
       }
       boolean first = chunk.getOffset() == 0;
       boolean known = source.equals(Source.of(chunk)) && chunk.getSize() > 0;
@@ -81,7 +81,7 @@ final class SnapshotReceiver {
       }
       term = chunk.getTerm();
       if (!source.equals(Source.of(chunk))) {
-        throw new PosixException(Errno.EINVAL, "this piece does not continue the snapshot");
+        throw new PosixException(Errno.EINVAL, "the snapshot chunk is out of order");
       }
       DiskFile open = file;
       if (open == null || chunk.getOffset() != next || !bytes.hasRemaining()) {
@@ -96,7 +96,8 @@ final class SnapshotReceiver {
   private Received store(DiskFile open, SnapshotChunk chunk, ByteBuffer bytes) throws IOException {
     long end = next + bytes.remaining();
     if (chunk.getSize() > 0 && chunk.getLast() != (end == chunk.getSize())) {
-      throw new PosixException(Errno.EINVAL, "the pieces are not the file that was announced");
+      throw new PosixException(
+          Errno.EINVAL, "the snapshot chunks do not add up to the announced size");
     }
     try {
       open.write(bytes.duplicate(), next);
@@ -163,7 +164,7 @@ final class SnapshotReceiver {
       int crc = reader.verify();
       meta = reader.meta();
       if (meta.getIndex() != chunk.getIndex() || (chunk.getSize() > 0 && crc != chunk.getCrc())) {
-        throw new CorruptLogException("the snapshot that came is not the one that was announced");
+        throw new CorruptLogException("the received snapshot differs from the announced one");
       }
     }
     file = null; // who asks again is told that all is here

@@ -76,14 +76,14 @@ final class SnapshotSender {
           next);
       while (next < file.size()) {
         if (!wanted.getAsBoolean()) {
-          throw new LostException("leadership went elsewhere");
+          throw new LostException("this node is no longer the leader");
         }
         ByteBuffer bytes = file.at(next, (int) Math.min(pieceBytes, file.size() - next));
         long end = next + bytes.remaining();
         piece.setOffset(next).setLast(end == file.size());
         next = transport.sendChunk(name, piece.build(), bytes);
         if (next != end) {
-          throw new LostException("the receiver wants it from byte " + next + " on");
+          throw new LostException("the receiver expects the snapshot from byte " + next);
         }
       }
       return stored.index();

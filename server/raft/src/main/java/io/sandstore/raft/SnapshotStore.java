@@ -263,7 +263,7 @@ final class SnapshotStore {
       int length = take(4).getInt();
       if (length == 0) {
         if (position != file.size()) {
-          throw new CorruptLogException(path + " ends before its end");
+          throw new CorruptLogException(path + " is truncated");
         }
         ended = true;
         return false;

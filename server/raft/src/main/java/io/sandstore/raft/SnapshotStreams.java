@@ -1,6 +1,7 @@
 package io.sandstore.raft;
 
 import io.sandstore.host.Clock;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.replication.Configurations;
 import io.sandstore.rpc.LostException;
@@ -71,7 +72,7 @@ final class SnapshotStreams {
     try {
       return sender.send(name, to, term, () -> inbox.isOpen() && status.published().term() == term);
     } catch (IOException | RuntimeException | Error e) { // For example, out of direct memory.
-      log.info("sending a snapshot to {} failed: {}", name, e.toString());
+      log.info("sending a snapshot to {} failed: {}", name, Failures.describe(e));
       delayRetry();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

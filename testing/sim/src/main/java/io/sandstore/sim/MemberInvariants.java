@@ -47,7 +47,7 @@ final class MemberInvariants {
   private static final int IDENTITY_HEADER_BYTES = 16;
 
   /** What a member in memory says that others went on without: there is no way back for it. */
-  private static final String LEFT_OUT = "in the chain no more";
+  private static final String LEFT_OUT = "no longer in the chain";
 
   /** Kind of an entry of the log. */
   private static final int COMMANDS = 1;

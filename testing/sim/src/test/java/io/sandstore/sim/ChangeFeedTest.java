@@ -138,7 +138,7 @@ class ChangeFeedTest {
           try (SandstoreClient client = CalmCluster.client(host)) {
             client.mkdir("/d", 0755);
             ChangeFeed feed = client.watch("/d", true, "0.7");
-            assertThatThrownBy(() -> feed.next(Duration.ZERO)).hasMessageContaining("anew");
+            assertThatThrownBy(() -> feed.next(Duration.ZERO)).hasMessageContaining("rescan");
             assertThat(feed.isGone()).isFalse();
             client.mkdir("/d/y", 0755);
             assertThat(told(feed)).containsExactly("ADDED y");

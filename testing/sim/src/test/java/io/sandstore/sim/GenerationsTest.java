@@ -203,7 +203,7 @@ class GenerationsTest {
     cluster.inClientThoughSomeHalt(() -> operator.askToBeginAnew("n-1:9070"));
     boolean ended = cluster.world.run(A_WHILE.toNanos(), () -> !cluster.haltedBy("n-0").isEmpty());
     assertThat(ended).isTrue();
-    assertThat(cluster.haltedBy("n-0")).contains("the chain is of another cluster now");
+    assertThat(cluster.haltedBy("n-0")).contains("the chain now belongs to another cluster");
     cluster.network.heal();
     cluster.restart("n-0", false);
     cluster.awaitWhole();

@@ -91,7 +91,7 @@ class PlantedBugsTest {
         edit(
             "blocks",
             "block/StagedBlocks",
-            "why = \"small blocks wait for room: \" + e.getMessage();",
+            "why = \"small blocks are waiting for free space: \" + e.getMessage();",
             "throw e;")),
     MERGE_PROPOSED_BELOW_ITS_LEVEL(
         edit(
