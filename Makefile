@@ -9,7 +9,21 @@ SOURCES := $(shell find . \( -path ./.git -o -name target \) -prune -o \( -path 
 # file: PROFILE=../mine.conf; see docs/guides/custom-profile.md.
 KUBE_CONTEXT ?= minikube-laptop
 PROFILE ?= raft
-export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS
+export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS INSECURE
+
+# $(call boolean,NAME,TARGETS) is 1 or empty, and stops make on any other value. A variable is checked only for the
+# targets that use it, because other tools may use the same name in the environment.
+YES := 1 y Y yes Yes YES true True TRUE on On ON
+NO := 0 n N no No NO false False FALSE off Off OFF
+not_boolean = $(error $(1) must be 1, yes, true or on, or 0, no, false or off, not '$($(1))')
+parse_boolean = $(if $(word 2,$($(1)))$(filter-out $(YES) $(NO),$($(1))),$(call not_boolean,$(1)),$(if $(filter $(YES),$($(1))),1))
+boolean = $(if $(filter $(2),$(MAKECMDGOALS)),$(call parse_boolean,$(1)))
+FLOWS := k8s-% compose-% parity e2e% $(if $(filter k8s,$(WHERE)),experiment)
+override WIPE := $(call boolean,WIPE,down)
+override S3 := $(call boolean,S3,up $(FLOWS))
+override INSECURE := $(call boolean,INSECURE,up chaos $(FLOWS))
+override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,$(FLOWS) test test-long)
+override FOLLOW := $(if $(strip $(FOLLOW)),$(or $(call boolean,FOLLOW,k8s-logs),0),1)
 
 # Many shells have a NAMESPACE for other tools. Taken or ignored, it could wipe a store that was not meant.
 ifeq ($(origin NAMESPACE),environment)
@@ -28,7 +42,7 @@ demo: build ## start three nodes, copy files in and out, kill the primary, then 
 	@bin/sandstore demo --profile '$(PROFILE)'
 
 up: build ## start a local three-node cluster: PROFILE=raft or a .conf file; S3=1 adds a gateway; INSECURE=1 disables TLS
-	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(filter 1,$(INSECURE)),--insecure)
+	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(INSECURE),--insecure)
 
 status: build ## show the status of the local cluster
 	@bin/sandstore status
@@ -87,7 +101,7 @@ models: ## model-check the protocol models and their mutations; needs spin and g
 	@bin/check-models
 
 chaos: build ## inject faults into three nodes under load and check linearizability: MINUTES=3, PROFILE=raft, INSECURE=1; needs root
-	@bin/chaos --profile '$(PROFILE)' --minutes $(or $(MINUTES),3) $(if $(FAULTS),--faults $(FAULTS)) $(if $(filter 1,$(INSECURE)),--insecure) $(if $(SEED),--seed $(SEED))
+	@bin/chaos --profile '$(PROFILE)' --minutes $(or $(MINUTES),3) $(if $(FAULTS),--faults $(FAULTS)) $(if $(INSECURE),--insecure) $(if $(SEED),--seed $(SEED))
 
 soak: build ## run a steady load on three 512 MiB nodes and check for resource leaks: MINUTES=100, PROFILE=raft
 	@bin/soak --profile '$(PROFILE)' --minutes $(or $(MINUTES),100) $(if $(SEED),--seed $(SEED))

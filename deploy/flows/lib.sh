@@ -71,6 +71,15 @@ interrupted() {
 trap 'ended $?' EXIT
 trap interrupted INT TERM HUP
 
+# The Makefile parses booleans and passes 1 or nothing. A flow that is run directly must not read "no" as "set".
+for option in S3 ALLOW_LOCAL_CLUSTER; do
+  case ${!option:-} in
+  '' | 1) ;;
+  0) export "$option=" ;;
+  *) die "$option must be 1 or 0 when a flow is run without make, not '${!option}'" ;;
+  esac
+done
+
 # --- What a flow needs ---
 
 # A file somewhere, or what lies in profiles/ or in a jar of somebody's: that these have one is found out when
