@@ -1,7 +1,7 @@
 package io.sandstore.client;
 
+import io.sandstore.rpc.Addresses;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -60,8 +60,7 @@ public record ClientConfig(
   }
 
   public static ClientConfig of(String seeds) {
-    List<String> list =
-        Arrays.stream(seeds.split(",", -1)).map(String::strip).filter(s -> !s.isEmpty()).toList();
+    List<String> list = Addresses.split(seeds);
     return new ClientConfig(list, false, Duration.ofSeconds(30), 4 << 20, 4, 32 << 10, budget());
   }
 

@@ -437,10 +437,7 @@ public record NodeConfig(
     }
 
     List<String> list(String key) {
-      return Arrays.stream(optional(key).split(",", -1))
-          .map(String::strip)
-          .filter(part -> !part.isEmpty())
-          .toList();
+      return Addresses.split(optional(key));
     }
 
     String text(String key) {
@@ -503,6 +500,9 @@ public record NodeConfig(
       String service = optional("SERVICE");
       String port = text("LISTEN").substring(text("LISTEN").lastIndexOf(':') + 1);
       String address = optional("ADDRESS");
+      require(
+          address.isEmpty() || Addresses.isWellFormed(address),
+          "SANDSTORE_ADDRESS must be host:port, not '" + address + "'");
       if (address.isEmpty() && !service.isEmpty()) {
         address = "%s.%s:%s".formatted(text("NAME"), service, port);
       }
@@ -512,7 +512,7 @@ public record NodeConfig(
       List<String> forClients = list("CLIENT_ADDRESS");
       require(
           forClients.size() <= Addresses.OF_A_NODE_MAX
-              && forClients.stream().allMatch(Addresses::isValid),
+              && forClients.stream().allMatch(Addresses::isWellFormed),
           "SANDSTORE_CLIENT_ADDRESS must be up to %d comma-separated host:port, not '%s'"
               .formatted(Addresses.OF_A_NODE_MAX, optional("CLIENT_ADDRESS")));
       return new Addressing(method, members, nodes, service, address, forClients);
@@ -563,20 +563,9 @@ public record NodeConfig(
     }
   }
 
-  /** Parses {@code name=host:port,name=host:port}. */
+  /** Parses {@code name=host:port} entries separated by commas, semicolons or white space. */
   public static Map<String, String> members(String list) {
-    Map<String, String> members = new LinkedHashMap<>();
-    for (String member : list.split(",", -1)) {
-      int equals = member.indexOf('=');
-      String name = equals < 0 ? "" : member.substring(0, equals).strip();
-      String address = member.substring(equals + 1).strip();
-      if (name.isEmpty() || address.lastIndexOf(':') <= 0 || members.containsKey(name)) {
-        throw new IllegalArgumentException(
-            "SANDSTORE_MEMBERS must be name=host:port,name=host:port,..., not '" + list + "'");
-      }
-      members.put(name, address);
-    }
-    return members;
+    return MemberList.parse(list);
   }
 
   /** The number at the end of a name like sandstore-0; -1 if there is none. */

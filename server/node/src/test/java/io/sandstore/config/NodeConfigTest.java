@@ -71,14 +71,24 @@ class NodeConfigTest {
             "SANDSTORE_ETCD", "http://localhost:1"));
     Map<String, String> other =
         Map.of(
-            "SANDSTORE_NAME", "n-1",
-            "SANDSTORE_LISTEN", "127.0.0.1:1",
-            "SANDSTORE_DISCOVERY", "etcd",
-            "SANDSTORE_ETCD", "http://f:2,http://g:3",
-            "SANDSTORE_LOG_LEVEL", "DEBUG",
-            "SANDSTORE_LOG_FORMAT", "json",
-            "SANDSTORE_METRICS", "off",
-            "SANDSTORE_DATA_DIR", "/e");
+            "SANDSTORE_NAME",
+            "n-1",
+            "SANDSTORE_LISTEN",
+            "127.0.0.1:1",
+            "SANDSTORE_ADDRESS",
+            "h:77",
+            "SANDSTORE_DISCOVERY",
+            "etcd",
+            "SANDSTORE_ETCD",
+            "http://f:2,http://g:3",
+            "SANDSTORE_LOG_LEVEL",
+            "DEBUG",
+            "SANDSTORE_LOG_FORMAT",
+            "json",
+            "SANDSTORE_METRICS",
+            "off",
+            "SANDSTORE_DATA_DIR",
+            "/e");
     Map<String, String> bounded =
         Map.of(
             "SANDSTORE_NODES", "5",
@@ -248,5 +258,53 @@ class NodeConfigTest {
     assertThatThrownBy(() -> with("SANDSTORE_SEGMENT_MB", "1")).hasMessageContaining("from 4");
     assertThatThrownBy(() -> with("SANDSTORE_SEGMENT_MB", "2048")).hasMessageContaining("to 1024");
     assertThatThrownBy(() -> NodeConfig.of(Map.of())).hasMessageContaining("set SANDSTORE_NAME");
+  }
+
+  @Test
+  void membersMayBeSeparatedByCommasSpacesSemicolonsOrLines() {
+    for (String members :
+        List.of(
+            "a=h:1 b=h:2 c=h:3",
+            "a=h:1;b=h:2; c=h:3",
+            "a=h:1\r\nb=h:2\n\tc=h:3\n",
+            "a=h:1\u00a0b=h:2,c=h:3",
+            "a = h:1 , b = h:2 c= h:3")) {
+      assertThat(with("SANDSTORE_MEMBERS", members)).as(members).isEqualTo(NodeConfig.of(BASE));
+    }
+    assertThat(NodeConfig.members("node a=[::1]:1,b=fe80::1%eth0:2,c=my_host.example.:3"))
+        .containsOnlyKeys("node a", "b", "c");
+  }
+
+  @Test
+  void malformedMemberListIsNeverReadAsFewerMembers() {
+    for (String members :
+        List.of(
+            "a=h:1 h:2 h:3",
+            "a=h:1|b=h:2",
+            "a=h:1:b=h:2",
+            "a=h:1/h:2",
+            "a=h:1.h:2",
+            "a=h:1,b=h:1",
+            "a=h:1 a=h:2",
+            "a=http://h:1",
+            "a=h:port",
+            "a=h:65536",
+            "a=h:1 # b=h:2",
+            "a=h:1,#b=h:2",
+            "\"a=h:1,b=h:2\"")) {
+      assertThatThrownBy(() -> with("SANDSTORE_MEMBERS", members))
+          .as(members)
+          .hasMessageStartingWith("SANDSTORE_MEMBERS must be");
+    }
+  }
+
+  @Test
+  void otherAddressListsMayBeSeparatedBySpaces() {
+    assertThat(with("SANDSTORE_CLIENT_ADDRESS", "a:1 b:2").addressing().clientAddresses())
+        .containsExactly("a:1", "b:2");
+    assertThat(with("SANDSTORE_ETCD", "http://a:1 http://b:2").operations().etcd())
+        .containsExactly("http://a:1", "http://b:2");
+    assertThatThrownBy(() -> with("SANDSTORE_ADDRESS", "a:1 b:2"))
+        .hasMessageContaining("SANDSTORE_ADDRESS must be host:port");
   }
 }

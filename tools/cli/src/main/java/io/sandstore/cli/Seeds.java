@@ -4,6 +4,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.rpc.Addresses;
 import io.sandstore.testkit.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,7 +18,7 @@ final class Seeds {
   /** Where 'cluster up' keeps what it has, unless it is told. */
   private static final Path LOCAL = Path.of(".cluster");
 
-  private static final List<String> LOCAL_ADDRESSES = List.of(LocalCluster.SEEDS.split(",", -1));
+  private static final List<String> LOCAL_ADDRESSES = Addresses.split(LocalCluster.SEEDS);
 
   @Option(
       names = {"-t", "--target"},
@@ -55,7 +56,7 @@ final class Seeds {
     if (!named.isEmpty()) {
       return Optional.of(Path.of(named));
     }
-    if (!LOCAL_ADDRESSES.containsAll(List.of(text().split(",", -1)))) {
+    if (!LOCAL_ADDRESSES.containsAll(Addresses.split(text()))) {
       return Optional.empty();
     }
     Path checkout = Path.of(System.getProperty("sandstore.checkout", ""));
