@@ -3,11 +3,12 @@
   <statusListener class="ch.qos.logback.core.status.NopStatusListener"/>
   <!-- Whatever loops: no line repeats without a bound. -->
   <turboFilter class="io.sandstore.cli.RepeatedLines"/>
+  <conversionRule conversionWord="escapedMessage" class="io.sandstore.cli.EscapedLogMessage"/>
   <contextName>${SANDSTORE_NAME:-sandstore}</contextName>
   <!-- SANDSTORE_LOG_FORMAT chooses one of these by its name. -->
   <appender name="text" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>
-    <encoder><pattern>%d{HH:mm:ss.SSS} %-5level %logger{0} - %msg%n</pattern></encoder>
+    <encoder><pattern>%d{HH:mm:ss.SSS} %-5level %logger{0} - %escapedMessage</pattern></encoder>
   </appender>
   <appender name="json" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>

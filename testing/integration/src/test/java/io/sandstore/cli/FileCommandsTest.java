@@ -499,4 +499,28 @@ class FileCommandsTest {
     }
     assertThat(client.stat("/held").size()).isEqualTo(20);
   }
+
+  @Test
+  void controlCharactersInNamesAreEscapedExceptInExactOutput() throws Exception {
+    String name = "a\033[2J\nb";
+    client.mkdirs("/control/" + name);
+    for (String command :
+        List.of(
+            "ls /control",
+            "ls -l /control",
+            "stat /control/*",
+            "find /control",
+            "du /control",
+            "mktemp /control/" + name + "/XXX",
+            "sync -n sand:/control " + local,
+            "rm /control/*")) {
+      Run result = run(command.split(" ", -1));
+      assertThat(result.out() + result.err())
+          .as(command)
+          .contains("a\\u001b[2J\\nb")
+          .doesNotContain("\033");
+    }
+    assertThat(shell(Map.of(), "$S find /control -type d -print0 >found").code()).isZero();
+    assertThat(local.resolve("found")).hasContent("/control\0/control/" + name + "\0");
+  }
 }

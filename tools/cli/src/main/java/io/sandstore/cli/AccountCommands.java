@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.s3.AccessKeys;
+import io.sandstore.text.Escapes;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import java.io.IOException;
@@ -267,7 +268,7 @@ final class AccountCommands {
             .filter(field -> !field.getValue().equals(List.of()))
             .map(field -> field.getKey() + " " + field.getValue())
             .collect(Collectors.joining("  "));
-    System.out.printf("%-20s %s%n", account.getName(), rest);
+    System.out.printf("%-20s %s%n", account.getName(), Escapes.value(rest));
   }
 
   private static Map<String, Object> fields(Account account) {

@@ -8,6 +8,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
+import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
@@ -58,7 +59,7 @@ final class FileCommands {
           continue;
         }
         if (all.size() > 1 && !json) {
-          System.out.println(path + ":");
+          System.out.println(Escapes.value(path) + ":");
         }
         list(client, path);
       }
@@ -98,9 +99,9 @@ final class FileCommands {
             stat.gid(),
             stat.size(),
             TIME.format(Instant.ofEpochMilli(stat.mtimeMs())),
-            name);
+            Escapes.value(name));
       } else {
-        System.out.println(name);
+        System.out.println(Escapes.value(name));
       }
     }
   }
@@ -120,7 +121,8 @@ final class FileCommands {
         if (json) {
           print(json(path, stat));
         } else {
-          json(path, stat).forEach((k, v) -> System.out.printf("%-9s %s%n", k, v));
+          json(path, stat)
+              .forEach((k, v) -> System.out.printf("%-9s %s%n", k, Escapes.value(v.toString())));
         }
       }
     }

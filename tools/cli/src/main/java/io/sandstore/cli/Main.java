@@ -1,7 +1,10 @@
 package io.sandstore.cli;
 
 import io.sandstore.testkit.ErrorText;
+import io.sandstore.text.Escapes;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.file.FileSystemException;
 import java.util.List;
 import java.util.Set;
@@ -88,6 +91,7 @@ public final class Main {
 
   private static CommandLine configured(CommandLine line) {
     return line.setCaseInsensitiveEnumValuesAllowed(true)
+        .setExpandAtFiles(false) // @types is a file name, not a file of arguments
         .setParameterExceptionHandler((e, args) -> reportUsage(e))
         .setExecutionExceptionHandler((e, command, parsed) -> report(e, command));
   }
@@ -95,7 +99,7 @@ public final class Main {
   /** What is wrong with the words, what was perhaps meant, and where all of it is told. */
   private static int reportUsage(ParameterException e) {
     CommandLine line = e.getCommandLine();
-    line.getErr().println("sandstore: " + e.getMessage());
+    line.getErr().println("sandstore: " + Escapes.value(String.valueOf(e.getMessage())));
     UnmatchedArgumentException.printSuggestions(e, line.getErr());
     line.getErr().println("see: " + line.getCommandSpec().qualifiedName() + " --help");
     return ExitCode.USAGE.number();
@@ -105,7 +109,9 @@ public final class Main {
   private static int report(Exception e, CommandLine line) {
     ExitCode code = ExitCode.of(e);
     if (code == ExitCode.INTERNAL) {
-      e.printStackTrace(line.getErr());
+      StringWriter trace = new StringWriter();
+      e.printStackTrace(new PrintWriter(trace));
+      line.getErr().print(Escapes.text(trace.toString()));
     }
     // An error of the local file system names only a path, so add the operation.
     String operation = e instanceof FileSystemException ? line.getCommandName() + ": " : "";

@@ -5,6 +5,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Clock;
@@ -265,7 +266,7 @@ final class MakeCommands {
                 .open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL), 0600)
                 .close();
           }
-          System.out.println(path);
+          System.out.println(Escapes.value(path));
           return;
         } catch (PosixException e) {
           if (e.errno() != Errno.EEXIST) {

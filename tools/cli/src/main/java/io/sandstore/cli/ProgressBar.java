@@ -60,7 +60,7 @@ final class ProgressBar implements AutoCloseable {
     long before = drawnAt.get();
     if (terminal) {
       if ((last || now - before > REDRAW_NANOS) && drawnAt.compareAndSet(before, now)) {
-        out.print("\r" + line() + (last ? "\n" : ""));
+        EscapingPrintStream.printExactly(out, "\r" + line() + (last ? "\n" : ""));
         out.flush();
       }
     } else {

@@ -5,6 +5,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -52,7 +53,7 @@ final class ReadCommands {
 
     static void title(List<String> all, String path) {
       if (all.size() > 1) {
-        System.out.printf("==> %s <==%n", path);
+        System.out.printf("==> %s <==%n", Escapes.value(path));
       }
     }
   }

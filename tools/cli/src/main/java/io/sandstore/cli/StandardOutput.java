@@ -18,10 +18,11 @@ final class StandardOutput extends FilterOutputStream {
     super(out);
   }
 
-  /** Puts itself behind {@link System#out}. */
+  /** Replaces {@link System#out}, and makes both standard streams escape control characters. */
   static StandardOutput install() {
     StandardOutput output = new StandardOutput(new FileOutputStream(FileDescriptor.out));
-    System.setOut(new PrintStream(output, true, System.out.charset()));
+    System.setOut(new EscapingPrintStream(output, System.out.charset()));
+    System.setErr(new EscapingPrintStream(System.err, System.err.charset()));
     return output;
   }
 

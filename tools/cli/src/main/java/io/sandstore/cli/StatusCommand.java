@@ -52,7 +52,8 @@ final class StatusCommand implements Callable<Integer> {
       while (true) {
         ClusterStatus status = ask(client);
         if (watch && System.console() != null) {
-          System.out.print("\033[H\033[2J"); // to the top of an empty screen
+          EscapingPrintStream.printExactly(
+              System.out, "\033[H\033[2J"); // to the top of an empty screen
         }
         if (json) {
           System.out.println(StatusJson.pretty(status));

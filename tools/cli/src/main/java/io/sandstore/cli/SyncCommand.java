@@ -2,6 +2,7 @@ package io.sandstore.cli;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -289,10 +290,14 @@ final class SyncCommand extends CopyCommands.Copy {
 
   private void print(Work work) {
     if (dryRun || verbose) {
-      work.inTheWay.forEach(node -> System.out.println("delete " + node.item.path()));
-      work.directories.forEach(item -> System.out.println("mkdir  " + item.path()));
-      work.files.forEach(item -> System.out.println("copy   " + item.path()));
-      work.surplus.forEach(node -> System.out.println("delete " + node.item.path()));
+      work.inTheWay.forEach(node -> print("delete", node.item));
+      work.directories.forEach(item -> print("mkdir", item));
+      work.files.forEach(item -> print("copy", item));
+      work.surplus.forEach(node -> print("delete", node.item));
     }
+  }
+
+  private static void print(String change, TreeCopy.Item item) {
+    System.out.printf("%-6s %s%n", change, Escapes.value(item.path()));
   }
 }

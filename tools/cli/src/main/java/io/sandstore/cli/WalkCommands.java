@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -131,8 +132,10 @@ final class WalkCommands {
     }
 
     private void found(Walk.Found found) throws IOException {
-      if (!delete) {
-        System.out.print(found.path() + (print0 ? "\0" : System.lineSeparator()));
+      if (!delete && print0) {
+        EscapingPrintStream.printExactly(System.out, found.path() + "\0");
+      } else if (!delete) {
+        System.out.println(Escapes.value(found.path()));
       } else if (!found.stat().isDirectory()) {
         found.parent().unlink(found.name());
       } else if (!found.path().equals("/")) {
@@ -273,7 +276,8 @@ final class WalkCommands {
       }
       sums.set(depth, sums.get(depth) + bytes);
       if (depth == 0 || (stat.isDirectory() && !sumOnly && depth <= maxDepth)) {
-        System.out.printf("%-10s %s%n", human ? Text.bytes(bytes) : bytes, found.path());
+        System.out.printf(
+            "%-10s %s%n", human ? Text.bytes(bytes) : bytes, Escapes.value(found.path()));
       }
     }
   }

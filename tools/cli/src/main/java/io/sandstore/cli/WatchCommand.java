@@ -4,6 +4,7 @@ import io.sandstore.client.ChangeFeed;
 import io.sandstore.client.FileChange;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
@@ -55,7 +56,8 @@ final class WatchCommand extends FileCommand {
     String path = absolute(directory);
     ChangeFeed feed =
         after.isEmpty() ? client.watch(path, recursive) : client.watch(path, recursive, after);
-    System.err.println("sandstore: watching " + path + " from position " + feed.position());
+    System.err.println(
+        "sandstore: watching " + Escapes.value(path) + " from position " + feed.position());
     long shown = 0;
     while (shown < count && !System.out.checkError()) {
       for (FileChange change : next(feed, path)) {
@@ -90,7 +92,7 @@ final class WatchCommand extends FileCommand {
       fields.put("type", change.type());
       print(fields);
     } else {
-      String shown = path.isEmpty() ? "inode " + change.inode() : path;
+      String shown = path.isEmpty() ? "inode " + change.inode() : Escapes.value(path);
       System.out.println((position ? change.position() + " " : "") + kind + " " + shown);
     }
   }

@@ -1,6 +1,7 @@
 package io.sandstore.testkit;
 
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
@@ -16,13 +17,17 @@ public final class ErrorText {
 
   private ErrorText() {}
 
-  /** Returns the exception's message, supplying a reason where the JDK gives none. */
+  /**
+   * Returns the exception's message, supplying a reason where the JDK gives none. Control
+   * characters are escaped; a message about a file is always one line.
+   */
   public static String of(Throwable failure) {
     if (failure instanceof PosixException posix) {
-      return posix.errno() + ": " + posix.getMessage();
+      return Escapes.value(posix.errno() + ": " + posix.getMessage());
     }
     if (failure instanceof FileSystemException local) {
-      return local.getFile() == null ? reason(local) : local.getFile() + ": " + reason(local);
+      return Escapes.value(
+          local.getFile() == null ? reason(local) : local.getFile() + ": " + reason(local));
     }
     String message = failure.getMessage();
     Throwable cause = failure.getCause();
@@ -30,7 +35,7 @@ public final class ErrorText {
     if (cause != null && (message == null || message.equals(cause.toString()))) {
       return of(cause);
     }
-    return message == null ? typeInWords(failure) : message;
+    return message == null ? typeInWords(failure) : Escapes.text(message);
   }
 
   private static String reason(FileSystemException failure) {
