@@ -42,6 +42,15 @@ public interface BlockPlane extends Closeable {
       throws IOException, InterruptedException;
 
   /**
+   * Stores a new block that replaces larger ones. Like {@link #write}, but should succeed when the
+   * members are too full for file data, since it frees more space than it takes.
+   */
+  default WriteBlockReply writeCompacted(ByteBuffer data, Deadline deadline)
+      throws IOException, InterruptedException {
+    return write(data, Optional.empty(), deadline);
+  }
+
+  /**
    * Called before a command that refers to a new block is proposed: members may have come since it
    * was written, whose copies the profile counts on.
    *

@@ -73,6 +73,11 @@ public interface BlockStore extends BlockSink {
    */
   void copy(long id, ByteBuffer data, ChunkSums sums) throws IOException;
 
+  /** Like {@link #put}, for a block that replaces larger ones: it may use a part of the reserve. */
+  default void putCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
+    put(id, data, sums);
+  }
+
   /** Makes sure of a block that is here whole, as if it had just been put. */
   void makeDurable(long id) throws IOException;
 

@@ -84,6 +84,9 @@ public final class BlockWriter {
 
   private record Copy(Member member, CompletableFuture<Boolean> stored) {}
 
+  /** A block on its way to its holders. */
+  private record Block(long id, ByteBuffer data, ChunkSums sums, boolean compacted) {}
+
   /**
    * Stores a new block on a majority of its holders at least.
    *
@@ -93,6 +96,18 @@ public final class BlockWriter {
    */
   public WriteBlockReply write(ByteBuffer data, Optional<ChunkSums> given, Deadline deadline)
       throws IOException, InterruptedException {
+    return write(data, given, deadline, false);
+  }
+
+  /** Likewise, with {@link BlockStore#putCompacted} on each holder, and never down a chain. */
+  WriteBlockReply writeCompacted(ByteBuffer data, Deadline deadline)
+      throws IOException, InterruptedException {
+    return write(data, Optional.empty(), deadline, true);
+  }
+
+  private WriteBlockReply write(
+      ByteBuffer data, Optional<ChunkSums> given, Deadline deadline, boolean compacted)
+      throws IOException, InterruptedException {
     long begin = clock.nanos();
     long id = ids.next(deadline);
     long named = clock.nanos();
@@ -100,7 +115,8 @@ public final class BlockWriter {
     List<Member> holders = Placement.of(id, catalog.configuration());
     List<Copy> copies = new ArrayList<>();
     for (Member member : holders) {
-      if (!isLeftOut(member)) {
+      // A member that was just too full for file data may still take a compacted block.
+      if (!isLeftOut(member) || (compacted && !isSuspect(member))) {
         copies.add(new Copy(member, new CompletableFuture<>()));
       }
     }
@@ -109,17 +125,17 @@ public final class BlockWriter {
       copies.clear();
       holders.forEach(member -> copies.add(new Copy(member, new CompletableFuture<>())));
     }
-    if (chain.isPresent()) {
+    if (chain.isPresent() && !compacted) {
       List<Member> asked = copies.stream().map(Copy::member).toList();
       long stored = send(chain.get(), id, data, sums, asked, holders);
       host.telemetry().blockWritten(named - begin, clock.nanos() - named);
       return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).build();
     }
     Deadline limit = later(deadline, clock.deadline(STORE_LIMIT));
+    Block block = new Block(id, data, sums, compacted);
     try {
       for (Copy copy : copies) {
-        host.threads()
-            .start("copy to " + copy.member.getName(), () -> store(id, data, sums, copy, limit));
+        host.threads().start("copy to " + copy.member.getName(), () -> store(block, copy, limit));
       }
       long stored = collect(copies, holders, deadline);
       host.telemetry().blockWritten(named - begin, clock.nanos() - named);
@@ -166,9 +182,7 @@ public final class BlockWriter {
       }
       Copy copy = new Copy(member, new CompletableFuture<>());
       store(
-          id,
-          data,
-          sums,
+          new Block(id, data, sums, false),
           copy,
           clock.deadline(member.getLearner() ? STRAGGLER_LIMIT : STORE_LIMIT));
       if (copy.stored.state() == Future.State.SUCCESS) {
@@ -220,19 +234,23 @@ public final class BlockWriter {
         : having.size() > holders.size() / 2;
   }
 
-  private void store(long id, ByteBuffer data, ChunkSums sums, Copy copy, Deadline limit) {
+  private void store(Block block, Copy copy, Deadline limit) {
     String name = copy.member.getName();
     try {
-      if (name.equals(cluster.self())) {
-        store.put(id, data.duplicate(), sums);
-      } else {
+      if (!name.equals(cluster.self())) {
+        StoreBlock call =
+            StoreBlock.newBuilder().setBlock(block.id).setCompacted(block.compacted).build();
         Header.Builder request =
             Header.newBuilder()
-                .setBlockCall(StoreBlock.newBuilder().setBlock(id).build().toByteString())
-                .setChunkBytes(sums.chunkBytes())
-                .addAllChunkCrcs(sums.crcs());
+                .setBlockCall(call.toByteString())
+                .setChunkBytes(block.sums.chunkBytes())
+                .addAllChunkCrcs(block.sums.crcs());
         RpcClient peer = cluster.peer(name);
-        peer.call(peer.bulkLane(), request, data.duplicate(), limit).close();
+        peer.call(peer.bulkLane(), request, block.data.duplicate(), limit).close();
+      } else if (block.compacted) {
+        store.putCompacted(block.id, block.data.duplicate(), block.sums);
+      } else {
+        store.put(block.id, block.data.duplicate(), block.sums);
       }
       copy.stored.complete(true);
     } catch (IOException | RuntimeException e) {

@@ -62,6 +62,11 @@ abstract class CommonBlockStore implements BlockStore {
     put(id, data, sums, this::storeCopy);
   }
 
+  @Override
+  public final void putCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
+    put(id, data, sums, this::storeCompacted);
+  }
+
   private interface Storing {
     void store(long id, ByteBuffer data, ChunkSums sums) throws IOException;
   }
@@ -97,6 +102,9 @@ abstract class CommonBlockStore implements BlockStore {
   void storeCopy(long id, ByteBuffer data, ChunkSums sums) throws IOException {
     store(id, data, sums);
   }
+
+  /** Likewise, for {@link #putCompacted}. */
+  abstract void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException;
 
   /** True if the block is where it stays, and every byte of it is as it was written. */
   abstract boolean isWhole(long id) throws IOException;

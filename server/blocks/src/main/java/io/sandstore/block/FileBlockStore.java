@@ -96,7 +96,19 @@ public final class FileBlockStore extends DiskBlockStore {
 
   @Override
   void store(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    if (!hasRoom(data.remaining())) {
+    store(id, data, sums, 0);
+  }
+
+  /** Uses up to a quarter of the reserve: at half of it, the node rejects new files. */
+  @Override
+  void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
+    store(id, data, sums, reserve.bytes() / 4);
+  }
+
+  private void store(long id, ByteBuffer data, ChunkSums sums, long borrowedBytes)
+      throws IOException {
+    boolean hasFiles = borrowedBytes > 0 ? reserve.hasFilesToLend() : reserve.hasFiles();
+    if (reserve.beyond() + borrowedBytes < data.remaining() || !hasFiles) {
       throw new NoRoomException("no space left");
     }
     drop(id);

@@ -199,6 +199,11 @@ public final class MemoryBlockStore extends CommonBlockStore {
     store(id, data, sums, 0);
   }
 
+  @Override
+  void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws NoRoomException {
+    store(id, data, sums, reservePages / 2);
+  }
+
   private void store(long id, ByteBuffer data, ChunkSums sums, int spare) throws NoRoomException {
     if (!keep(id, data, sums, spare)) {
       throw new NoRoomException("no memory left for blocks");

@@ -166,6 +166,12 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
+  public WriteBlockReply writeCompacted(ByteBuffer data, Deadline deadline)
+      throws IOException, InterruptedException {
+    return parts().writer.writeCompacted(data, deadline);
+  }
+
+  @Override
   public long topUp(long block, int length, long where, Deadline deadline)
       throws IOException, InterruptedException {
     long known = where | toppedUp.getOrDefault(block, 0L);
@@ -202,6 +208,10 @@ public final class ReplicatedBlocks implements BlockPlane {
       throw new PosixException(
           Errno.EINVAL,
           "cannot store block " + block.getBlock() + ": its id is invalid or it has no data");
+    }
+    if (block.getCompacted()) {
+      store.putCompacted(block.getBlock(), payload, store.sums(sums, payload));
+      return ByteString.EMPTY;
     }
     if (!parts().chain.mayGoOn(block.getThenList())) {
       throw new PosixException(

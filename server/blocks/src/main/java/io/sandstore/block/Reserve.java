@@ -38,6 +38,11 @@ final class Reserve {
     return disk.freeFiles() > BlockStore.RESERVE_FILES;
   }
 
+  /** Returns true if less than a quarter of the reserved inodes is in use. */
+  boolean hasFilesToLend() throws IOException {
+    return disk.freeFiles() > BlockStore.RESERVE_FILES / 4 * 3;
+  }
+
   /** As {@link BlockStore#lacks}: half of it is for commands that were taken already. */
   String lacks() throws IOException {
     long now = clock.nanos();

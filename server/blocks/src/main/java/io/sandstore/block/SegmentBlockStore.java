@@ -4,6 +4,7 @@ import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.block.SegmentWriter.Kind;
 import io.sandstore.host.ChunkSums;
+import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Host;
@@ -11,11 +12,13 @@ import io.sandstore.host.NoRoomException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -39,7 +42,15 @@ public final class SegmentBlockStore extends DiskBlockStore {
   /** In a second; what there is no room for does not wait for it. */
   private static final long CLEANED_BYTES = 64 << 20;
 
+  /** While more than this is written between two calls of {@link #tidy}, the store is busy. */
+  private static final long BUSY_BYTES = 4 << 20;
+
+  /** The store shrinks once it has not been busy for this long. */
+  private static final Duration QUIET = Duration.ofSeconds(10);
+
   private final int segmentBytes;
+  private final AtomicLong writtenSinceTidy = new AtomicLong();
+  private volatile Deadline quietAt;
   private final SegmentSpace space = new SegmentSpace();
   private final SegmentWriter writer;
   private final SegmentCleaner cleaner;
@@ -61,6 +72,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     this.segmentBytes = (int) Math.max(SEGMENT_BYTES_MIN, Math.min(segmentBytes, share));
     this.writer = new SegmentWriter(host, disk, reserve, space, this.segmentBytes);
     this.cleaner = new SegmentCleaner(space, writer);
+    this.quietAt = host.clock().deadline(QUIET);
     new SegmentRecovery(disk, space, writer).run();
   }
 
@@ -94,20 +106,27 @@ public final class SegmentBlockStore extends DiskBlockStore {
         || room - 2L * segmentBytes >= Math.max(segmentBytes, SegmentFormat.segmentBytes(block));
   }
 
-  /** Copies only where room is short: until then, more of what would be copied may be removed. */
+  /**
+   * While the store is busy, copies only if space is short and keeps empty segments for reuse: more
+   * of what would be copied may soon be deleted. Otherwise returns space to the file system.
+   */
   @Override
   public void tidy() throws IOException {
+    if (writtenSinceTidy.getAndSet(0) > BUSY_BYTES) {
+      quietAt = host.clock().deadline(QUIET);
+    }
+    boolean shrinks = quietAt.passed();
     long copied = 0;
     boolean goesOn = true;
     while (goesOn && copied < CLEANED_BYTES) {
       boolean isShort = reserve.beyond() + space.freeBytes() < 3L * segmentBytes;
-      long step = isShort ? clean() : 0;
+      long step = isShort || (shrinks && space.hasExcessGarbage()) ? clean() : 0;
       copied += step;
       goesOn = step > 0;
     }
     writing.lock();
     try {
-      writer.tidy();
+      writer.tidy(shrinks);
     } finally {
       writing.unlock();
     }
@@ -127,10 +146,31 @@ public final class SegmentBlockStore extends DiskBlockStore {
 
   @Override
   void store(long id, ByteBuffer data, ChunkSums sums) throws IOException {
+    writtenSinceTidy.addAndGet(data.remaining());
     Put put = new Put(space, id, data, sums);
     queue.write(put);
     put.requireDone();
     staged.arrived(id);
+  }
+
+  /** On a full disk, shares the cleaner's space, but leaves it enough to empty one segment. */
+  @Override
+  void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
+    Put put = new Put(space, id, data, sums);
+    queue.write(put);
+    try {
+      put.requireDone();
+    } catch (NoRoomException full) {
+      writing.lock();
+      try {
+        if (writer.roomToMove() - data.remaining() < segmentBytes
+            || writer.write(Kind.COLD, List.of(new Put(space, id, data, sums)), true) == 0) {
+          throw full;
+        }
+      } finally {
+        writing.unlock();
+      }
+    }
   }
 
   /** Writes what came together; what there is no room for at once, after a search for some. */

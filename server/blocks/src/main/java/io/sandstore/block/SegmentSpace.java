@@ -18,6 +18,12 @@ final class SegmentSpace {
   /** Nor with less than this, which the copy may take for itself. */
   private static final int WORTH_BYTES = 4 * SegmentFormat.PAGE;
 
+  /**
+   * Garbage of up to 1/12 of the live bytes may stay. Above that, some segment exceeds {@link
+   * #WORTH_SHARE}.
+   */
+  private static final int TOLERATED_SHARE = 12;
+
   private final BlockIndex index = new BlockIndex();
   private final TreeMap<Integer, Segment> segments = new TreeMap<>();
 
@@ -174,6 +180,17 @@ final class SegmentSpace {
     return segment.full
         && segment.living > 0
         && garbage(segment) >= Math.max(WORTH_BYTES, segment.size / WORTH_SHARE);
+  }
+
+  /** Returns true if the segments in use hold more garbage than may stay. */
+  synchronized boolean hasExcessGarbage() {
+    long living = 0;
+    long garbage = 0;
+    for (Segment segment : segments.values()) {
+      living += segment.living;
+      garbage += segment.living > 0 ? garbage(segment) : 0;
+    }
+    return garbage > living / TOLERATED_SHARE;
   }
 
   /** What copies would win. */

@@ -155,6 +155,13 @@ final class SegmentWriter {
     return last != null && last.fits(bytes, 1);
   }
 
+  /** Returns the bytes that can still be written as {@link Kind#COLD}. */
+  long roomToMove() throws IOException {
+    Segment cold = open.get(Kind.COLD);
+    long unused = cold == null ? 0 : cold.size - cold.end;
+    return unused + space.freeBytes() + Math.max(0, reserve.beyond() + reserve.bytes() / 2);
+  }
+
   /** Writes the first blocks, of which one has room, and as many as go with it; how many. */
   private int append(Segment segment, List<? extends Block> all) throws IOException {
     int count = 0;
@@ -397,10 +404,14 @@ final class SegmentWriter {
     finish(segment);
   }
 
-  /** Gives files that nobody needs back where the reserve lacks room, and empties the others. */
-  void tidy() throws IOException {
+  /**
+   * Deletes unused segments if the reserve lacks space, and otherwise empties them for reuse.
+   *
+   * @param shrinks delete them in any case
+   */
+  void tidy(boolean shrinks) throws IOException {
     for (Segment free : space.free()) {
-      if (reserve.beyond() < 0) {
+      if (shrinks || reserve.beyond() < 0) {
         delete(free);
       } else if (!free.blank) {
         // Else its garbage would be back after a start.

@@ -28,6 +28,12 @@ final class Blocks {
   long next = 1;
   long floor = 1;
 
+  /**
+   * Counts changes in which parts of a referenced block are in use. Local to this process: it only
+   * tells the compactor when to scan again.
+   */
+  long useChanges;
+
   Blocks(Whereabouts whereabouts) {
     this.whereabouts = whereabouts;
   }
@@ -109,12 +115,14 @@ final class Blocks {
   void reference(long id) {
     Keys.Block block = require(id);
     blocks.put(id, new Keys.Block(block.length(), block.references() + 1, block.where()));
+    useChanges++;
   }
 
   void release(long id) {
     Keys.Block block = require(id);
     if (block.references() > 1) {
       blocks.put(id, new Keys.Block(block.length(), block.references() - 1, block.where()));
+      useChanges++;
       return;
     }
     blocks.remove(id);
@@ -158,6 +166,7 @@ final class Blocks {
   void clear() {
     blocks.clear();
     spent.clear();
+    useChanges++;
     underReplicated.clear();
     released = new ArrayList<>();
   }

@@ -7,6 +7,7 @@ import io.sandstore.replication.Configurations;
 import io.sandstore.wire.AddHolder;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compact;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.Credentials;
@@ -119,6 +120,7 @@ public final class CommandCheck {
           REAP_ORPHANS,
           EVICT,
           MERGE,
+          COMPACT,
           RAISE_LEVEL ->
           true;
       case CREATE,
@@ -219,6 +221,7 @@ public final class CommandCheck {
       case REAP_ORPHANS -> checkTime(command.getReapOrphans().getUnusedSinceMs());
       case EVICT -> check(command.getEvict());
       case MERGE -> check(command.getMerge());
+      case COMPACT -> check(command.getCompact());
       case RAISE_LEVEL -> check(command.getRaiseLevel());
       case OP_NOT_SET ->
           throw new Refused(Errno.EPROTO, "this release does not support the command");
@@ -420,6 +423,27 @@ public final class CommandCheck {
     if (op.getPieces(0).getOffset() != op.getOffset() || end != op.getOffset() + op.getLength()) {
       throw new Refused(
           Errno.EINVAL, "the block's length differs from the total length of the merged extents");
+    }
+  }
+
+  private static void check(Compact op) {
+    checkId("block", op.getBlock());
+    checkCount("moves", op.getMovesCount(), 1, Limits.COMPACT_MOVES_MAX);
+    checkCount("bytes of a block", op.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
+    if (op.getWhere() == 0) {
+      throw new Refused(Errno.EINVAL, "block " + op.getBlock() + " has no replica");
+    }
+    for (Compact.Move move : op.getMovesList()) {
+      checkId("inode", move.getInode());
+      checkId("block", move.getOldBlock());
+      checkCount("bytes of a move", move.getLength(), 1, op.getLength());
+      checkCount("offset in the old block", move.getOldOffset(), 0, Frame.PAYLOAD_BYTES_MAX);
+      checkCount(
+          "offset in the new block", move.getNewOffset(), 0, op.getLength() - move.getLength());
+      checkRange(move.getOffset(), move.getLength());
+      if (move.getOldBlock() == op.getBlock()) {
+        throw new Refused(Errno.EINVAL, "cannot move bytes within block " + op.getBlock());
+      }
     }
   }
 

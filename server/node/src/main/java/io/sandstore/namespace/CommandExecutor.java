@@ -182,6 +182,7 @@ final class CommandExecutor {
       }
       case EVICT -> cache.evict(command.getEvict());
       case MERGE -> contents.merge(command.getMerge());
+      case COMPACT -> contents.compact(command.getCompact());
       case REAP_ORPHANS -> Outcomes.value(reaper.reap(command.getReapOrphans().getUnusedSinceMs()));
       case RAISE_LEVEL -> raiseLevel(command.getRaiseLevel());
       case OP_NOT_SET ->

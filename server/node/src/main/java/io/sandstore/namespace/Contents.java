@@ -3,6 +3,7 @@ package io.sandstore.namespace;
 import com.google.protobuf.ByteString;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.wire.Allocate;
+import io.sandstore.wire.Compact;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Merge;
@@ -257,5 +258,29 @@ final class Contents {
     // There was one reference too many, so that none was too few.
     namespace.blocks.release(op.getBlock());
     return Outcomes.value(ranges.size());
+  }
+
+  /** Points extents at a copy of their bytes. Adds no extent, and at most one block. */
+  Outcome compact(Compact op) {
+    Blocks blocks = namespace.blocks;
+    Keys.Block known = blocks.blocks.get(op.getBlock());
+    if (known == null) {
+      blocks.checkNew(op.getBlock(), op.getWhere());
+      blocks.add(op.getBlock(), op.getLength(), op.getWhere());
+      // A late duplicate of this command must not refer to the block after it has been deleted.
+      blocks.spent.put(op.getBlock(), true);
+    } else if (known.length() == op.getLength()) {
+      blocks.reference(op.getBlock());
+    } else {
+      throw new Refused(
+          Errno.EINVAL,
+          "block %d has %d bytes, not %d".formatted(op.getBlock(), known.length(), op.getLength()));
+    }
+    long moved = 0;
+    for (Compact.Move move : op.getMovesList()) {
+      moved += namespace.extents.move(move, op.getBlock());
+    }
+    blocks.release(op.getBlock()); // the reference taken above
+    return Outcomes.value(moved);
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.namespace;
 
+import io.sandstore.wire.Compact;
 import io.sandstore.wire.Extent;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,6 +32,7 @@ final class Extents {
       long beforeEnd = beforeStart + run.length();
       if (beforeEnd > start) {
         runs.put(before.getKey(), run.cut((int) (start - beforeStart)));
+        blocks.useChanges++;
         if (beforeEnd > end) {
           // The hole lies inside one extent, which becomes two.
           runs.put(new Keys.Offset(inode, end), run.from((int) (end - beforeStart)));
@@ -48,6 +50,7 @@ final class Extents {
       runs.remove(covered.getKey());
       if (coveredStart + run.length() > end) {
         runs.put(new Keys.Offset(inode, end), run.from((int) (end - coveredStart)));
+        blocks.useChanges++;
         return;
       }
       blocks.release(run.block());
@@ -104,6 +107,34 @@ final class Extents {
       removed++;
     }
     return removed;
+  }
+
+  /**
+   * Points the extents that a move describes at another block. Extents that were written since the
+   * move was planned stay as they are.
+   *
+   * @return the number of extents that moved
+   */
+  int move(Compact.Move move, long block) {
+    long end = move.getOffset() + move.getLength();
+    Keys.Offset first = new Keys.Offset(move.getInode(), move.getOffset());
+    Keys.Offset last = new Keys.Offset(move.getInode(), end);
+    int moved = 0;
+    for (var entry = runs.live.ceilingEntry(first);
+        entry != null && entry.getKey().compareTo(last) < 0;
+        entry = runs.live.higherEntry(entry.getKey())) {
+      Keys.Run run = entry.getValue();
+      int within = (int) (entry.getKey().offset() - move.getOffset());
+      if (run.block() == move.getOldBlock()
+          && run.blockOffset() == move.getOldOffset() + within
+          && within + run.length() <= move.getLength()) {
+        runs.put(entry.getKey(), new Keys.Run(run.length(), block, move.getNewOffset() + within));
+        blocks.reference(block);
+        blocks.release(run.block());
+        moved++;
+      }
+    }
+    return moved;
   }
 
   /** A part of a file. */

@@ -15,6 +15,9 @@ final class Limits {
   /** Maximum number of extents that one {@code Merge} command replaces. */
   static final int MERGE_PIECES_MAX = 1000;
 
+  /** Maximum number of moves in one {@code Compact} command. */
+  static final int COMPACT_MOVES_MAX = 1000;
+
   /** Maximum number of extents that one {@code CopyRange} command copies. */
   static final int COPIED_EXTENTS_MAX = 4096;
 

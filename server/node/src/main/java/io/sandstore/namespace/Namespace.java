@@ -48,6 +48,9 @@ public final class Namespace implements StateMachine, Catalog {
   /** Maximum number of extents that one {@code Merge} command replaces. */
   public static final int MERGE_PIECES_MAX = Limits.MERGE_PIECES_MAX;
 
+  /** Maximum number of moves in one {@code Compact} command. */
+  public static final int COMPACT_MOVES_MAX = Limits.COMPACT_MOVES_MAX;
+
   /** Replaying one command takes at least as long as reading this many bytes of log. */
   private static final long COMMAND_BYTES = 256;
 
@@ -399,6 +402,33 @@ public final class Namespace implements StateMachine, Catalog {
                             e.getValue().block(),
                             e.getValue().blockOffset()))
                 .toList());
+  }
+
+  /**
+   * An extent that uses only a part of its block.
+   *
+   * @param references the number of extents, in all files, that refer to the block
+   */
+  public record PartialUse(Piece piece, int blockLength, int references) {}
+
+  /** Returns those of the extents that use only a part of a block that is still referenced. */
+  public List<PartialUse> partialUses(List<Piece> pieces) {
+    return reading(
+        n -> {
+          List<PartialUse> uses = new ArrayList<>();
+          for (Piece piece : pieces) {
+            Keys.Block block = n.blocks.blocks.get(piece.block());
+            if (block != null && piece.length() < block.length()) {
+              uses.add(new PartialUse(piece, block.length(), block.references()));
+            }
+          }
+          return uses;
+        });
+  }
+
+  /** Returns a number that changes whenever {@link #partialUses} may have changed on this node. */
+  public long blockUseChanges() {
+    return reading(n -> n.blocks.useChanges);
   }
 
   /** Returns true if the file is part of a tree copy, whose readers rely on its block ids. */

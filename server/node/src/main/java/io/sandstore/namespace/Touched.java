@@ -43,6 +43,7 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
       switch (command.getOpCase()) {
         case WRITE -> inode(command.getWrite().getInode());
         case MERGE -> inode(command.getMerge().getInode());
+        case COMPACT -> command.getCompact().getMovesList().forEach(move -> inode(move.getInode()));
         case ALLOCATE -> inode(command.getAllocate().getInode());
         case COPY_RANGE -> inode(command.getCopyRange().getTarget());
         case SET_ATTRIBUTES -> {

@@ -72,6 +72,11 @@ public final class Inspection {
     return parts.merger().merged();
   }
 
+  /** Returns the number of partly dead blocks that this member rewrote since it started. */
+  public long compactedBlocks() {
+    return parts.merger().compactor().rewritten();
+  }
+
   public long underReplicated() {
     return namespace().underReplicatedCount();
   }

@@ -33,6 +33,9 @@ import org.slf4j.LoggerFactory;
  * any other, and asks the log to lay that over the pieces. What was written to the file meanwhile
  * stays as it is.
  *
+ * <p>The {@link BlockCompactor} runs on the same thread, so that the two never copy the same bytes
+ * at the same time.
+ *
  * <p>Bounds: {@link #BYTES_PER_SECOND} written, {@link #WALK} pieces looked at in a second, one
  * block of at most {@link MergePlan#BLOCK_BYTES_MAX} in memory.
  */
@@ -52,6 +55,7 @@ public final class Merger {
   private final Namespace namespace;
   private final BlockPlane blocks;
   private final BooleanSupplier coordinates;
+  private final BlockCompactor compactor;
   private final AtomicLong merged = new AtomicLong();
   private volatile boolean running = true;
   private long nextInode;
@@ -72,6 +76,13 @@ public final class Merger {
     this.namespace = namespace;
     this.blocks = blocks;
     this.coordinates = coordinates;
+    this.compactor =
+        new BlockCompactor(
+            clock, cluster, namespace, blocks, () -> running && coordinates.getAsBoolean());
+  }
+
+  BlockCompactor compactor() {
+    return compactor;
   }
 
   /** Pieces that went into a larger block, since the start. */
@@ -88,6 +99,7 @@ public final class Merger {
     while (running) {
       try {
         clock.sleep(EVERY);
+        compactor.runIfDue();
         if (coordinates.getAsBoolean() && namespace.level().includes(FeatureLevel.MERGE)) {
           walk();
         }

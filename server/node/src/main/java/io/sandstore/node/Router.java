@@ -16,6 +16,7 @@ import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compact;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
@@ -251,13 +252,17 @@ final class Router implements Cluster {
   /** With its new blocks on all members that must have them by now. */
   private Command toppedUp(Command command, Deadline deadline)
       throws IOException, InterruptedException {
-    boolean hasBlocks = command.getWrite().getExtentsCount() > 0 || command.hasMerge();
+    boolean hasBlocks =
+        command.getWrite().getExtentsCount() > 0 || command.hasMerge() || command.hasCompact();
     if (!hasBlocks || namespace.hasAnswered(command)) {
       return command;
     }
     Command.Builder now = command.toBuilder();
     if (command.hasMerge()) {
       Merge.Builder op = now.getMergeBuilder();
+      op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
+    } else if (command.hasCompact()) {
+      Compact.Builder op = now.getCompactBuilder();
       op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
     } else {
       for (NewExtent.Builder op : now.getWriteBuilder().getExtentsBuilderList()) {

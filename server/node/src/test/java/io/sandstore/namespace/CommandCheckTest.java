@@ -14,6 +14,7 @@ import io.sandstore.wire.Batch;
 import io.sandstore.wire.CancelLock;
 import io.sandstore.wire.CloseSession;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compact;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.Create;
@@ -224,6 +225,19 @@ class CommandCheckTest {
         AccountsTest.add(AccountsTest.user("ann", "user")).build(),
         Command.newBuilder()
             .setRaiseLevel(RaiseLevel.newBuilder().setLevel(1).addMembers(7))
+            .build(),
+        Command.newBuilder()
+            .setCompact(
+                Compact.newBuilder()
+                    .setBlock(5)
+                    .setLength(12)
+                    .setWhere(1)
+                    .addMoves(
+                        Compact.Move.newBuilder()
+                            .setInode(FILE)
+                            .setLength(10)
+                            .setOldBlock(1)
+                            .setNewOffset(2)))
             .build(),
         Command.newBuilder()
             .setMerge(

@@ -216,6 +216,14 @@ final class SimDisk implements Disk {
     return names.values().stream().mapToLong(data -> data.size).sum();
   }
 
+  /** Returns the total size of the files whose paths start with the prefix. */
+  long used(String prefix) {
+    return names.entrySet().stream()
+        .filter(file -> file.getKey().startsWith(prefix))
+        .mapToLong(file -> file.getValue().size)
+        .sum();
+  }
+
   @Override
   public long freeBytes() {
     return capacityBytes == Long.MAX_VALUE ? 1L << 40 : Math.max(0, capacityBytes - used());

@@ -347,6 +347,7 @@ public final class Simulation {
     }
     Duration clean = checkReplicas();
     checkLevels();
+    checkDeadBytes();
     if (scenario.losesAllLogs()) {
       loseAllLogs();
     }
@@ -612,6 +613,29 @@ public final class Simulation {
               });
     }
     return clean;
+  }
+
+  private void checkDeadBytes() {
+    if (!run(
+        CLEAN_LIMIT,
+        () -> failed() || (isTimeToLook() && deadBytes().stream().allMatch(DeadBytes::isBounded)))) {
+      throw violation("DeadBytes: not freed within %s: %s".formatted(CLEAN_LIMIT, deadBytes()));
+    }
+  }
+
+  private List<DeadBytes> deadBytes() {
+    return members.values().stream()
+        .flatMap(member -> member.inspect().stream())
+        .map(inspection -> DeadBytes.of(inspection.namespace()))
+        .toList();
+  }
+
+  /** Returns the number of blocks that the running members have compacted. */
+  long compactedBlocks() {
+    return members.values().stream()
+        .flatMap(member -> member.inspect().stream())
+        .mapToLong(inspection -> inspection.compactedBlocks())
+        .sum();
   }
 
   private static boolean hasRisen(Member member) {

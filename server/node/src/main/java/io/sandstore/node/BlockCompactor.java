@@ -1,0 +1,248 @@
+package io.sandstore.node;
+
+import io.sandstore.wire.Errno;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.namespace.Namespace.Piece;
+import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.Cluster;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.Reply;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Compact;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.WriteBlockReply;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Frees the space of truncated and overwritten bytes. On the primary, it finds blocks that are
+ * partly dead, writes their live bytes to a new block, and commits a {@code Compact} command that
+ * points the extents at it. The old blocks then become garbage.
+ *
+ * <p>It keeps no durable state. The new block is durable before the command is proposed, and the
+ * command moves only extents that still refer to the copied bytes, so concurrent writes, retries
+ * and a change of primary can waste a copy but cannot change a file.
+ *
+ * <p>Used by one thread.
+ */
+final class BlockCompactor {
+
+  /** Fewer dead bytes than this in all sparse blocks of a scan are not worth a write. */
+  private static final int DEAD_BYTES_MIN = 16 << 10;
+
+  /** The live bytes of several blocks are packed into one of up to this size. */
+  private static final int PACKED_BYTES_MAX = 1 << 20;
+
+  /** The same after a write found no space: what is reserved for compaction may be small. */
+  private static final int PACKED_BYTES_WHEN_FULL = 64 << 10;
+
+  private static final int BYTES_PER_SECOND = 16 << 20;
+  private static final int PAGE = 2048;
+  private static final Duration PAGE_PAUSE = Duration.ofMillis(8);
+
+  /** Extents held in memory: about 5 MiB, and up to 15 MiB if each has a block of its own. */
+  private static final int PIECES_MAX = 1 << 16;
+
+  /** A round starts no new block after this time, so that its caller gets to other work. */
+  private static final Duration ROUND_LIMIT = Duration.ofSeconds(20);
+
+  private static final Duration PAUSE_MIN = Duration.ofSeconds(3);
+  private static final Duration PAUSE_MAX = Duration.ofMinutes(1);
+  private static final Duration CALL_LIMIT = Duration.ofSeconds(20);
+  private static final long NEVER = -1;
+
+  private final Clock clock;
+  private final Retries retries;
+  private final Cluster cluster;
+  private final Namespace namespace;
+  private final BlockPlane blocks;
+  private final BooleanSupplier active;
+  private final AtomicLong rewritten = new AtomicLong();
+  private Duration pause = PAUSE_MIN;
+  private Deadline nextRound;
+
+  /** A pass takes one or more rounds and covers all block ids. The next round starts after this. */
+  private long cursor;
+
+  /** {@link Namespace#blockUseChanges} at the start of the pass; {@link #NEVER} after a failure. */
+  private long scannedChanges = NEVER;
+
+  private boolean failed;
+  private int packedBytes = PACKED_BYTES_MAX;
+
+  /**
+   * @param active true while this node is running and is the primary
+   */
+  BlockCompactor(
+      Clock clock,
+      Cluster cluster,
+      Namespace namespace,
+      BlockPlane blocks,
+      BooleanSupplier active) {
+    this.clock = clock;
+    this.retries = new Retries("compaction", clock);
+    this.cluster = cluster;
+    this.namespace = namespace;
+    this.blocks = blocks;
+    this.active = active;
+    this.nextRound = clock.deadline(pause);
+  }
+
+  /** Returns the number of blocks that this node has rewritten since it started. */
+  long rewritten() {
+    return rewritten.get();
+  }
+
+  /** Runs one round if it is due and any file has changed since the last pass. */
+  void runIfDue() throws InterruptedException {
+    if (!nextRound.passed()
+        || !active.getAsBoolean()
+        || !namespace.level().includes(FeatureLevel.RELEASE_0_3)) {
+      return;
+    }
+    if (cursor == 0) {
+      long changes = namespace.blockUseChanges();
+      if (changes == scannedChanges) {
+        return;
+      }
+      scannedChanges = changes;
+    }
+    failed = false;
+    long before = rewritten();
+    try {
+      round();
+      packedBytes = scannedChanges == NEVER ? packedBytes : PACKED_BYTES_MAX;
+    } catch (IOException | RuntimeException | Error e) {
+      failed(e);
+      if (e instanceof PosixException posix && posix.errno() == Errno.ENOSPC) {
+        packedBytes = PACKED_BYTES_WHEN_FULL;
+      }
+    }
+    // A failed write leaves garbage for minutes, so failures must not repeat quickly.
+    Duration doubled = pause.multipliedBy(2);
+    Duration longer = doubled.compareTo(PAUSE_MAX) < 0 ? doubled : PAUSE_MAX;
+    pause = failed && rewritten() == before ? longer : PAUSE_MIN;
+    nextRound = clock.deadline(pause);
+  }
+
+  private void failed(Throwable cause) {
+    retries.failed(cause);
+    failed = true;
+    scannedChanges = NEVER;
+  }
+
+  private void round() throws IOException, InterruptedException {
+    SparseBlockScan scan = scan();
+    // The readers of a tree copy rely on its block ids. Deleting the copy causes another pass.
+    List<SparseBlock> sparse =
+        scan.result().stream()
+            .filter(block -> block.inodes().stream().noneMatch(namespace::isKeptAsItWas))
+            .toList();
+    if (sparse.stream().mapToLong(SparseBlock::deadBytes).sum() >= DEAD_BYTES_MIN) {
+      Deadline limit = clock.deadline(ROUND_LIMIT);
+      for (List<SparseBlock> pack : packs(sparse)) {
+        if (limit.passed() || !active.getAsBoolean()) {
+          scannedChanges = NEVER;
+          return;
+        }
+        cursor = pack.getLast().id(); // first, so that a pack that always fails holds up no other
+        rewrite(pack);
+      }
+    }
+    cursor = scan.next();
+  }
+
+  private SparseBlockScan scan() throws InterruptedException {
+    SparseBlockScan scan = new SparseBlockScan(cursor, PIECES_MAX);
+    List<Piece> page = namespace.piecesFrom(0, 0, PAGE);
+    while (true) {
+      namespace.partialUses(page).forEach(scan::add);
+      if (page.size() < PAGE) {
+        return scan;
+      }
+      clock.sleep(PAGE_PAUSE);
+      page = namespace.piecesFrom(page.getLast().inode(), page.getLast().end(), PAGE);
+    }
+  }
+
+  private List<List<SparseBlock>> packs(List<SparseBlock> sparse) {
+    List<List<SparseBlock>> packs = new ArrayList<>();
+    int bytes = 0;
+    for (SparseBlock block : sparse) {
+      if (packs.isEmpty()
+          || bytes + block.liveBytes() > packedBytes
+          || packs.getLast().size() == Namespace.COMPACT_MOVES_MAX) {
+        packs.add(new ArrayList<>());
+        bytes = 0;
+      }
+      packs.getLast().add(block);
+      bytes += block.liveBytes();
+    }
+    return packs;
+  }
+
+  private void rewrite(List<SparseBlock> pack) throws IOException, InterruptedException {
+    ByteBuffer data = ByteBuffer.allocate(pack.stream().mapToInt(SparseBlock::liveBytes).sum());
+    List<Compact.Move> moves = new ArrayList<>();
+    int copied = 0;
+    for (SparseBlock block : pack) {
+      if (active.getAsBoolean() && namespace.blockLength(block.id()) > 0) {
+        try {
+          moves.addAll(copy(block, data));
+          copied++;
+        } catch (IOException e) {
+          failed(e); // an unreadable block stays as it is
+        }
+      }
+    }
+    if (moves.isEmpty()) {
+      scannedChanges = NEVER;
+      return;
+    }
+    int length = data.flip().remaining();
+    WriteBlockReply stored = blocks.writeCompacted(data, clock.deadline(CALL_LIMIT));
+    for (int from = 0; from < moves.size(); from += Namespace.COMPACT_MOVES_MAX) {
+      int to = Math.min(moves.size(), from + Namespace.COMPACT_MOVES_MAX);
+      commit(
+          Compact.newBuilder()
+              .setBlock(stored.getBlock())
+              .setLength(length)
+              .setWhere(stored.getWhere())
+              .addAllMoves(moves.subList(from, to)));
+    }
+    rewritten.addAndGet(copied);
+  }
+
+  /** Reads a block, which verifies its checksums, and appends its live bytes. */
+  private List<Compact.Move> copy(SparseBlock block, ByteBuffer data)
+      throws IOException, InterruptedException {
+    int length = block.end() - block.start();
+    clock.sleep(Duration.ofNanos(1_000_000_000L * length / BYTES_PER_SECOND));
+    ReadBlock request =
+        ReadBlock.newBuilder()
+            .setBlock(block.id())
+            .setOffset(block.start())
+            .setLength(length)
+            .build();
+    try (Reply bytes = blocks.read(request, clock.deadline(CALL_LIMIT))) {
+      return block.appendTo(data, bytes.payload());
+    }
+  }
+
+  private void commit(Compact.Builder op) throws IOException, InterruptedException {
+    Command command = Command.newBuilder().setCompact(op).build();
+    Outcome outcome = cluster.mutate(command, clock.deadline(CALL_LIMIT));
+    if (outcome.hasFault()) {
+      throw PosixException.of(outcome.getFault());
+    }
+  }
+}
