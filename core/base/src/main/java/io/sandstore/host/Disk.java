@@ -62,6 +62,11 @@ public interface Disk {
 
   long totalBytes() throws IOException;
 
+  /** Returns an id that is equal for disks on the same file system; empty if unknown. */
+  default String id() {
+    return "";
+  }
+
   /** How many files more there may be; {@link Long#MAX_VALUE} where nobody counts. */
   default long freeFiles() throws IOException {
     return Long.MAX_VALUE;

@@ -11,14 +11,17 @@ import ch.qos.logback.core.rolling.LengthCounterBase;
 import ch.qos.logback.core.rolling.RollingFileAppender;
 import ch.qos.logback.core.rolling.TriggeringPolicyBase;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.node.Audit;
 import java.io.Closeable;
 import java.io.File;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
 
@@ -36,7 +39,16 @@ final class AuditFile implements Closeable {
   private static final byte[] NOTHING = {};
 
   private final Logger logger;
-  private final RollingFileAppender<ILoggingEvent> file = new RollingFileAppender<>();
+  private final RollingFileAppender<ILoggingEvent> file =
+      new RollingFileAppender<>() {
+        @Override
+        public void openFile(String name) throws IOException {
+          Path path = Path.of(name).toAbsolutePath();
+          PrivateFiles.createDirectory(Objects.requireNonNull(path.getParent()));
+          PrivateFiles.open(path).close();
+          super.openFile(name);
+        }
+      };
 
   AuditFile(Path directory, String node) {
     LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();

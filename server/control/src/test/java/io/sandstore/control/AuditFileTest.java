@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.node.Audit;
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -32,6 +35,15 @@ class AuditFileTest {
         .extracting(File::getName)
         .containsOnly("audit.log", "audit.log.1", "audit.log.2", "audit.log.3", "audit.log.4");
     assertThat(files).allMatch(file -> file.length() < AuditFile.FILE_BYTES + 2 * LONG.length());
+  }
+
+  @Test
+  void onlyTheOwnerCanReadTheFiles() throws IOException {
+    write(AuditFile.FILE_BYTES * 4 / 3);
+    for (String name : new String[] {"audit.log", "audit.log.1"}) {
+      assertThat(Files.getPosixFilePermissions(directory.resolve(name)))
+          .isEqualTo(PosixFilePermissions.fromString("rw-------"));
+    }
   }
 
   @Test

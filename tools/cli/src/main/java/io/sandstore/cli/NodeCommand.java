@@ -21,7 +21,6 @@ import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
@@ -94,7 +93,7 @@ final class NodeCommand implements Callable<Integer> {
               + "who can connect");
     }
     Path data = Path.of(config.dataDir());
-    createPrivately(data);
+    DataDirectory.prepare(data);
     try (RandomAccessFile file = new RandomAccessFile(data.resolve("lock").toFile(), "rw")) {
       FileLock lock = lock(file);
       if (lock == null) {
@@ -174,18 +173,6 @@ final class NodeCommand implements Callable<Integer> {
   /** A node that is alone for a moment needs no etcd to agree with itself. */
   private static Views views(NodeConfig config) {
     return config.profile().needsViews() ? new ViewsInMemory() : Views.none();
-  }
-
-  /** Volumes are often open to everybody: what is ours is not. */
-  private static void createPrivately(Path data) throws IOException {
-    if (!Files.isDirectory(data)) {
-      Path parent = data.toAbsolutePath().getParent();
-      if (parent != null) {
-        Files.createDirectories(parent);
-      }
-      Files.createDirectory(
-          data, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-    }
   }
 
   private static @Nullable FileLock lock(RandomAccessFile file) throws IOException {

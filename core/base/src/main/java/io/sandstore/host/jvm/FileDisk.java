@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A directory of the machine's file system. */
+/** A directory of the machine's file system. Only the owner can access what it creates. */
 public final class FileDisk implements Disk {
 
   private static final Logger log = LoggerFactory.getLogger(FileDisk.class);
@@ -34,12 +34,14 @@ public final class FileDisk implements Disk {
 
   private final Path root;
   private final FileStore store;
+  private final String id;
   private final Set<String> madeDirectories = java.util.concurrent.ConcurrentHashMap.newKeySet();
 
   public FileDisk(Path root) throws IOException {
-    Files.createDirectories(root);
+    PrivateFiles.createDirectory(root);
     this.root = root.toRealPath();
     this.store = Files.getFileStore(this.root);
+    this.id = FileSystemId.of(this.root);
   }
 
   private static Optional<OpenOption> direct() {
@@ -77,8 +79,7 @@ public final class FileDisk implements Disk {
         return FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
       }
       makeDirectory(path);
-      return FileChannel.open(
-          file, StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE);
+      return PrivateFiles.open(file);
     } catch (IOException e) {
       throw Shortage.told(e);
     }
@@ -111,7 +112,7 @@ public final class FileDisk implements Disk {
       return;
     }
     makeDirectory(directory);
-    Files.createDirectories(root.resolve(directory));
+    PrivateFiles.createDirectory(root.resolve(directory));
     int parent = directory.lastIndexOf('/');
     forceDirectory(parent < 0 ? "" : directory.substring(0, parent));
     madeDirectories.add(directory);
@@ -194,6 +195,11 @@ public final class FileDisk implements Disk {
   @Override
   public long totalBytes() throws IOException {
     return store.getTotalSpace();
+  }
+
+  @Override
+  public String id() {
+    return id;
   }
 
   @Override

@@ -1,0 +1,36 @@
+package io.sandstore.host.jvm;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.UUID;
+
+/** Identifies a mounted file system among all machines, also from inside containers. */
+final class FileSystemId {
+
+  /** Linux chooses it at random when it boots. All containers of a machine see the same value. */
+  private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
+
+  private FileSystemId() {}
+
+  /** Returns an opaque id that lasts until the machine reboots; empty if it cannot be found. */
+  static String of(Path directory) {
+    try {
+      String machine = machine();
+      String both = machine + " " + Files.getAttribute(directory, "unix:dev");
+      return machine.isEmpty()
+          ? ""
+          : UUID.nameUUIDFromBytes(both.getBytes(StandardCharsets.UTF_8)).toString();
+    } catch (IOException | UnsupportedOperationException e) {
+      return "";
+    }
+  }
+
+  /** Elsewhere than on Linux, the start time of process 1 tells machines apart. */
+  private static String machine() throws IOException {
+    return Files.exists(BOOT_ID)
+        ? Files.readString(BOOT_ID)
+        : ProcessHandle.of(1).flatMap(p -> p.info().startInstant()).map(String::valueOf).orElse("");
+  }
+}
