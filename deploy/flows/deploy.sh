@@ -50,7 +50,8 @@ await_set() {
 await_load_balancer() {
   local deadline=$(($(now) + DEPLOY_TIMEOUT))
   say "   waiting for an answer at $target; this computer has to be among CLIENTS=$CLIENTS"
-  until bin/sandstore status --target "$target" --timeout 10 >/dev/null 2>&1 || [ "$(now)" -ge "$deadline" ]; do sleep 1; done
+  # 3 is an answer too: the cluster is degraded.
+  until bin/sandstore status --target "$target" --timeout 10 >/dev/null 2>&1 || [ $? = 3 ] || [ "$(now)" -ge "$deadline" ]; do sleep 1; done
 }
 
 require_profile

@@ -46,7 +46,7 @@ measure_volume() { # name command...
 primary_behind_published_port() {
   local primary
   for _ in 1 2 3 4 5 6; do
-    primary=$(bin/sandstore status --target "127.0.0.1:$COMPOSE_PORT" | awk '$3 == "PRIMARY" { print $1 }') || continue
+    primary=$(bin/sandstore status --target "127.0.0.1:$COMPOSE_PORT" | awk '$3 == "PRIMARY" { print $1 }') || [ $? = 3 ] || continue
     [ "$primary" = sandstore-0 ] && return
     [ -z "$primary" ] || compose restart "$primary" >/dev/null 2>&1
     compose up --detach --wait >/dev/null 2>&1

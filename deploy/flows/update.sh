@@ -105,6 +105,7 @@ require_primary() {
   words=$(bin/sandstore status --target "$target" --timeout 10 2>&1 >/dev/null) || code=$?
   [ "$code" != 0 ] || return 0
   case $code-$words in
+  3-*) return 0 ;; # Degraded, but there is a primary.
   *'sandstore: '*) ;;
   69-*) die "the nodes know no primary" "asked at $target; see: make k8s-status" ;;
   esac

@@ -37,6 +37,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has less than 10 % of its disk free."
           action: "Remove files, or give it a larger volume. At the reserve, writes are refused (ENOSPC)."
+      - alert: SandstoreDegraded
+        expr: sandstore_degraded == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot store its replicas."
+          action: "New data has fewer copies. sandstore status gives the reason: free or add space, or replace the disk."
+      - alert: SandstoreScrubOverdue
+        expr: sandstore_scrub_oldest_unchecked_age_seconds > 30 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} may have blocks that were not verified for 30 days."
+          action: "Lower SANDSTORE_SCRUB_MS."
       - alert: SandstoreCorruption
         expr: increase(sandstore_blocks_corrupt_found_total[10m]) > 0
         labels: {severity: warning}

@@ -72,6 +72,32 @@ tests:
             exp_annotations:
               summary: sandstore-0 has less than 10 % of its disk free.
               action: Remove files, or give it a larger volume. At the reserve, writes are refused (ENOSPC).
+  - name: a node cannot store its replicas
+    interval: 5s
+    input_series:
+      - {series: 'sandstore_degraded{instance="sandstore-0"}', values: "1x40"}
+      - {series: 'sandstore_degraded{instance="sandstore-1"}', values: "1x5 0x35"}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SandstoreDegraded
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: sandstore-0}
+            exp_annotations:
+              summary: sandstore-0 cannot store its replicas.
+              action: "New data has fewer copies. sandstore status gives the reason: free or add space, or replace the disk."
+  - name: scrubbing is too slow
+    interval: 30s
+    input_series:
+      - {series: 'sandstore_scrub_oldest_unchecked_age_seconds{instance="sandstore-0"}', values: "2600000+30x40"}
+      - {series: 'sandstore_scrub_oldest_unchecked_age_seconds{instance="sandstore-1"}', values: "2500000+30x40"}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: SandstoreScrubOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: sandstore-0}
+            exp_annotations:
+              summary: sandstore-0 may have blocks that were not verified for 30 days.
+              action: Lower SANDSTORE_SCRUB_MS.
   - name: damage is found
     interval: 5s
     input_series:

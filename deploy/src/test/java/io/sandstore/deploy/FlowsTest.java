@@ -266,6 +266,14 @@ class FlowsTest {
   }
 
   @Test
+  void updateAcceptsADegradedCluster() throws Exception {
+    here.deployed();
+    here.pushed = 2;
+    here.degraded = true;
+    assertThat(here.make("k8s-update").state()).isEqualTo("updated");
+  }
+
+  @Test
   void updateNeedsAHealthyClusterOfThisProfile() throws Exception {
     refused(run("update", Map.of()), "does not run");
     here.deployed();

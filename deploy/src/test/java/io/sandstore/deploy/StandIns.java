@@ -87,6 +87,9 @@ final class StandIns implements AutoCloseable {
   /** Programs and calls that fail: {@code docker info}, {@code sandstore status}. */
   final Set<String> broken = new HashSet<>();
 
+  /** A node cannot store its replicas. */
+  boolean degraded;
+
   /** Every call of a program, but sleep's and date's. */
   final List<String> calls = Collections.synchronizedList(new ArrayList<>());
 
@@ -404,7 +407,8 @@ final class StandIns implements AutoCloseable {
       return new Answer(69, "", "sandstore: cannot reach 192.0.2.7:30080: Connect timed out\n");
     }
     boolean leads = cluster.quorum() && !broken.contains("sandstore " + verb);
-    return new Answer(leads ? 0 : 69, "NODE ADDRESS ROLE READY\n", "");
+    int healthy = degraded && verb.equals("status") ? 3 : 0;
+    return new Answer(leads ? healthy : 69, "NODE ADDRESS ROLE READY\n", "");
   }
 
   /** Of {@code certs create DIR --node A,B --client C}, files that say whose they are. */

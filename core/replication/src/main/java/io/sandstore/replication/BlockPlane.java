@@ -10,6 +10,7 @@ import io.sandstore.wire.WriteBlockReply;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Optional;
 
 /**
@@ -92,6 +93,26 @@ public interface BlockPlane extends Closeable {
   record Capacity(long totalBytes, long freeBytes, long availableBytes) {}
 
   Capacity capacity() throws IOException;
+
+  /** Returns an id that is equal on members that share their capacity; empty if unknown. */
+  default String diskId() {
+    return "";
+  }
+
+  /** Returns on how many of so many members each block is stored. */
+  default int replicas(int members) {
+    return members;
+  }
+
+  /** Returns why this member cannot store replicas that it should hold; empty if it can. */
+  default String degraded() {
+    return "";
+  }
+
+  /** Returns a time within which every block here was written or verified; zero if unknown. */
+  default Duration scrubAge() {
+    return Duration.ZERO;
+  }
 
   /**
    * How this member's blocks are.

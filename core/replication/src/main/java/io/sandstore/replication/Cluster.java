@@ -20,6 +20,14 @@ public interface Cluster {
   /** Has a command applied, wherever they are ordered; retries until the deadline. */
   Outcome mutate(Command command, Deadline deadline) throws IOException, InterruptedException;
 
+  /**
+   * Returns false until this node has applied the log that it had when it started. Until then its
+   * {@link Catalog} may list blocks that it has already deleted.
+   */
+  default boolean hasReplayed() {
+    return true;
+  }
+
   /** Has a query answered, wherever that is done; retries until the deadline. */
   Answer ask(Query query, Deadline deadline) throws IOException, InterruptedException;
 }

@@ -47,6 +47,11 @@ public interface BlockStore extends BlockSink {
   /** True if there is room for data beyond the reserve. */
   boolean hasRoom(long bytes) throws IOException;
 
+  /** Returns false if {@link #copy} is sure to find no room for a block of this size. */
+  default boolean hasRoomForCopy(int bytes) throws IOException {
+    return hasRoom(bytes);
+  }
+
   /**
    * What is too little to take a command that adds something: half the reserve is for those that
    * were taken already. Empty: nothing.

@@ -89,7 +89,7 @@ public final class FileBlockStore extends DiskBlockStore {
 
   @Override
   public long availableBytes() throws IOException {
-    return Math.max(0, reserve.beyond());
+    return reserve.hasFiles() ? Math.max(0, reserve.beyond()) : 0;
   }
 
   // --- Writing ---

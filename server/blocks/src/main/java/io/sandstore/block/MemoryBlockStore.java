@@ -120,6 +120,11 @@ public final class MemoryBlockStore extends CommonBlockStore {
     return memory.free() - reservePages >= pages(bytes);
   }
 
+  @Override
+  public synchronized boolean hasRoomForCopy(int bytes) {
+    return memory.free() >= pages(bytes);
+  }
+
   /** Half the reserve is for commands that were taken already. */
   @Override
   public synchronized String lacks() {

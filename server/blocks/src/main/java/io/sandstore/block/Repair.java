@@ -2,6 +2,7 @@ package io.sandstore.block;
 
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
+import io.sandstore.host.Disk;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
@@ -61,7 +62,7 @@ public final class Repair {
    *
    * @param look for blocks that miss this member
    * @param collect garbage that was not deleted when it became garbage
-   * @param scrub pause between two blocks that are read to find damage
+   * @param scrub pause between two steps of the {@link Scrubber}
    */
   public record Pace(Duration look, Duration collect, Duration scrub) {
     Duration shortest() {
@@ -80,6 +81,8 @@ public final class Repair {
   private final Catalog catalog;
   private final BlockStore store;
   private final BlockReader reader;
+  private final Scrubber scrubber;
+  private final StoreBackoff backoff;
   private final Pace pace;
   private final boolean lostItsLog;
   private final Mailbox<Long> damaged;
@@ -102,7 +105,7 @@ public final class Repair {
   private final LinkedHashSet<Long> lost = new LinkedHashSet<>();
 
   private long saidMissing;
-  private long scrubbed;
+  private long nextLook;
   private int shard;
 
   /**
@@ -116,6 +119,21 @@ public final class Repair {
       BlockStore store,
       Pace pace,
       boolean lostItsLog) {
+    this(host, cluster, self, catalog, store, pace, lostItsLog, Optional.empty());
+  }
+
+  /**
+   * @param disk stores the scrubber's position; empty if the blocks do not survive a restart
+   */
+  Repair(
+      Host host,
+      Cluster cluster,
+      long self,
+      Catalog catalog,
+      BlockStore store,
+      Pace pace,
+      boolean lostItsLog,
+      Optional<Disk> disk) {
     this.lostItsLog = lostItsLog;
     this.host = host;
     this.clock = host.clock();
@@ -128,6 +146,8 @@ public final class Repair {
     this.released = new Mailbox<>(clock, RELEASED_MAX);
     this.reader =
         new BlockReader(host, cluster, self, catalog, store, this::damaged, this::isInDoubt);
+    this.scrubber = new Scrubber(clock, catalog, disk, reader::isHolder, this::replace);
+    this.backoff = new StoreBackoff(clock);
     host.telemetry().queue("damaged blocks", damaged::size);
     host.telemetry().queue("released blocks", released::size);
     store.listen(
@@ -149,6 +169,16 @@ public final class Repair {
 
   public void close() {
     running = false;
+    scrubber.save();
+  }
+
+  Duration scrubAge() {
+    return scrubber.age();
+  }
+
+  /** Returns why this member cannot store blocks that it should hold; empty if it can. */
+  String degraded() {
+    return backoff.reason();
   }
 
   /** Damaged blocks found so far. */
@@ -208,29 +238,19 @@ public final class Repair {
 
   private void run() {
     try {
-      long nextLook = 0;
       long nextScrub = clock.nanos();
       while (running) {
+        boolean replayed = cluster.hasReplayed();
         for (long block : damaged.take(pace.shortest())) {
           replace(block);
         }
         boolean done = !store.waitsForRoom() || isDone(store::writeStaged);
-        if (checkPresence || store.owesBlocks()) {
-          checking = true;
-          boolean looked = isDone(this::checkPresence);
-          if (!looked) {
-            checkPresence = true;
-          }
-          checking = false;
-          done &= looked;
+        if (backoff.beginRound()) {
+          done &= fetchRound();
+          backoff.endRound();
         }
-        if (clock.nanos() >= nextLook) {
-          replaceNextOfLost();
-          done &= isDone(this::adopt);
-          nextLook = clock.nanos() + pace.look.toNanos();
-        }
-        if (clock.nanos() >= nextScrub) {
-          done &= isDone(this::scrub);
+        if (replayed && clock.nanos() >= nextScrub) {
+          done &= isDone(scrubber::step);
           nextScrub = clock.nanos() + pace.scrub.toNanos();
         }
         if (!done) {
@@ -242,6 +262,25 @@ public final class Repair {
     }
   }
 
+  /** Fetches the blocks that this member lacks. Returns false if a part of that failed. */
+  private boolean fetchRound() throws InterruptedException {
+    boolean done = true;
+    if ((checkPresence && cluster.hasReplayed()) || store.owesBlocks()) {
+      checking = true;
+      done = isDone(this::checkPresence);
+      if (!done) {
+        checkPresence = true;
+      }
+      checking = false;
+    }
+    if (clock.nanos() >= nextLook || !degraded().isEmpty()) {
+      replaceNextOfLost();
+      done &= isDone(this::adopt);
+      nextLook = clock.nanos() + pace.look.toNanos();
+    }
+    return done;
+  }
+
   /**
    * Looks for every block that the namespace says is here: after a start or an installed snapshot.
    */
@@ -250,7 +289,7 @@ public final class Repair {
     if (member.isEmpty()) {
       return;
     }
-    checkPresence = false;
+    checkPresence = !cluster.hasReplayed();
     LongPredicate found = store.takeFound();
     long at = 0;
     List<Long> page;
@@ -303,7 +342,8 @@ public final class Repair {
   private List<Long> obtain(List<Long> blocks) throws InterruptedException {
     AtomicInteger next = new AtomicInteger();
     List<CompletableFuture<List<Long>>> shares = new ArrayList<>();
-    for (int i = 0; i < Math.min(PARALLEL, blocks.size()); i++) {
+    int parallel = degraded().isEmpty() ? PARALLEL : 1;
+    for (int i = 0; i < Math.min(parallel, blocks.size()); i++) {
       CompletableFuture<List<Long>> share = new CompletableFuture<>();
       shares.add(share);
       host.threads().start("fetch", () -> share.complete(obtainFrom(blocks, next)));
@@ -311,7 +351,7 @@ public final class Repair {
     List<Long> here = new ArrayList<>();
     for (CompletableFuture<List<Long>> share : shares) {
       try {
-        here.addAll(clock.await(share, BlockReader.FETCH_LIMIT.multipliedBy(PAGE / PARALLEL)));
+        here.addAll(clock.await(share, BlockReader.FETCH_LIMIT.multipliedBy(PAGE / parallel)));
       } catch (ExecutionException | TimeoutException e) {
         log.debug("fetching {} blocks timed out", blocks.size());
       }
@@ -401,27 +441,43 @@ public final class Repair {
 
   private boolean fetched(long block) throws InterruptedException {
     try {
-      fetch(block);
-      return true;
+      return fetch(block);
     } catch (IOException e) {
       log.debug("cannot fetch block {}: {}", block, e.toString());
       return false;
     }
   }
 
-  private void fetch(long block) throws IOException, InterruptedException {
+  /** Returns false if the block was not requested because it could not be stored. */
+  private boolean fetch(long block) throws IOException, InterruptedException {
     int length = catalog.blockLength(block);
     if (length == 0) {
-      return; // not referenced any more
+      return true; // not referenced any more
+    }
+    if (!backoff.mayFetch()) {
+      return false;
+    }
+    if (!store.hasRoomForCopy(length)) {
+      backoff.noSpace();
+      return false;
     }
     try (Frame whole = reader.fetchWhole(block, length)) {
       keep(block, whole);
+      return true;
     }
   }
 
   private void keep(long block, Frame whole) throws IOException {
     ByteBuffer data = whole.payload();
-    store.copy(block, data, store.sums(Payloads.sums(whole.header()), data));
+    try {
+      store.copy(block, data, store.sums(Payloads.sums(whole.header()), data));
+    } catch (IOException e) {
+      // EAGAIN: a writer is storing the same block.
+      if (!(e instanceof PosixException posix && posix.errno() == Errno.EAGAIN)) {
+        backoff.storeFailed(Failures.describe(e));
+      }
+      throw e;
+    }
   }
 
   private void announce(List<Long> adopted, Member member)
@@ -450,24 +506,35 @@ public final class Repair {
    */
   private void replace(long block) throws InterruptedException {
     try {
-      if (catalog.blockLength(block) == 0 || hasWhole(block)) {
+      // The catalog is read last: the block may be released and deleted during the check.
+      if (hasWhole(block) || catalog.blockLength(block) == 0) {
         lost.remove(block);
+        return;
+      }
+      if (!lost.contains(block) && mayBeAbsent(block)) {
         return;
       }
       if (lost.add(block)) {
         found.incrementAndGet();
         log.warn("block {} is corrupt on this node; repairing it", block);
       }
-      fetch(block);
-      lost.remove(block);
-      repaired.incrementAndGet();
-      log.info("block {} was repaired", block);
+      if (fetch(block)) {
+        lost.remove(block);
+        repaired.incrementAndGet();
+        log.info("block {} was repaired", block);
+      }
     } catch (IOException | RuntimeException | Error e) {
       log.debug("cannot repair block {} yet: {}", block, e.toString());
-      if (e instanceof PosixException refused && refused.errno() == Errno.ENOSPC) {
-        lost.remove(block); // scrubbing finds it again: until there is room it would come in vain
-      }
     }
+  }
+
+  /**
+   * Returns true if the block is missing but the disk is not to blame: the log that deleted it is
+   * being replayed, it came with a snapshot, or there was no space for it. {@link #checkPresence()}
+   * fetches it if it is still needed.
+   */
+  private boolean mayBeAbsent(long block) {
+    return !store.has(block) && (checkPresence || store.owesBlocks());
   }
 
   /** One at a time: each may take as long as others are silent. */
@@ -476,20 +543,6 @@ public final class Repair {
       long next = lost.getFirst();
       lost.addLast(next);
       replace(next);
-    }
-  }
-
-  /** Reads one more of this member's blocks. */
-  private void scrub() throws IOException, InterruptedException {
-    List<Long> next = catalog.blocksAfter(scrubbed, 1);
-    if (next.isEmpty()) {
-      scrubbed = 0;
-      return;
-    }
-    scrubbed = next.getFirst();
-    Optional<Member> member = Configurations.byId(catalog.configuration(), self);
-    if (member.isPresent() && isHolder(scrubbed, member.get()) && !hasWhole(scrubbed)) {
-      replace(scrubbed);
     }
   }
 
@@ -551,7 +604,8 @@ public final class Repair {
     Configuration members = catalog.configuration();
     Optional<Member> member = Configurations.byId(members, self);
     OptionalLong where = catalog.where(block);
-    return member.isPresent()
+    return cluster.hasReplayed() // a later entry may make this member a holder
+        && member.isPresent()
         && where.isPresent()
         && !HolderMask.has(where.getAsLong(), member.get())
         && Placement.candidates(block, where.getAsLong(), members).isEmpty();

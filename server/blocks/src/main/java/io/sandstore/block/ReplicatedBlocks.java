@@ -5,6 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
@@ -23,6 +24,7 @@ import io.sandstore.wire.StoreBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -47,7 +49,7 @@ public final class ReplicatedBlocks implements BlockPlane {
           "SANDSTORE_SCRUB_MS",
           500,
           Settings.Unit.MILLISECONDS,
-          "pause between two blocks checked by the scrubber");
+          "pause after each 4 MiB checked by the scrubber");
 
   public static final Settings.Key COLLECT =
       new Settings.Key(
@@ -79,6 +81,10 @@ public final class ReplicatedBlocks implements BlockPlane {
   private final long self;
   private final Settings settings;
   private final BlockStore store;
+
+  /** The disk of the blocks; empty if they are in memory. */
+  private final Optional<Disk> disk;
+
   private final boolean onAll;
   private final boolean chained;
   private final boolean lostItsLog;
@@ -114,6 +120,7 @@ public final class ReplicatedBlocks implements BlockPlane {
     this.lostItsLog = !site.identity().getFormerCluster().isEmpty();
     this.settings = site.settings();
     this.store = store;
+    this.disk = onAll ? Optional.empty() : Optional.of(site.disk());
   }
 
   @Override
@@ -143,7 +150,7 @@ public final class ReplicatedBlocks implements BlockPlane {
                 store,
                 onAll,
                 chained ? Optional.of(chain) : Optional.empty()),
-            new Repair(host, cluster, self, catalog, store, pace, lostItsLog));
+            new Repair(host, cluster, self, catalog, store, pace, lostItsLog, disk));
   }
 
   private Parts parts() {
@@ -240,6 +247,26 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public Capacity capacity() throws IOException {
     return new Capacity(store.totalBytes(), store.freeBytes(), store.availableBytes());
+  }
+
+  @Override
+  public String diskId() {
+    return disk.map(Disk::id).orElse("");
+  }
+
+  @Override
+  public int replicas(int members) {
+    return Math.min(COPIES, members);
+  }
+
+  @Override
+  public String degraded() {
+    return parts().repair.degraded();
+  }
+
+  @Override
+  public Duration scrubAge() {
+    return parts().repair.scrubAge();
   }
 
   @Override

@@ -106,6 +106,13 @@ public final class SegmentBlockStore extends DiskBlockStore {
         || room - 2L * segmentBytes >= Math.max(segmentBytes, SegmentFormat.segmentBytes(block));
   }
 
+  /** Also counts the last free space, of which {@link #hasRoom} makes no promise. */
+  @Override
+  public boolean hasRoomForCopy(int bytes) throws IOException {
+    return hasRoom(bytes)
+        || availableBytes() >= SegmentFormat.segmentBytes(SegmentFormat.blockBytes(bytes));
+  }
+
   /**
    * While the store is busy, copies only if space is short and keeps empty segments for reuse: more
    * of what would be copied may soon be deleted. Otherwise returns space to the file system.

@@ -91,6 +91,14 @@ final class NodeMetrics {
         NodeStatus::getUnderReplicatedBlocks);
     gauge("disk_free_bytes", "Free space on the data file system", NodeStatus::getDiskFreeBytes);
     gauge("disk_size_bytes", "Size of the data file system", NodeStatus::getDiskTotalBytes);
+    gauge(
+        "degraded",
+        "1 if the node cannot store replicas that it should hold",
+        s -> flag(!s.getDegraded().isEmpty()));
+    gauge(
+        "scrub_oldest_unchecked_age_seconds",
+        "Upper bound on the time since any block on this node was written or verified",
+        s -> s.getScrubAgeMs() / 1e3);
     gauge("uptime_seconds", "Time since this process started", s -> s.getUptimeMs() / 1e3);
     counter("blocks_corrupt_found", "Corrupt blocks found", NodeStatus::getCorruptFound);
     counter("blocks_corrupt_repaired", "Corrupt blocks repaired", NodeStatus::getCorruptRepaired);

@@ -1,6 +1,5 @@
 package io.sandstore.node;
 
-import io.sandstore.wire.Errno;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.FeatureLevel;
@@ -12,6 +11,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compact;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.WriteBlockReply;

@@ -11,7 +11,6 @@ import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
-import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
@@ -44,10 +43,12 @@ final class FileRequests {
 
   private final Node node;
   private final Clock clock;
+  private final ClusterSpace space;
 
   FileRequests(Node node, Clock clock) {
     this.node = node;
     this.clock = clock;
+    this.space = new ClusterSpace(node, clock);
   }
 
   /** Validates a command and has the primary apply it. */
@@ -113,7 +114,10 @@ final class FileRequests {
           .ifPresent(
               issuer -> answer.getAnswerBuilder().getExtentsBuilderList().forEach(issuer::issue));
     }
-    return answer.getAnswer().hasStats() ? withCapacity(answer) : answer;
+    if (answer.getAnswer().hasStats() && !ask.getForwarded()) {
+      space.describe(answer.getAnswerBuilder().getStatsBuilder(), deadline);
+    }
+    return answer;
   }
 
   /**
@@ -191,19 +195,6 @@ final class FileRequests {
     Optional<Credentials> claimed = named ? Optional.of(credentials) : Optional.empty();
     boolean isFinal = caller instanceof Caller.Node || !credentials.getUser().isEmpty();
     return isFinal ? claimed : node.config().squash().applyTo(claimed);
-  }
-
-  /**
-   * Adds this node's disk capacity, which represents all nodes since they store similar amounts.
-   */
-  private Header.Builder withCapacity(Header.Builder header) throws IOException {
-    BlockPlane.Capacity capacity = node.serving().blocks().capacity();
-    Answer.Builder answer = header.getAnswer().toBuilder();
-    answer
-        .getStatsBuilder()
-        .setCapacityBytes(capacity.totalBytes())
-        .setAvailableBytes(capacity.availableBytes());
-    return header.setAnswer(answer);
   }
 
   /** Adds the node that the caller should contact next time, if it is not this one. */

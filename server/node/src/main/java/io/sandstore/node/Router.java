@@ -65,6 +65,7 @@ final class Router implements Cluster {
   private final Clock clock;
   private final Peers peers;
   private final CommandLog log;
+  private final LogReplay replay;
   private final Namespace namespace;
   private final BlockPlane blocks;
   private final BlockHolds holds;
@@ -96,6 +97,7 @@ final class Router implements Cluster {
     this.clock = clock;
     this.peers = peers;
     this.log = log;
+    this.replay = new LogReplay(log);
     this.namespace = namespace;
     this.blocks = blocks;
     this.holds = holds;
@@ -108,6 +110,11 @@ final class Router implements Cluster {
   @Override
   public String self() {
     return self;
+  }
+
+  @Override
+  public boolean hasReplayed() {
+    return replay.isDone();
   }
 
   @Override

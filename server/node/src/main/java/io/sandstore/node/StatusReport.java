@@ -76,6 +76,10 @@ public final class StatusReport {
         .setUnderReplicatedBlocks(parts.namespace().underReplicatedCount())
         .setDiskFreeBytes(capacity.freeBytes())
         .setDiskTotalBytes(capacity.totalBytes())
+        .setDiskAvailableBytes(capacity.availableBytes())
+        .setDiskId(parts.blocks().diskId())
+        .setDegraded(parts.blocks().degraded())
+        .setScrubAgeMs(parts.blocks().scrubAge().toMillis())
         .setReady(notReady.isEmpty())
         .addAllNotReady(notReady)
         .setCorruptFound(health.corruptFound())
@@ -125,6 +129,33 @@ public final class StatusReport {
       }
     }
     return all.build();
+  }
+
+  /** Returns the status of those other nodes that are responsive and answer in time. */
+  List<NodeStatus> ofOthers(Deadline limit) throws IOException, InterruptedException {
+    List<CompletableFuture<NodeStatus>> answers = new ArrayList<>();
+    for (String name : node.discovery().addresses().keySet()) {
+      if (!name.equals(node.config().name()) && !isSuspect(name)) {
+        answers.add(ask(name, limit));
+      }
+    }
+    List<NodeStatus> others = new ArrayList<>();
+    for (CompletableFuture<NodeStatus> answer : answers) {
+      try {
+        others.add(host.clock().await(answer, limit.left()));
+      } catch (ExecutionException | TimeoutException e) {
+        // Left out.
+      }
+    }
+    return others;
+  }
+
+  private boolean isSuspect(String name) {
+    try {
+      return peers.get(name).isSuspect();
+    } catch (IOException e) {
+      return true; // it has just left
+    }
   }
 
   private CompletableFuture<NodeStatus> ask(String name, Deadline limit) throws IOException {

@@ -48,6 +48,7 @@ class FormatLevelsTest {
           "SnapshotStore 2",
           "FileBlockStore 1",
           "SegmentFormat 1",
+          "ScrubPosition 1",
           "Copies 1",
           "MessageCodec 1");
 

@@ -60,6 +60,9 @@ final class SimDisk implements Disk {
   /** How many files there may be: the disk's inodes. */
   long capacityFiles = Long.MAX_VALUE;
 
+  /** Disks with the same id claim to be one file system. */
+  String id = "";
+
   private long created;
   private boolean lost;
 
@@ -214,6 +217,11 @@ final class SimDisk implements Disk {
   /** Bytes of all files. */
   long used() {
     return names.values().stream().mapToLong(data -> data.size).sum();
+  }
+
+  @Override
+  public String id() {
+    return id;
   }
 
   /** Returns the total size of the files whose paths start with the prefix. */

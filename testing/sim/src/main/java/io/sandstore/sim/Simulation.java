@@ -65,6 +65,10 @@ public final class Simulation {
   private static final Duration RISE_LIMIT = Duration.ofMinutes(1);
   private static final int FILES_OF_A_LOG_MAX = 12;
   private static final long STATE_BYTES_LEAST = 12 << 10;
+
+  /** Among the faults of a summary: blocks that were compacted while faults occurred. */
+  static final String COMPACTED = "compacted block";
+
   static final long ROOMY = Long.MAX_VALUE;
 
   /** Something that must never happen, with the seed that shows it. */
@@ -320,6 +324,7 @@ public final class Simulation {
     rolls.begin();
     watch();
     run(Duration.ofMinutes(30), () -> world.steps() >= steps || failed());
+    faults.put(COMPACTED, compactedBlocks());
     heal();
     rolls.finish();
     long healedAt = world.nowNanos();
@@ -618,7 +623,8 @@ public final class Simulation {
   private void checkDeadBytes() {
     if (!run(
         CLEAN_LIMIT,
-        () -> failed() || (isTimeToLook() && deadBytes().stream().allMatch(DeadBytes::isBounded)))) {
+        () ->
+            failed() || (isTimeToLook() && deadBytes().stream().allMatch(DeadBytes::isBounded)))) {
       throw violation("DeadBytes: not freed within %s: %s".formatted(CLEAN_LIMIT, deadBytes()));
     }
   }
@@ -631,10 +637,10 @@ public final class Simulation {
   }
 
   /** Returns the number of blocks that the running members have compacted. */
-  long compactedBlocks() {
+  private int compactedBlocks() {
     return members.values().stream()
         .flatMap(member -> member.inspect().stream())
-        .mapToLong(inspection -> inspection.compactedBlocks())
+        .mapToInt(inspection -> (int) inspection.compactedBlocks())
         .sum();
   }
 

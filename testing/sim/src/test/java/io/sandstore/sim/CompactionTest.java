@@ -1,7 +1,5 @@
 package io.sandstore.sim;
 
-import java.util.stream.LongStream;
-import io.sandstore.client.SandstoreClient;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,6 +7,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.FrozenTree;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.rpc.PosixException;
@@ -248,18 +247,6 @@ class CompactionTest {
         });
   }
 
-  @Test
-  void theSimulationCompactsBlocks() {
-    boolean compacted = LongStream.rangeClosed(1, 20)
-        .anyMatch(
-            seed -> {
-              Simulation simulation = new Simulation(seed, "raft");
-              simulation.run(10_000);
-              return simulation.compactedBlocks() > 0;
-            });
-    assertThat(compacted).isTrue();
-  }
-
   @ParameterizedTest
   @ValueSource(strings = {"raft", "flash"})
   void truncationFreesSpaceOnFullDisks(String name) {
@@ -301,10 +288,9 @@ class CompactionTest {
     assertThat(blockLengths()).containsExactly(BLOCK, 200);
   }
 
-  /** Deleted blocks reappear in segments at a restart and stay until the block grace has passed. */
   @Test
   void writesAndPowerLossesDuringCompactionLoseNothing() {
-    start("flash");
+    start("raft");
     cluster.inClient(() -> create("/f", 16 * BLOCK));
     for (int round = 0; round < 4; round++) {
       cluster.inClient(

@@ -93,6 +93,7 @@ class SimulationTest {
       }
     }
     long acknowledged = runs.stream().mapToLong(Run::acknowledged).sum();
+    assertThat(faults.remove(Simulation.COMPACTED)).as("blocks compacted").isPositive();
     int count = faults.values().stream().mapToInt(Integer::intValue).sum();
     System.out.printf(
         "%d seeds, %d operations acknowledged, %d faults: %s%n",

@@ -16,6 +16,7 @@ import java.nio.file.NotDirectoryException;
 enum ExitCode {
   DONE(0, "done"),
   REFUSED(1, "operation rejected; see the error message"),
+  DEGRADED(3, "the cluster works, but a node cannot store its replicas"),
   USAGE(64, "invalid usage; nothing was changed"),
   DATA(65, "verification failed, or a file could not be copied"),
   NOT_FOUND(66, "no such file or directory"),

@@ -29,7 +29,8 @@ import picocli.CommandLine.Option;
     name = "status",
     description =
         "Show each node's role, readiness, term, log position, blocks and disk usage. "
-            + "Exits with 69 if there is no primary.",
+            + "Exits with 69 if there is no primary, and with 3 if the cluster is degraded: "
+            + "a node cannot store its replicas, for example because its disk is full.",
     mixinStandardHelpOptions = true)
 final class StatusCommand implements Callable<Integer> {
 
@@ -60,14 +61,23 @@ final class StatusCommand implements Callable<Integer> {
         } else {
           print(status);
         }
-        boolean primary =
-            status.getNodesList().stream().anyMatch(n -> !n.getStatus().getPrimary().isEmpty());
         if (!watch) {
-          return primary ? 0 : ExitCode.UNAVAILABLE.number();
+          return exitCode(status).number();
         }
         Thread.sleep(EVERY);
       }
     }
+  }
+
+  /** A node that is down or catching up is no failure: that is normal during an update. */
+  static ExitCode exitCode(ClusterStatus all) {
+    List<NodeStatus> nodes = all.getNodesList().stream().map(n -> n.getStatus()).toList();
+    if (nodes.stream().allMatch(node -> node.getPrimary().isEmpty())) {
+      return ExitCode.UNAVAILABLE;
+    }
+    return nodes.stream().allMatch(node -> node.getDegraded().isEmpty())
+        ? ExitCode.DONE
+        : ExitCode.DEGRADED;
   }
 
   /** On a busy machine a JVM's first handshake takes longer than a node has for its answer. */
@@ -126,6 +136,11 @@ final class StatusCommand implements Callable<Integer> {
           String.join(", ", members));
       if (!s.getReady()) {
         System.out.printf("%-12s not ready: %s%n", "", String.join("; ", s.getNotReadyList()));
+      }
+    }
+    for (ClusterStatus.Entry node : all.getNodesList()) {
+      if (!node.getStatus().getDegraded().isEmpty()) {
+        System.out.printf("degraded: %s: %s%n", node.getName(), node.getStatus().getDegraded());
       }
     }
     all.getNodesList().stream()

@@ -1,0 +1,94 @@
+package io.sandstore.node;
+
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.replication.BlockPlane;
+import io.sandstore.wire.FileSystemStats;
+import io.sandstore.wire.NodeStatus;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.ToLongFunction;
+
+/**
+ * Computes how much file data the cluster can store with all its replicas. Blocks are spread
+ * evenly, so the node with the least space sets the limit, and nodes that share a file system
+ * divide it. Nodes that do not respond are left out. Thread-safe.
+ */
+final class ClusterSpace {
+
+  /** How long the other nodes' figures are cached. */
+  private static final Duration CACHED = Duration.ofSeconds(1);
+
+  private static final Duration ASK_LIMIT = Duration.ofSeconds(1);
+
+  private record Space(String diskId, long totalBytes, long availableBytes) {}
+
+  private final Node node;
+  private final Clock clock;
+  private final ReentrantLock lock = new ReentrantLock();
+  private List<NodeStatus> others = List.of();
+  private Deadline expires;
+
+  ClusterSpace(Node node, Clock clock) {
+    this.node = node;
+    this.clock = clock;
+    this.expires = clock.deadline(Duration.ZERO);
+  }
+
+  /** Sets the capacity and the available bytes. */
+  void describe(FileSystemStats.Builder stats, Deadline deadline)
+      throws IOException, InterruptedException {
+    Node.Parts parts = node.serving();
+    BlockPlane blocks = parts.blocks();
+    BlockPlane.Capacity own = blocks.capacity();
+    List<Space> spaces = new ArrayList<>();
+    spaces.add(new Space(blocks.diskId(), own.totalBytes(), own.availableBytes()));
+    boolean degraded = !blocks.degraded().isEmpty();
+    for (NodeStatus other : others(deadline)) {
+      degraded |= !other.getDegraded().isEmpty();
+      // An older release does not report its reserve: assume that it is the same as here.
+      long available =
+          other.hasDiskAvailableBytes()
+              ? other.getDiskAvailableBytes()
+              : Math.max(0, other.getDiskFreeBytes() - (own.freeBytes() - own.availableBytes()));
+      if (other.getDiskTotalBytes() > 0) { // 0 while it joins
+        spaces.add(new Space(other.getDiskId(), other.getDiskTotalBytes(), available));
+      }
+    }
+    int members = Math.max(1, parts.namespace().configuration().getMembersCount());
+    int replicas = blocks.replicas(members);
+    stats.setCapacityBytes(smallestShare(spaces, Space::totalBytes) * members / replicas);
+    // What a degraded node has left is not even enough for the existing data.
+    long share = degraded ? 0 : smallestShare(spaces, Space::availableBytes);
+    stats.setAvailableBytes(share * members / replicas);
+  }
+
+  private static long smallestShare(List<Space> spaces, ToLongFunction<Space> bytes) {
+    return spaces.stream()
+        .mapToLong(space -> bytes.applyAsLong(space) / sharers(space, spaces))
+        .min()
+        .orElseThrow();
+  }
+
+  private static long sharers(Space space, List<Space> spaces) {
+    return space.diskId.isEmpty()
+        ? 1
+        : spaces.stream().filter(other -> other.diskId.equals(space.diskId)).count();
+  }
+
+  private List<NodeStatus> others(Deadline deadline) throws IOException, InterruptedException {
+    lock.lockInterruptibly(); // held across the calls: those who wait need the same responses
+    try {
+      if (expires.passed()) {
+        others = node.status().ofOthers(clock.deadline(deadline.leftAtMost(ASK_LIMIT)));
+        expires = clock.deadline(CACHED);
+      }
+      return others;
+    } finally {
+      lock.unlock();
+    }
+  }
+}
