@@ -3,10 +3,7 @@ package io.sandstore.backup;
 import io.sandstore.client.FrozenTree;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Attributes;
-import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupEntry;
-import io.sandstore.wire.BackupPack;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
@@ -17,38 +14,33 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Writes a tree of a cluster, as it is at one moment, to a place of backups. Blocks that the place
- * has already, of earlier backups of the same cluster or of one that broke off, are not read again.
+ * Writes a point-in-time copy of a directory tree to a repository. Data that the repository already
+ * has, from an earlier or an interrupted backup, is compared with the cluster's and reused.
  */
 public final class Backup {
 
-  /** So large a pack gets, or by a block larger. */
+  /** The size at which a pack is closed. It can be one block larger. */
   public static final int PACK_BYTES = 32 << 20;
-
-  /** So many backups of other paths are looked at: each is as long as its names. */
-  private static final int TREES_MAX = 16;
 
   private final SandstoreClient client;
   private final BackupPlace place;
   private final Settings settings;
 
   /**
-   * @param parallel blocks to be read at a time
+   * @param parallel the number of blocks to read concurrently
    * @param packBytes see {@link #PACK_BYTES}
    * @param large see {@link SandstoreClient#freeze}
-   * @param anew every block is read, whatever the place has
+   * @param anew copy every block, even if the repository has it
    */
   public record Settings(
       int parallel,
@@ -58,19 +50,40 @@ public final class Backup {
       InstantSource clock,
       RandomGenerator random) {}
 
+  /** Options of one backup. */
+  public enum Option {
+    /** Include the cluster's users, groups and S3 keys. */
+    ACCOUNTS,
+    /** Reuse stored data by block ID, without verifying it or comparing it with the cluster. */
+    QUICK
+  }
+
   /**
-   * What was done.
+   * A backup that was written.
    *
-   * @param name of the backup
-   * @param bytes that were not there before
+   * @param bytes the file data that was added to the repository
+   * @param totalBytes the file data that the backup refers to
    */
   public record Done(String name, long files, long bytes, long totalBytes) {}
 
-  /** Where a block's bytes are in the place. */
-  private record Stored(String pack, BackupBlock block) {}
+  /**
+   * A backup that was written, possibly without the data of some files.
+   *
+   * @param accounts the number of users, groups and keys that it includes
+   * @param incomplete the files with data that neither the cluster nor the repository could supply
+   */
+  public record Report(Done done, int accounts, List<String> incomplete, List<String> warnings) {
 
-  /** A block that is to be read, and whether a file is complete with it. */
-  private record Wanted(Extent extent, boolean endsFile) {}
+    /** Throws EIO if any file is incomplete. */
+    public void requireComplete() throws PosixException {
+      if (!incomplete.isEmpty()) {
+        throw new PosixException(
+            Errno.EIO,
+            "backup %s is incomplete: the cluster cannot read %d of %d files, such as %s"
+                .formatted(done.name, incomplete.size(), done.files, incomplete.getFirst()));
+      }
+    }
+  }
 
   public Backup(SandstoreClient client, BackupPlace place, Settings settings) {
     this.client = client;
@@ -79,79 +92,128 @@ public final class Backup {
   }
 
   /**
-   * @param source path of a directory
+   * Backs up a directory.
+   *
+   * @throws PosixException EIO if the backup was written without the data of some files
    */
   public Done run(String source, Progress progress) throws IOException, InterruptedException {
-    try (FrozenTree tree = client.freeze(source, settings.large)) {
-      return new Run(tree, source, progress).run();
+    Report report = run(source, Set.of(), progress);
+    report.requireComplete();
+    return report.done;
+  }
+
+  /** Backs up a directory. The caller must check the report for incomplete files. */
+  public Report run(String source, Set<Option> options, Progress progress)
+      throws IOException, InterruptedException {
+    AccountBackup accounts =
+        options.contains(Option.ACCOUNTS) ? new AccountBackup(client, source) : null;
+    try (FrozenTree tree = freeze(source)) {
+      return new Run(tree, source, progress).run(options.contains(Option.QUICK), accounts);
     } catch (PosixException e) {
       if (e.errno() != Errno.ESTALE) {
         throw e;
       }
-      PosixException lost =
-          new PosixException(
-              Errno.ESTALE,
-              "the cluster released this backup after 30 s without"
-                  + " contact: run the backup again to resume it");
-      lost.initCause(e);
-      throw lost;
+      throw explain(
+          e,
+          "the cluster released this backup after 30 s without contact:"
+              + " run the backup again to resume it");
     }
+  }
+
+  private FrozenTree freeze(String source) throws IOException {
+    try {
+      return client.freeze(source, settings.large);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.E2BIG && e.errno() != Errno.ENOSPC) {
+        throw e;
+      }
+      String remedy =
+          e.errno() == Errno.E2BIG && !settings.large
+              ? "use --large"
+              : "give the nodes more memory";
+      throw explain(
+          e,
+          "cannot take a snapshot of %s: %s; back up its subdirectories separately, or %s"
+              .formatted(source, e.getMessage(), remedy));
+    }
+  }
+
+  private static PosixException explain(PosixException cause, String message) {
+    PosixException explained = new PosixException(cause.errno(), message);
+    explained.initCause(cause);
+    return explained;
   }
 
   private final class Run {
     private final FrozenTree source;
+    private final String path;
     private final Progress progress;
-    private final Instant moment;
+    private final Instant time = settings.clock.instant();
     private final BackupTree.Builder tree = BackupTree.newBuilder();
-    private final Map<Long, Stored> stored;
-    private final List<Wanted> wanted = new ArrayList<>();
-    private final Set<Long> referenced = new HashSet<>();
+    private final Map<Long, LiveBlock> blocks = new LinkedHashMap<>();
+    private final Map<String, Integer> packNumbers = new LinkedHashMap<>();
+    private final Set<Long> onlyInRepository = new HashSet<>();
+    private final List<String> warnings = new ArrayList<>();
     private final PackWriter packs;
-    private long files;
-    private long wantedBytes;
-    private long totalBytes;
 
-    Run(FrozenTree source, String path, Progress progress) throws IOException {
+    /** Cluster block IDs have 63 bits, so negative IDs are free for ranges. */
+    private long nextRangeId = Long.MIN_VALUE;
+
+    private long files;
+    private long filesWithoutOwnBlocks;
+    private long newBytes;
+    private long recopiedBytes;
+
+    Run(FrozenTree source, String path, Progress progress) {
       this.source = source;
+      this.path = path;
       this.progress = progress;
-      this.moment = settings.clock.instant();
-      this.stored = settings.anew ? new HashMap<>() : stored(source.clusterId(), path);
-      this.packs = new PackWriter(source.clusterId());
+      this.packs =
+          new PackWriter(
+              place,
+              source.clusterId(),
+              settings.packBytes,
+              () -> BackupFiles.name(BackupFiles.PACKS, settings.clock.instant(), settings.random));
+    }
+
+    Report run(boolean quick, @Nullable AccountBackup accounts)
+        throws IOException, InterruptedException {
       tree.setClusterId(source.clusterId())
           .setSource(path)
-          .setTimeMs(moment.toEpochMilli())
+          .setTimeMs(time.toEpochMilli())
           .setRoot(source.root());
-    }
+      if (accounts != null) {
+        accounts.requireGrantsUnmoved();
+      }
+      ReusableRanges reusable =
+          settings.anew
+              ? ReusableRanges.none()
+              : ReusableRanges.load(place, source.clusterId(), path);
+      listEntries();
+      if (accounts != null) {
+        tree.setAccounts(accounts.toRecord(tree, warnings::add));
+      }
+      blocks.values().forEach(block -> block.merge(() -> nextRangeId++));
+      relocateExtents();
 
-    Done run() throws IOException, InterruptedException {
-      long ready = walk();
-      progress.begins(wantedBytes, files);
-      for (long i = 0; i < ready; i++) {
+      long totalBytes = blocks.values().stream().mapToLong(LiveBlock::bytes).sum();
+      progress.begins(totalBytes, files);
+      for (long i = 0; i < filesWithoutOwnBlocks; i++) {
         progress.file();
       }
-      Parallel.inOrder(
-          settings.parallel,
-          wanted,
-          block -> source.block(block.extent),
-          (block, bytes) -> {
-            packs.add(block.extent.getBlock(), bytes);
-            progress.bytes(bytes.length);
-            if (block.endsFile) {
-              progress.file();
-            }
-          });
+      BlockSource data = new BlockSource(source, place, reusable, quick);
+      Parallel.inOrder(settings.parallel, blocks.values(), data::decide, this::store);
       packs.flush();
-      addBlocks();
-      // The latest is that of the latest moment, not the one that ended last.
-      String name = BackupFiles.name(BackupFiles.TREES, moment, settings.random);
-      byte[] file = BackupFiles.end(tree.build());
-      place.put(name, file, file.length);
-      return new Done(Backups.shortName(name), files, wantedBytes, totalBytes);
+      blocks.clear();
+
+      // Named after the time of the snapshot, so that the latest backup has the latest data.
+      String file = BackupFiles.name(BackupFiles.TREES, time, settings.random);
+      Manifest manifest = new Manifest(file, tree.addAllPacks(packNumbers.keySet()).build());
+      Catalog.add(place, Catalog.nameOf(file), manifest.tree());
+      return report(manifest, new Done(Catalog.nameOf(file), files, newBytes, totalBytes));
     }
 
-    /** Notes all names, and which blocks are lacking; how many files lack none. */
-    private long walk() throws IOException {
-      long ready = 0;
+    private void listEntries() throws IOException {
       ArrayDeque<Long> directories = new ArrayDeque<>();
       directories.add(tree.getRoot().getAttributes().getInode());
       while (!directories.isEmpty()) {
@@ -162,149 +224,101 @@ public final class Backup {
           page = source.list(directory, after);
           for (DirectoryEntry entry : page.entries()) {
             after = entry.getName();
-            Attributes attributes = entry.getAttributes();
-            if (attributes.getType() == FileType.DIRECTORY) {
-              directories.add(attributes.getInode());
+            if (entry.getAttributes().getType() == FileType.DIRECTORY) {
+              directories.add(entry.getAttributes().getInode());
             } else {
-              files++;
-              ready += want(entry.getExtentsList()) ? 0 : 1;
+              addFile(entry);
             }
-            DirectoryEntry.Builder kept = entry.toBuilder();
-            kept.getExtentsBuilderList().forEach(Extent.Builder::clearHolders);
-            tree.addEntries(BackupEntry.newBuilder().setDirectory(directory).setEntry(kept));
+            DirectoryEntry.Builder stored = entry.toBuilder();
+            stored.getExtentsBuilderList().forEach(e -> e.clearHolders().clearCapability());
+            tree.addEntries(BackupEntry.newBuilder().setDirectory(directory).setEntry(stored));
           }
         } while (page.more());
       }
-      return ready;
     }
 
-    /** False if all of them are there. */
-    private boolean want(List<Extent> extents) {
-      int before = wanted.size();
-      for (Extent extent : extents) {
-        if (referenced.add(extent.getBlock())) {
-          totalBytes += extent.getBlockLength();
-          if (!stored.containsKey(extent.getBlock())) {
-            wanted.add(new Wanted(extent, false));
-            wantedBytes += extent.getBlockLength();
+    private void addFile(DirectoryEntry file) {
+      files++;
+      LiveBlock last = null;
+      for (Extent extent : file.getExtentsList()) {
+        LiveBlock block = blocks.get(extent.getBlock());
+        if (block == null) {
+          block = new LiveBlock(extent);
+          blocks.put(extent.getBlock(), block);
+          last = block;
+        }
+        block.add(extent);
+      }
+      if (last == null) {
+        filesWithoutOwnBlocks++;
+      } else {
+        last.completesFile();
+      }
+    }
+
+    /** Points the extents of partly dead blocks at their live ranges. */
+    private void relocateExtents() {
+      for (int i = 0; i < tree.getEntriesCount(); i++) {
+        List<Extent> extents = tree.getEntries(i).getEntry().getExtentsList();
+        if (!extents.stream().allMatch(extent -> blockOf(extent).isWhole())) {
+          BackupEntry.Builder entry = tree.getEntries(i).toBuilder();
+          DirectoryEntry.Builder file = entry.getEntryBuilder().clearExtents();
+          extents.forEach(extent -> file.addExtents(blockOf(extent).relocate(extent)));
+          tree.setEntries(i, entry);
+        }
+      }
+    }
+
+    private LiveBlock blockOf(Extent extent) {
+      return Objects.requireNonNull(blocks.get(extent.getBlock()));
+    }
+
+    private void store(LiveBlock block, List<BlockSource.Decision> decisions) throws IOException {
+      for (BlockSource.Decision decision : decisions) {
+        switch (decision) {
+          case BlockSource.Reuse(LiveBlock.Range range, StoredRange stored, boolean lost) -> {
+            addLocation(range, stored);
+            if (lost) {
+              onlyInRepository.add(range.id());
+            }
           }
-        }
-      }
-      if (wanted.size() == before) {
-        return false;
-      }
-      wanted.add(new Wanted(wanted.removeLast().extent, true));
-      return true;
-    }
-
-    /** Says where each block is. */
-    private void addBlocks() {
-      Map<String, Integer> numbers = new LinkedHashMap<>();
-      for (long block : referenced) {
-        Stored known = stored.get(block);
-        Stored at = known == null ? Objects.requireNonNull(packs.written.get(block)) : known;
-        int pack = numbers.computeIfAbsent(at.pack, name -> numbers.size());
-        tree.addBlocks(at.block.toBuilder().setPack(pack));
-      }
-      tree.addAllPacks(numbers.keySet());
-    }
-  }
-
-  /**
-   * What the place has of this cluster: what its latest backups name, back to the last one of the
-   * same path, and what others packed since: one that broke off, for instance. What is damaged
-   * there counts for nothing.
-   */
-  private Map<Long, Stored> stored(String cluster, String path) throws IOException {
-    Map<Long, Stored> stored = new HashMap<>();
-    NavigableMap<String, Long> trees = place.list(BackupFiles.TREES);
-    NavigableMap<String, Long> packs = place.list(BackupFiles.PACKS);
-    String since = BackupFiles.PACKS + "/";
-    Set<String> known = new HashSet<>();
-    int looked = 0;
-    for (Map.Entry<String, Long> file : trees.descendingMap().entrySet()) {
-      BackupTree tree;
-      try {
-        tree = BackupFiles.tree(place, file.getKey(), file.getValue());
-      } catch (DamagedBackupException e) {
-        continue;
-      }
-      if (tree.getClusterId().equals(cluster)) {
-        for (BackupBlock block : tree.getBlocksList()) {
-          String pack = tree.getPacks(block.getPack());
-          long end = Integer.toUnsignedLong(block.getOffset()) + block.getLength();
-          if (packs.getOrDefault(pack, 0L) >= end) {
-            stored.put(block.getBlock(), new Stored(pack, block));
+          case BlockSource.Copy(LiveBlock.Range range, byte[] bytes, boolean again) -> {
+            addLocation(range, packs.add(block.sample().getBlock(), range, bytes));
+            newBytes += bytes.length;
+            recopiedBytes += again ? bytes.length : 0;
           }
-        }
-        known.addAll(tree.getPacksList());
-        if (tree.getSource().equals(path) || ++looked == TREES_MAX) {
-          since += Backups.shortName(file.getKey());
-          break;
+          case BlockSource.Lost() -> {} // An extent without a location marks an incomplete file.
         }
       }
-    }
-    for (Map.Entry<String, Long> file : packs.tailMap(since, false).entrySet()) {
-      if (known.contains(file.getKey())) {
-        continue;
-      }
-      try {
-        BackupPack pack = BackupFiles.pack(place, file.getKey(), file.getValue());
-        if (pack.getClusterId().equals(cluster)) {
-          pack.getBlocksList()
-              .forEach(block -> stored.put(block.getBlock(), new Stored(file.getKey(), block)));
-        }
-      } catch (DamagedBackupException e) {
-        // Its blocks come again.
-      }
-    }
-    return stored;
-  }
-
-  /** Puts blocks together, so that many small ones do not make as many files. */
-  private final class PackWriter {
-    private final Map<Long, Stored> written = new HashMap<>();
-    private final BackupPack.Builder pack = BackupPack.newBuilder();
-    private byte[] bytes = new byte[0];
-    private int length;
-
-    PackWriter(String cluster) {
-      pack.setClusterId(cluster);
-    }
-
-    void add(long number, byte[] block) throws IOException {
-      reserve(block.length);
-      System.arraycopy(block, 0, bytes, length, block.length);
-      pack.addBlocks(
-          BackupBlock.newBuilder()
-              .setBlock(number)
-              .setOffset(length)
-              .setLength(block.length)
-              .setCrc(BackupFiles.crc(block, 0, block.length)));
-      length += block.length;
-      if (length >= settings.packBytes) {
-        flush();
+      progress.bytes(block.bytes());
+      for (int i = 0; i < block.completedFiles(); i++) {
+        progress.file();
       }
     }
 
-    private void reserve(int more) {
-      if (length + more > bytes.length) {
-        bytes = Arrays.copyOf(bytes, Math.max(length + more, 2 * bytes.length));
-      }
+    private void addLocation(LiveBlock.Range range, StoredRange stored) {
+      int pack = packNumbers.computeIfAbsent(stored.pack(), name -> packNumbers.size());
+      tree.addBlocks(stored.toRecord(range.id()).setPack(pack));
     }
 
-    void flush() throws IOException {
-      if (pack.getBlocksCount() == 0) {
-        return;
+    private Report report(Manifest manifest, Done done) {
+      if (recopiedBytes > 0) {
+        warnings.add(
+            ("copied %d bytes again because the stored copy is corrupt or differs from the"
+                    + " cluster's; run 'sandstore backup --check' to find affected older backups")
+                .formatted(recopiedBytes));
       }
-      byte[] end = BackupFiles.end(pack.build());
-      reserve(end.length);
-      System.arraycopy(end, 0, bytes, length, end.length);
-      String name = BackupFiles.name(BackupFiles.PACKS, settings.clock.instant(), settings.random);
-      place.put(name, bytes, length + end.length);
-      pack.getBlocksList().forEach(block -> written.put(block.getBlock(), new Stored(name, block)));
-      pack.clearBlocks();
-      length = 0;
+      for (String file : manifest.filesUsing(onlyInRepository::contains)) {
+        warnings.add(
+            Manifest.below(path, file)
+                + ": the cluster cannot read this file; used data from an earlier backup");
+      }
+      List<String> incomplete =
+          manifest.filesUsing(block -> manifest.locate(block) == null).stream()
+              .map(file -> Manifest.below(path, file))
+              .toList();
+      int accounts = manifest.tree().getAccounts().getAccountsCount();
+      return new Report(done, accounts, incomplete, List.copyOf(warnings));
     }
   }
 }

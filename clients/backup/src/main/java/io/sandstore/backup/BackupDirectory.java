@@ -2,7 +2,9 @@ package io.sandstore.backup;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -102,6 +104,10 @@ public final class BackupDirectory implements BackupPlace {
       }
     } catch (NoSuchFileException e) {
       throw new DamagedBackupException(name, "is missing");
+    } catch (AccessDeniedException | ClosedByInterruptException e) {
+      throw e;
+    } catch (IOException e) {
+      throw new DamagedBackupException(name, "cannot be read: " + e.getMessage()); // a bad sector
     }
     if (bytes.hasRemaining()) {
       throw new DamagedBackupException(name, "is truncated");

@@ -13,6 +13,8 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.HexFormat;
 import java.util.Locale;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import java.util.zip.CRC32C;
 
@@ -29,6 +31,7 @@ import java.util.zip.CRC32C;
 final class BackupFiles {
 
   static final String TREES = "trees";
+  static final String SPARE_TREES = "spare-trees";
   static final String PACKS = "packs";
 
   static final int END_BYTES = 16;
@@ -63,24 +66,15 @@ final class BackupFiles {
         .array();
   }
 
-  /** Who else can write to the place must not lead a restore out of its target, or of the place. */
   static BackupTree tree(BackupPlace place, String name, long size) throws IOException {
-    BackupTree tree = read(place, name, size, BackupTree.parser());
-    boolean plain =
-        tree.getEntriesList().stream().allMatch(entry -> isPlain(entry.getEntry().getName()))
-            && tree.getPacksList().stream()
-                .allMatch(
-                    pack ->
-                        pack.startsWith(PACKS + "/")
-                            && isPlain(pack.substring(PACKS.length() + 1)));
-    if (!plain) {
-      throw new DamagedBackupException(name, "contains unsafe path names");
-    }
-    return tree;
+    return read(place, name, size, BackupTree.parser());
   }
 
-  private static boolean isPlain(String name) {
-    return !name.isEmpty() && !name.contains("/") && !name.equals(".") && !name.equals("..");
+  /** Lists a folder without hidden files, such as those that a file manager leaves behind. */
+  static NavigableMap<String, Long> list(BackupPlace place, String folder) throws IOException {
+    NavigableMap<String, Long> files = new TreeMap<>(place.list(folder));
+    files.keySet().removeIf(name -> name.equals(folder + "/") || name.startsWith(folder + "/."));
+    return files;
   }
 
   static BackupPack pack(BackupPlace place, String name, long size) throws IOException {
@@ -100,9 +94,10 @@ final class BackupFiles {
       throw new DamagedBackupException(name, "is truncated or is not a backup file");
     }
     if (format != FORMAT) {
-      throw new IOException(
-          "%s: unsupported backup format version %d; this release reads version 1"
-              .formatted(name, format & VERSION_MASK));
+      throw new DamagedBackupException(
+          name,
+          "is corrupt or from a later release: its format version is %d, not 1"
+              .formatted(format & VERSION_MASK));
     }
     if (length < 0 || length > size - END_BYTES) {
       throw new DamagedBackupException(name, "has a corrupt footer");

@@ -1,47 +1,86 @@
 package io.sandstore.backup;
 
-import io.sandstore.client.AttributeChange;
+import io.sandstore.client.AccountBook;
 import io.sandstore.client.ExtendedAttributes;
-import io.sandstore.client.FileStat;
-import io.sandstore.client.SandDirectory;
-import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.WholeFiles;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Attributes;
-import io.sandstore.wire.BackupBlock;
-import io.sandstore.wire.BackupEntry;
-import io.sandstore.wire.BackupTree;
-import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Extent;
-import io.sandstore.wire.FileType;
-import io.sandstore.wire.Xattr;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
+import java.util.Set;
 
 /**
- * Brings a backup into a directory of any cluster. While it does, the directory has an extended
- * attribute that says so, by which the same, begun again, goes on.
+ * Restores a backup into a directory of any cluster. An entry that is corrupt or cannot be created
+ * does not stop the others. Running an interrupted or incomplete restore again resumes it.
  */
 public final class Restore {
-
-  /** Of a directory that is not whole yet: which backup comes there, and since when. */
-  static final String MARK = "user.sandstore.restore";
 
   private final SandstoreClient client;
   private final BackupPlace place;
   private final int parallel;
+
+  /** Options of one restore. */
+  public enum Option {
+    /** Allow a non-empty target, and replace conflicting entries and accounts. */
+    OVERWRITE,
+    /** Also restore the users, groups and S3 keys. */
+    ACCOUNTS
+  }
+
+  /**
+   * An entry or account that was not restored completely.
+   *
+   * @param what a path in the cluster, or the kind and name of an account
+   */
+  public record Failure(String what, IOException error) {
+    @Override
+    public String toString() {
+      return what + ": " + error.getMessage();
+    }
+  }
+
+  /**
+   * The result of a restore.
+   *
+   * @param name the backup's name
+   * @param files the number of restored entries other than directories
+   * @param bytes their data, counted once for hard links
+   * @param accounts the number of restored users, groups and keys
+   */
+  public record Report(
+      String name,
+      long files,
+      long bytes,
+      int accounts,
+      List<Failure> failures,
+      List<String> warnings) {
+
+    /**
+     * Throws if anything failed.
+     *
+     * @throws DamagedBackupException if the backup lacks data
+     * @throws PosixException with the first failure's code otherwise
+     */
+    public void requireComplete() throws IOException {
+      if (failures.isEmpty()) {
+        return;
+      }
+      Failure first =
+          failures.stream()
+              .filter(failure -> failure.error instanceof DamagedBackupException)
+              .findFirst()
+              .orElse(failures.getFirst());
+      String subject = "backup " + name;
+      String problem =
+          failures.size() == 1
+              ? "restored everything except " + first
+              : "restored all but %d entries, such as %s".formatted(failures.size(), first);
+      throw first.error instanceof PosixException posix
+          ? new PosixException(posix.errno(), subject + ": " + problem)
+          : new DamagedBackupException(subject, problem);
+    }
+  }
 
   public Restore(SandstoreClient client, BackupPlace place, int parallel) {
     this.client = client;
@@ -50,287 +89,104 @@ public final class Restore {
   }
 
   /**
-   * @param backup name of one; empty: that which was begun there, else the latest
-   * @param target path of a directory, which is made if it is missing
-   * @param overwrite what is there already gives way where the backup has something
+   * Like {@link #run(String, String, Set, Progress)}, followed by {@link Report#requireComplete}.
+   *
    * @return the backup's name
    */
   public String run(String backup, String target, boolean overwrite, Progress progress)
       throws IOException, InterruptedException {
-    client.ping(); // nothing is read, and nothing made, for a cluster that is not there
-    Map.Entry<String, Long> file = Backups.find(place, backup);
-    client.mkdirs(target);
-    Optional<Begun> before = begunBefore(target);
-    if (backup.isEmpty() && before.isPresent()) {
-      file = Backups.find(place, before.get().backup);
-    }
-    String name = Backups.shortName(file.getKey());
-    BackupTree tree = BackupFiles.tree(place, file.getKey(), file.getValue());
-    Begun begun =
-        before.isPresent() && before.get().backup.equals(name)
-            ? before.get()
-            : begin(name, target, overwrite);
-    new Run(tree, client.openDirectory(target), begun, progress).run();
-    client.xattrs(target).remove(MARK);
-    return name;
+    Report report = run(backup, target, overwrite ? Set.of(Option.OVERWRITE) : Set.of(), progress);
+    report.requireComplete();
+    return report.name;
   }
 
   /**
-   * What comes into a directory.
+   * Restores a backup. The caller must check the report for failures.
    *
-   * @param ms since when, by the cluster's clock
-   * @param fresh nothing was there
+   * @param backup a name or name prefix; empty for the backup of an interrupted restore into the
+   *     target, or else the latest
+   * @param target a directory, which is created if it is missing
    */
-  private record Begun(String backup, long ms, boolean fresh) {}
-
-  private Optional<Begun> begunBefore(String target) throws IOException {
-    ExtendedAttributes xattrs = client.xattrs(target);
-    if (!xattrs.list().contains(MARK)) {
-      return Optional.empty();
+  public Report run(String backup, String target, Set<Option> options, Progress progress)
+      throws IOException, InterruptedException {
+    client.ping(); // Read nothing if the cluster is unreachable.
+    Catalog catalog = new Catalog(place);
+    Optional<RestoreMarker> earlier = readMarker(target);
+    String name =
+        catalog.find(
+            earlier
+                .filter(marker -> backup.isEmpty() && !marker.finished())
+                .map(RestoreMarker::backup)
+                .filter(catalog.names()::contains)
+                .orElse(backup));
+    RestoreLog log = new RestoreLog();
+    Manifest manifest = readManifest(catalog, name, log);
+    boolean overwrite = options.contains(Option.OVERWRITE);
+    AccountRestore accounts = null;
+    if (options.contains(Option.ACCOUNTS)) {
+      if (!manifest.tree().hasAccounts()) {
+        throw new IllegalArgumentException(
+            "backup " + name + " has no accounts, because it was made without --accounts");
+      }
+      accounts = new AccountRestore(new AccountBook(client), manifest, target, overwrite, log);
+    } else if (manifest.tree().hasAccounts()) {
+      log.warn("this backup also has users, groups and keys; --accounts restores them");
     }
-    String[] words = new String(xattrs.get(MARK), StandardCharsets.UTF_8).split(" ", -1);
-    return words.length == 2
-        ? Optional.of(new Begun(words[0], Long.parseLong(words[1]), false))
-        : Optional.empty();
-  }
 
-  private Begun begin(String backup, String target, boolean overwrite) throws IOException {
-    boolean fresh = client.readdir(target, "", 1).entries().isEmpty();
-    if (!overwrite && !fresh) {
+    client.mkdirs(target);
+    boolean empty = client.readdir(target, "", 1).entries().isEmpty();
+    Optional<RestoreMarker> resumed = earlier.filter(marker -> marker.backup().equals(name));
+    if (!empty && !overwrite && resumed.isEmpty()) {
       throw new PosixException(
           Errno.ENOTEMPTY,
-          "cannot restore into " + target + ": it is not empty; choose an empty directory");
+          "cannot restore into %s: it is not empty; choose an empty directory or use --overwrite"
+              .formatted(target));
     }
     ExtendedAttributes xattrs = client.xattrs(target);
-    xattrs.set(MARK, new byte[0]); // which dates the directory by the clock that dates the files
-    long begunMs = client.stat(target).ctimeMs();
-    xattrs.set(MARK, (backup + " " + begunMs).getBytes(StandardCharsets.UTF_8));
-    return new Begun(backup, begunMs, fresh);
+    long startMs = resumed.isPresent() ? resumed.get().startMs() : clusterTime(target);
+    new RestoreMarker(name, startMs, false).write(xattrs);
+
+    EntryWriter writer =
+        new EntryWriter(client, empty, resumed.isPresent() ? startMs : Long.MAX_VALUE, log);
+    TreeRestore tree = new TreeRestore(client, manifest, target, writer, log, parallel, progress);
+    tree.run(place);
+    int restoredAccounts = accounts == null ? 0 : accounts.run(tree::restoredInode);
+    if (log.failures().isEmpty()) {
+      xattrs.remove(RestoreMarker.XATTR);
+    } else {
+      new RestoreMarker(name, startMs, true).write(xattrs);
+    }
+    return new Report(
+        name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
   }
 
-  private final class Run {
-    private final BackupTree tree;
-    private final SandDirectory root;
-    private final Begun begun;
-    private final Progress progress;
-    private final Map<Long, BackupBlock> blocks = new HashMap<>();
-    private final Map<Long, SandDirectory> directories = new HashMap<>();
-
-    Run(BackupTree tree, SandDirectory root, Begun begun, Progress progress) {
-      this.tree = tree;
-      this.root = root;
-      this.begun = begun;
-      this.progress = progress;
-      tree.getBlocksList().forEach(block -> blocks.put(block.getBlock(), block));
-    }
-
-    void run() throws IOException, InterruptedException {
-      List<BackupEntry> inside = new ArrayList<>();
-      List<BackupEntry> others = new ArrayList<>();
-      List<BackupEntry> links = new ArrayList<>();
-      Map<Long, BackupEntry> first = new HashMap<>();
-      long bytes = 0;
-      for (BackupEntry entry : tree.getEntriesList()) {
-        Attributes attributes = entry.getEntry().getAttributes();
-        if (attributes.getType() == FileType.DIRECTORY) {
-          inside.add(entry);
-        } else if (attributes.getLinks() > 1
-            && first.putIfAbsent(attributes.getInode(), entry) != null) {
-          links.add(entry);
-        } else {
-          others.add(entry);
-          bytes += bytes(entry.getEntry());
-        }
-      }
-      progress.begins(bytes, (long) others.size() + links.size());
-      directories.put(tree.getRoot().getAttributes().getInode(), root);
-      for (BackupEntry entry : inside) {
-        directories.put(entry.getEntry().getAttributes().getInode(), makeDirectory(entry));
-      }
-      Parallel.forEach(parallel, others, this::make);
-      Parallel.forEach(
-          parallel,
-          links,
-          entry -> {
-            long inode = entry.getEntry().getAttributes().getInode();
-            link(Objects.requireNonNull(first.get(inode)), entry);
-          });
-      Parallel.forEach(
-          parallel,
-          inside,
-          entry -> {
-            long inode = entry.getEntry().getAttributes().getInode();
-            keep(directory(inode), "", entry.getEntry());
-          });
-      keep(root, "", tree.getRoot());
-    }
-
-    private SandDirectory in(BackupEntry entry) {
-      return directory(entry.getDirectory());
-    }
-
-    private SandDirectory directory(long inode) {
-      return Objects.requireNonNull(directories.get(inode), "a directory must precede its entries");
-    }
-
-    private SandDirectory makeDirectory(BackupEntry entry) throws IOException {
-      SandDirectory directory = in(entry);
-      String name = entry.getEntry().getName();
-      @Nullable FileStat there = there(directory, name);
-      if (there != null && there.isDirectory()) {
-        return client.directory(there.inode());
-      }
-      if (there != null) {
-        directory.unlink(name);
-      }
-      return client.directory(directory.mkdir(name, 0700).inode());
-    }
-
-    private void make(BackupEntry backup) throws IOException {
-      SandDirectory directory = in(backup);
-      DirectoryEntry entry = backup.getEntry();
-      String name = entry.getName();
-      Attributes attributes = entry.getAttributes();
-      @Nullable FileStat there = there(directory, name);
-      if (there != null && isDone(there, attributes)) {
-        progress.bytes(bytes(entry));
-        progress.file();
-        return;
-      }
-      // Bytes of a file may be damaged: what is there stays until all of them were read.
-      if (there != null && attributes.getType() != FileType.REGULAR) {
-        directory.unlink(name);
-      }
-      switch (attributes.getType()) {
-        case REGULAR ->
-            write(
-                directory,
-                entry,
-                there == null ? WholeFiles.NOTHING : new WholeFiles.Condition.Unchanged(there));
-        case SYMLINK -> directory.symlink(entry.getTarget(), name);
-        case FIFO -> directory.makeNode(name, FileStat.Type.FIFO, 0600, 0);
-        case SOCKET -> directory.makeNode(name, FileStat.Type.SOCKET, 0600, 0);
-        case CHARACTER_DEVICE ->
-            directory.makeNode(name, FileStat.Type.CHARACTER_DEVICE, 0600, attributes.getDevice());
-        case BLOCK_DEVICE ->
-            directory.makeNode(name, FileStat.Type.BLOCK_DEVICE, 0600, attributes.getDevice());
-        case DIRECTORY, FILE_TYPE_UNKNOWN, UNRECOGNIZED ->
-            throw new IOException(
-                "cannot restore " + name + ": this release does not support its file type");
-      }
-      keep(directory, name, entry);
-      progress.file();
-    }
-
-    /**
-     * Gives a file its name when all of it is there.
-     *
-     * @param before what must have the name until then
-     */
-    private void write(SandDirectory directory, DirectoryEntry entry, WholeFiles.Condition before)
-        throws IOException {
-      long size = entry.getAttributes().getSize();
-      boolean whole = entry.getExtentsCount() == 1 && bytes(entry) == size;
-      if (whole && size <= WholeFiles.PUBLISHED_BYTES_MAX) {
-        Extent extent = entry.getExtents(0);
-        int from = extent.getBlockOffset();
-        byte[] block = Backups.block(place, tree, blocks.get(extent.getBlock()), entry.getName());
-        byte[] bytes = Arrays.copyOfRange(block, from, from + extent.getLength());
-        directory.publish(entry.getName(), bytes, 0600, before);
-        progress.bytes(size);
-        return;
-      }
-      try (SandFile file = directory.createUnnamed(0600)) {
-        long number = 0;
-        byte[] bytes = new byte[0];
-        long end = 0;
-        for (Extent extent : entry.getExtentsList()) {
-          if (extent.getBlock() != number) {
-            number = extent.getBlock();
-            bytes = Backups.block(place, tree, blocks.get(number), entry.getName());
-          }
-          file.write(
-              ByteBuffer.wrap(bytes, extent.getBlockOffset(), extent.getLength()),
-              extent.getOffset());
-          end = extent.getOffset() + extent.getLength();
-          progress.bytes(extent.getLength());
-        }
-        if (end < size) {
-          file.truncate(size); // the rest is a hole
-        }
-        directory.publish(entry.getName(), file, before);
-      }
-    }
-
-    private void link(BackupEntry first, BackupEntry entry) throws IOException {
-      SandDirectory directory = in(entry);
-      String name = entry.getEntry().getName();
-      @Nullable FileStat there = there(directory, name);
-      if (there != null) {
-        if (there.inode() == in(first).lstat(first.getEntry().getName()).inode()) {
-          progress.file();
-          return;
-        }
-        directory.unlink(name);
-      }
-      in(first).link(first.getEntry().getName(), directory, name);
-      progress.file();
-    }
-
-    private @Nullable FileStat there(SandDirectory directory, String name) throws IOException {
-      if (begun.fresh) {
-        return null;
-      }
-      try {
-        return directory.lstat(name);
-      } catch (PosixException e) {
-        if (e.errno() == Errno.ENOENT) {
-          return null;
-        }
+  private Optional<RestoreMarker> readMarker(String target) throws IOException {
+    try {
+      return RestoreMarker.read(client.xattrs(target));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
         throw e;
       }
-    }
-
-    /** A file gets its times last; who changed it since did not give it these. */
-    private boolean isDone(FileStat there, Attributes attributes) {
-      return there.ctimeMs() >= begun.ms
-          && there.mtime().equals(mtime(attributes))
-          && there.atime().equals(atime(attributes))
-          && there.size() == attributes.getSize();
-    }
-
-    /** Owner before mode, whose set-id bits go with it, and times behind all. */
-    private void keep(SandDirectory directory, String name, DirectoryEntry entry)
-        throws IOException {
-      Attributes attributes = entry.getAttributes();
-      AttributeChange owner =
-          AttributeChange.NONE.withOwner(attributes.getUid(), attributes.getGid());
-      if (attributes.getType() != FileType.SYMLINK) {
-        owner = owner.withMode(attributes.getMode());
-      }
-      if (entry.getXattrsCount() > 0) {
-        directory.lsetattr(name, owner);
-        ExtendedAttributes xattrs = directory.lxattrs(name);
-        for (Xattr xattr : entry.getXattrsList()) {
-          if (!xattr.getName().equals(MARK)) {
-            xattrs.set(xattr.getName(), xattr.getValue().toByteArray());
-          }
-        }
-        owner = AttributeChange.NONE;
-      }
-      directory.lsetattr(name, owner.withAtime(atime(attributes)).withMtime(mtime(attributes)));
+      return Optional.empty();
     }
   }
 
-  private static long bytes(DirectoryEntry entry) {
-    return entry.getExtentsList().stream().mapToLong(Extent::getLength).sum();
+  /** Returns the time by the clock that dates the restored files. */
+  private long clusterTime(String target) throws IOException {
+    client.xattrs(target).set(RestoreMarker.XATTR, new byte[0]);
+    return client.stat(target).ctimeMs();
   }
 
-  private static Instant mtime(Attributes a) {
-    return Instant.ofEpochMilli(a.getMtimeMs()).plusNanos(a.getMtimeNs());
-  }
-
-  private static Instant atime(Attributes a) {
-    return Instant.ofEpochMilli(a.getAtimeMs()).plusNanos(a.getAtimeNs());
+  /** Never substitutes an older backup: the user must choose to restore older data. */
+  private static Manifest readManifest(Catalog catalog, String name, RestoreLog log)
+      throws IOException {
+    try {
+      return catalog.read(name, damage -> log.warn(damage + "; used the spare copy"));
+    } catch (DamagedBackupException e) {
+      String previous = catalog.names().lower(name);
+      throw new DamagedBackupException(
+          "cannot restore backup " + name,
+          e.getMessage() + (previous == null ? "" : "; the previous one is --backup " + previous));
+    }
   }
 }

@@ -33,6 +33,7 @@ import java.util.List;
 public final class FrozenTree implements Closeable {
 
   private static final Duration RETRY = Duration.ofMillis(100);
+  private static final Duration RETRIES_AFTER_LOSS = Duration.ofSeconds(1);
 
   // Limits on the cluster heap that the copy may use: first attempt, default, and for a large tree.
   private static final long HEAP_BYTES_MIN = 4 << 20;
@@ -45,6 +46,7 @@ public final class FrozenTree implements Closeable {
   private final MetadataClient metadata;
   private final OpenFileKeeper keeper;
   private final Attributes attributes;
+  private volatile boolean blockWasLost;
 
   /**
    * Some entries of a directory.
@@ -138,23 +140,38 @@ public final class FrozenTree implements Closeable {
     return whole.build();
   }
 
-  /**
-   * All bytes of the block that an extent lies in, checked. A block that no node can give just now,
-   * since those that have it are away, is asked for until the client's time for a call is up.
-   */
+  /** Reads the whole block that contains an extent. See {@link #read}. */
   public byte[] block(Extent extent) throws IOException {
+    return read(extent, 0, extent.getBlockLength());
+  }
+
+  /**
+   * Reads and verifies a range of the block that contains an extent. If no node has the block, the
+   * read is retried until the client's timeout. After one such failure, reads retry for a second
+   * only, so that many lost blocks do not each cost a timeout.
+   *
+   * @param offset the start of the range in the block
+   * @throws PosixException EIO if the cluster responds but cannot supply the block
+   */
+  public byte[] read(Extent extent, int offset, int length) throws IOException {
     Deadline deadline = context.deadline();
+    Deadline retries = blockWasLost ? context.clock().deadline(RETRIES_AFTER_LOSS) : deadline;
     try {
       while (true) {
         try {
-          return fetch(extent, deadline);
+          return fetch(extent, offset, length, deadline);
         } catch (PosixException e) {
-          if (e.errno() != Errno.ENOENT) {
+          if (e.errno() != Errno.ENOENT && e.errno() != Errno.ETIMEDOUT) {
             throw e;
           }
-          metadata.readdirCached(inode(), "", 1); // ESTALE if all of it is gone
-          if (deadline.passed()) {
-            throw new PosixException(Errno.EIO, "no reachable node has " + e.getMessage());
+          // Fails if the copy was released or the cluster is unreachable.
+          metadata.readdir(MetadataClient.location(inode()), "", 1);
+          if (retries.passed() || e.errno() == Errno.ETIMEDOUT) {
+            blockWasLost = true;
+            throw new PosixException(
+                Errno.EIO,
+                "cannot read block %d from any node: %s"
+                    .formatted(extent.getBlock(), e.getMessage()));
           }
           context.clock().sleep(RETRY);
         }
@@ -164,16 +181,18 @@ public final class FrozenTree implements Closeable {
     }
   }
 
-  private byte[] fetch(Extent extent, Deadline deadline) throws IOException, InterruptedException {
-    byte[] bytes = new byte[extent.getBlockLength()];
-    ReadBlock whole =
+  private byte[] fetch(Extent extent, int offset, int length, Deadline deadline)
+      throws IOException, InterruptedException {
+    ReadBlock range =
         ReadBlock.newBuilder()
             .setBlock(extent.getBlock())
-            .setLength(bytes.length)
-            .setUnchecked(bytes.length >= HandleReader.CLIENT_VERIFIED_BYTES)
+            .setOffset(offset)
+            .setLength(length)
+            .setUnchecked(length >= HandleReader.CLIENT_VERIFIED_BYTES)
             .build();
-    try (Frame answer = context.clusterClient().fetch(whole, extent.getHoldersList(), deadline)) {
-      ClusterClient.asked(answer, whole).get(bytes);
+    try (Frame answer = context.clusterClient().fetch(range, extent.getHoldersList(), deadline)) {
+      byte[] bytes = new byte[length];
+      ClusterClient.asked(answer, range).get(bytes);
       return bytes;
     }
   }

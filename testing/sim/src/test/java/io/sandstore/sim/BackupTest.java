@@ -47,7 +47,7 @@ class BackupTest {
   private static final int PACK_BYTES = 100_000;
 
   /** A place in memory that counts, and fails where that is wanted. */
-  private static final class Place implements BackupPlace {
+  static final class Place implements BackupPlace {
     final NavigableMap<String, byte[]> files = new TreeMap<>();
     long written;
     int puts;
@@ -116,26 +116,25 @@ class BackupTest {
         .hasMessageContaining("contains no backups");
   }
 
-  private static void write(SandstoreClient client, String path, byte[] bytes) throws IOException {
+  static void write(SandstoreClient client, String path, byte[] bytes) throws IOException {
     try (SandFile file =
         client.open(path, EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_TRUNC), 0644)) {
       file.write(ByteBuffer.wrap(bytes));
     }
   }
 
-  private static void write(SandstoreClient client, String path, String text) throws IOException {
+  static void write(SandstoreClient client, String path, String text) throws IOException {
     write(client, path, text.getBytes(StandardCharsets.UTF_8));
   }
 
-  private static byte[] bytes(int seed, int count) {
+  static byte[] bytes(int seed, int count) {
     byte[] bytes = new byte[count];
     new Random(seed).nextBytes(bytes);
     return bytes;
   }
 
   /** All that the store keeps of what is in a directory, but for numbers and times of change. */
-  private static NavigableMap<String, String> all(SandstoreClient client, String path)
-      throws IOException {
+  static NavigableMap<String, String> all(SandstoreClient client, String path) throws IOException {
     NavigableMap<String, String> all = new TreeMap<>();
     try (FrozenTree tree = client.freeze(path, false)) {
       DirectoryEntry root = tree.root();
@@ -191,7 +190,7 @@ class BackupTest {
   }
 
   /** Something of each kind, with what can be said of it. */
-  private static void fill(SandstoreClient client) throws IOException {
+  static void fill(SandstoreClient client) throws IOException {
     client.mkdirs("/data/a/b");
     client.mkdir("/data/empty", 0);
     write(client, "/data/a/small", "some bytes");
@@ -440,7 +439,7 @@ class BackupTest {
   }
 
   /** A file of the place as docs/internals/formats.md says. */
-  private static byte[] file(BackupTree tree) {
+  static byte[] file(BackupTree tree) {
     byte[] message = tree.toByteArray();
     CRC32C crc = new CRC32C();
     crc.update(message);

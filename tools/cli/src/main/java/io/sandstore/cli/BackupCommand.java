@@ -4,23 +4,27 @@ import io.sandstore.backup.Backup;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Backups;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.text.Escapes;
 import java.io.IOException;
 import java.time.InstantSource;
+import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Writes a tree, as it is at one moment, to a place of backups; and looks at what is there. */
+/** Creates, lists and verifies backups. */
 @Command(
     name = "backup",
     description =
         "Write a point-in-time copy of the cluster directory SOURCE (/ for everything) to "
             + "PLACE, a local directory or s3://BUCKET/PREFIX. Clients can keep writing. Later "
-            + "backups to the same PLACE are incremental, and an interrupted backup resumes. "
+            + "backups to the same PLACE verify its data and add only what is new or corrupt. "
+            + "An interrupted backup resumes. "
             + "Taking the snapshot pauses the cluster for about 4 ms per 1,000 files.",
     mixinStandardHelpOptions = true)
 final class BackupCommand extends BackupPlaces {
@@ -46,8 +50,20 @@ final class BackupCommand extends BackupPlaces {
               + "clients for seconds; not for profile chain")
   boolean large;
 
-  @Option(names = "--anew", description = "read every block again, even if PLACE already has it")
+  @Option(names = "--anew", description = "copy every block again, even if PLACE already has it")
   boolean anew;
+
+  @Option(
+      names = "--quick",
+      description =
+          "reuse the data in PLACE without verifying it or comparing it with the cluster; the "
+              + "new backup inherits any corruption")
+  boolean quick;
+
+  @Option(
+      names = "--accounts",
+      description = "include the users, groups and S3 keys; secrets and tokens are never included")
+  boolean accounts;
 
   @Override
   public Integer call() throws IOException, InterruptedException {
@@ -58,10 +74,13 @@ final class BackupCommand extends BackupPlaces {
     requirePaths(1);
     BackupPlace place = place(paths.getFirst());
     if (list) {
-      for (Backups.Summary backup : Backups.list(place)) {
+      for (Backups.Summary backup : Backups.list(place, BackupPlaces::warn)) {
         System.out.printf(
             "%s  %s  %d entries  %s%n",
-            backup.name(), backup.time(), backup.names(), backup.source());
+            Escapes.value(backup.name()),
+            backup.time(),
+            backup.names(),
+            Escapes.value(backup.source()));
       }
     }
     if (check) {
@@ -80,14 +99,37 @@ final class BackupCommand extends BackupPlaces {
   }
 
   private void check(BackupPlace place) throws IOException {
-    List<String> damaged;
+    Backups.Verification result;
     try (Bar bar = new Bar("check")) {
-      damaged = Backups.check(place, bar);
+      result = Backups.verify(place, bar);
     }
-    damaged.forEach(System.out::println);
-    if (!damaged.isEmpty()) {
+    List<String> problems = result.problems();
+    if (json) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      fields.put("backups", result.backups());
+      fields.put("restorable", result.restorable());
+      fields.put("packs", result.packs());
+      fields.put("bytes", result.bytes());
+      fields.put("problems", problems);
+      print(fields);
+    } else {
+      problems.forEach(problem -> System.out.println(Escapes.value(problem)));
+      System.out.printf(
+          "checked %s and %s (%s): %s%n",
+          count(result.backups(), "backup"),
+          count(result.packs(), "pack"),
+          Text.bytes(result.bytes()),
+          problems.isEmpty()
+              ? "no problems found"
+              : "%s found, %s fully restorable"
+                  .formatted(
+                      count(problems.size(), "problem"), count(result.restorable(), "backup")));
+    }
+    if (!problems.isEmpty()) {
       throw new NotCopiedException(
-          paths.getFirst(), "backup is corrupt; see the problems listed on standard output");
+          paths.getFirst(),
+          "backup is corrupt or incomplete; see the problems listed on standard output. A new "
+              + "backup without --quick copies corrupt data again");
     }
   }
 
@@ -101,18 +143,47 @@ final class BackupCommand extends BackupPlaces {
             anew,
             InstantSource.system(),
             ThreadLocalRandom.current());
-    Backup.Done done;
-    try (Bar bar = new Bar("backup")) {
-      done =
-          new Backup(client, place(paths.getLast()), settings).run(absolute(paths.getFirst()), bar);
+    Set<Backup.Option> options = EnumSet.noneOf(Backup.Option.class);
+    if (quick) {
+      options.add(Backup.Option.QUICK);
     }
+    if (accounts) {
+      options.add(Backup.Option.ACCOUNTS);
+    }
+    String source = absolute(paths.getFirst());
+    Backup.Report report;
+    try (Bar bar = new Bar("backup")) {
+      report = new Backup(client, place(paths.getLast()), settings).run(source, options, bar);
+    }
+    report.warnings().forEach(BackupPlaces::warn);
+    report
+        .incomplete()
+        .forEach(file -> fail("not backed up: " + file + ": the cluster cannot read it"));
+    summarize(source, report);
+    report.requireComplete();
+  }
+
+  private void summarize(String source, Backup.Report report) throws IOException {
+    Backup.Done done = report.done();
     if (json) {
       Map<String, Object> fields = new LinkedHashMap<>();
       fields.put("name", done.name());
       fields.put("files", done.files());
       fields.put("bytes", done.totalBytes());
       fields.put("new_bytes", done.bytes());
+      fields.put("accounts", report.accounts());
+      fields.put("incomplete", report.incomplete());
       print(fields);
+    } else {
+      System.out.printf(
+          "created %sbackup %s of %s: %s, %s (%s new)%s%n",
+          report.incomplete().isEmpty() ? "" : "incomplete ",
+          done.name(),
+          Escapes.value(source),
+          count(done.files(), "file"),
+          Text.bytes(done.totalBytes()),
+          Text.bytes(done.bytes()),
+          accounts ? ", " + count(report.accounts(), "account") : "");
     }
   }
 }

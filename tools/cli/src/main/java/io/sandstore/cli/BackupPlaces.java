@@ -4,13 +4,14 @@ import io.sandstore.backup.BackupDirectory;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Progress;
 import io.sandstore.s3.BackupBucket;
+import io.sandstore.text.Escapes;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** What the commands have that deal with places of backups. */
+/** Options and output that the backup and restore commands share. */
 abstract class BackupPlaces extends FileCommand {
 
   private static final int PARALLEL_MAX = 256;
@@ -27,7 +28,7 @@ abstract class BackupPlaces extends FileCommand {
       description = "do not show a progress bar")
   boolean quiet;
 
-  @Option(names = "--json", description = "print a JSON summary at the end")
+  @Option(names = "--json", description = "print the summary as JSON")
   boolean json;
 
   BackupPlace place(String text) {
@@ -42,6 +43,19 @@ abstract class BackupPlaces extends FileCommand {
     return text.startsWith(S3)
         ? new BackupBucket(BackupBucket.Access.of(System.getenv()), text.substring(S3.length()))
         : new BackupDirectory(Path.of(text));
+  }
+
+  static void warn(String message) {
+    fail("warning: " + message);
+  }
+
+  /** Reports a problem of one file on standard error. */
+  static void fail(String message) {
+    System.err.println("sandstore: " + Escapes.value(message));
+  }
+
+  static String count(long number, String noun) {
+    return number + " " + noun + (number == 1 ? "" : "s");
   }
 
   /** A progress bar, drawn once it is known how much there is to do. */

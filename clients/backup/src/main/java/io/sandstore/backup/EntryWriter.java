@@ -1,0 +1,264 @@
+package io.sandstore.backup;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandDirectory;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandInode;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WholeFiles;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Attributes;
+import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileType;
+import io.sandstore.wire.Xattr;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates single entries of a restore. An existing file stays until its replacement is complete,
+ * and a non-empty directory is renamed, never deleted. Symbolic links are not followed.
+ * Thread-safe.
+ */
+final class EntryWriter {
+
+  private static final int OWNER_ACCESS = 0700;
+  private static final int SET_ID_BITS = 06000;
+
+  /** With up to four bytes each, this leaves space for a suffix in a name of 255 bytes. */
+  private static final int DISPLACED_CODE_POINTS = 55;
+
+  /**
+   * A name in a restored directory.
+   *
+   * @param path computes the full path, for messages
+   */
+  record Location(SandDirectory directory, String name, Supplier<String> path) {}
+
+  private interface Creator {
+    FileStat create(String name) throws IOException;
+  }
+
+  private final SandstoreClient client;
+  private final boolean emptyTarget;
+  private final long resumedSinceMs;
+  private final RestoreLog log;
+
+  /**
+   * @param emptyTarget no entry can have a conflict
+   * @param resumedSinceMs when the restore that is being resumed started, or {@code Long.MAX_VALUE}
+   */
+  EntryWriter(SandstoreClient client, boolean emptyTarget, long resumedSinceMs, RestoreLog log) {
+    this.client = client;
+    this.emptyTarget = emptyTarget;
+    this.resumedSinceMs = resumedSinceMs;
+    this.log = log;
+  }
+
+  /** Creates or reuses a directory, which its owner can write until it gets its attributes. */
+  SandDirectory createDirectory(Location at) throws IOException {
+    FileStat old = existing(at);
+    if (old == null || !old.isDirectory()) {
+      if (old != null) {
+        at.directory.unlink(at.name);
+      }
+      return client.directory(at.directory.mkdir(at.name, OWNER_ACCESS).inode());
+    }
+    if ((old.mode() & OWNER_ACCESS) != OWNER_ACCESS) {
+      tryChange(
+          client.inode(old.inode()), AttributeChange.NONE.withMode(old.mode() | OWNER_ACCESS));
+    }
+    return client.directory(old.inode());
+  }
+
+  /** Returns the file at a location if an earlier run completed it. Its times are set last. */
+  @Nullable FileStat findRestored(Location at, DirectoryEntry entry) throws IOException {
+    FileStat old = resumedSinceMs == Long.MAX_VALUE ? null : existing(at);
+    Attributes wanted = entry.getAttributes();
+    boolean restored =
+        old != null
+            && old.type() == type(wanted)
+            && old.ctimeMs() >= resumedSinceMs
+            && old.mtime().equals(mtime(wanted))
+            && old.atime().equals(atime(wanted))
+            && old.size() == wanted.getSize()
+            && old.mode() == wanted.getMode()
+            && old.uid() == wanted.getUid()
+            && old.gid() == wanted.getGid();
+    return restored ? old : null;
+  }
+
+  /** Creates anything but a directory, without its attributes. */
+  FileStat create(Location at, DirectoryEntry entry, FileData data) throws IOException {
+    Attributes attributes = entry.getAttributes();
+    FileStat.Type type = type(attributes);
+    if (type == FileStat.Type.FILE) {
+      return createFile(at, entry, data);
+    }
+    return replace(
+        at,
+        existing(at),
+        name ->
+            type == FileStat.Type.SYMLINK
+                ? at.directory.symlink(entry.getTarget(), name)
+                : at.directory.makeNode(name, type, 0600, attributes.getDevice()));
+  }
+
+  private FileStat createFile(Location at, DirectoryEntry entry, FileData data) throws IOException {
+    WholeFiles.Condition condition = emptyTarget ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
+    byte[] small = data.readIfSmall(entry);
+    if (small != null) {
+      displaceIfDirectory(at, existing(at));
+      return at.directory.publish(at.name, small, 0600, condition);
+    }
+    try (SandFile file = at.directory.createUnnamed(0600)) {
+      data.write(entry, file);
+      file.fsync();
+      displaceIfDirectory(at, existing(at));
+      return at.directory.publish(at.name, file, condition);
+    }
+  }
+
+  void link(long inode, Location at) throws IOException {
+    FileStat old = existing(at);
+    if (old == null || old.inode() != inode) {
+      replace(at, old, name -> client.inode(inode).link(at.directory, name));
+    }
+  }
+
+  private FileStat replace(Location at, @Nullable FileStat old, Creator creator)
+      throws IOException {
+    if (old == null) {
+      return creator.create(at.name);
+    }
+    // The same name in every run, so that a resumed restore removes what an interrupted one left.
+    String temporary = ".sandstore-restore-%x-%x".formatted(old.inode(), at.name.hashCode());
+    unlinkIfExists(at.directory, temporary);
+    FileStat created = creator.create(temporary);
+    try {
+      displaceIfDirectory(at, old);
+      at.directory.rename(temporary, at.directory, at.name, false);
+    } catch (PosixException e) {
+      unlinkIfExists(at.directory, temporary);
+      throw e;
+    }
+    return created;
+  }
+
+  private static void unlinkIfExists(SandDirectory directory, String name) throws IOException {
+    try {
+      directory.unlink(name);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+    }
+  }
+
+  /** Removes an empty directory, or renames one with contents that the backup does not have. */
+  private void displaceIfDirectory(Location at, @Nullable FileStat old) throws IOException {
+    if (old == null || !old.isDirectory()) {
+      return;
+    }
+    try {
+      at.directory.rmdir(at.name);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOTEMPTY) {
+        throw e;
+      }
+      int kept = Math.min(DISPLACED_CODE_POINTS, at.name.codePointCount(0, at.name.length()));
+      String name =
+          at.name.substring(0, at.name.offsetByCodePoints(0, kept)) + ".displaced-" + old.inode();
+      at.directory.rename(at.name, at.directory, name, true);
+      log.warn(at.path.get() + ": renamed the non-empty directory at this path to " + name);
+    }
+  }
+
+  private @Nullable FileStat existing(Location at) throws IOException {
+    if (emptyTarget) {
+      return null;
+    }
+    try {
+      return at.directory.lstat(at.name);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return null;
+    }
+  }
+
+  /**
+   * Sets the owner first, because that clears set-id bits and capabilities, and the times last.
+   *
+   * @throws PosixException EPERM if the owner cannot be set; the mode, without set-id bits, and the
+   *     times are then still set if possible
+   */
+  void setAttributes(long inode, DirectoryEntry entry) throws IOException {
+    SandInode file = client.inode(inode);
+    Attributes wanted = entry.getAttributes();
+    try {
+      if (entry.getXattrsCount() > 0) {
+        file.setattr(AttributeChange.NONE.withOwner(wanted.getUid(), wanted.getGid()));
+        for (Xattr xattr : entry.getXattrsList()) {
+          if (!xattr.getName().equals(RestoreMarker.XATTR)) {
+            file.xattrs().set(xattr.getName(), xattr.getValue().toByteArray());
+          }
+        }
+        file.setattr(modeAndTimes(wanted, wanted.getMode()));
+      } else {
+        file.setattr(
+            modeAndTimes(wanted, wanted.getMode()).withOwner(wanted.getUid(), wanted.getGid()));
+      }
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EPERM) {
+        throw e;
+      }
+      tryChange(file, modeAndTimes(wanted, wanted.getMode() & ~SET_ID_BITS));
+      throw new PosixException(
+          Errno.EPERM, "cannot set the owner or extended attributes: " + e.getMessage());
+    }
+  }
+
+  /** Changes attributes unless the caller lacks permission. */
+  private static void tryChange(SandInode file, AttributeChange change) throws IOException {
+    try {
+      file.setattr(change);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EPERM && e.errno() != Errno.EACCES) {
+        throw e;
+      }
+    }
+  }
+
+  private static AttributeChange modeAndTimes(Attributes attributes, int mode) {
+    AttributeChange times =
+        AttributeChange.NONE.withAtime(atime(attributes)).withMtime(mtime(attributes));
+    return attributes.getType() == FileType.SYMLINK ? times : times.withMode(mode);
+  }
+
+  private static FileStat.Type type(Attributes attributes) throws PosixException {
+    return switch (attributes.getType()) {
+      case REGULAR -> FileStat.Type.FILE;
+      case DIRECTORY -> FileStat.Type.DIRECTORY;
+      case SYMLINK -> FileStat.Type.SYMLINK;
+      case FIFO -> FileStat.Type.FIFO;
+      case SOCKET -> FileStat.Type.SOCKET;
+      case CHARACTER_DEVICE -> FileStat.Type.CHARACTER_DEVICE;
+      case BLOCK_DEVICE -> FileStat.Type.BLOCK_DEVICE;
+      case FILE_TYPE_UNKNOWN, UNRECOGNIZED ->
+          throw new PosixException(Errno.EOPNOTSUPP, "this release does not support its file type");
+    };
+  }
+
+  private static Instant mtime(Attributes a) {
+    return Instant.ofEpochMilli(a.getMtimeMs()).plusNanos(a.getMtimeNs());
+  }
+
+  private static Instant atime(Attributes a) {
+    return Instant.ofEpochMilli(a.getAtimeMs()).plusNanos(a.getAtimeNs());
+  }
+}

@@ -1,0 +1,45 @@
+package io.sandstore.backup;
+
+import io.sandstore.wire.BackupBlock;
+import java.io.IOException;
+
+/**
+ * A range of a cluster's block, and its location in a pack.
+ *
+ * @param block the cluster's block ID
+ * @param start the offset in that block
+ * @param offset the offset in the pack
+ * @param crc the CRC32C of the range
+ */
+record StoredRange(long block, int start, int length, String pack, long offset, int crc) {
+
+  static StoredRange of(String pack, BackupBlock record) {
+    return new StoredRange(
+        record.getSourceBlock() == 0 ? record.getBlock() : record.getSourceBlock(),
+        record.getSourceOffset(),
+        record.getLength(),
+        pack,
+        Integer.toUnsignedLong(record.getOffset()),
+        record.getCrc());
+  }
+
+  /** Returns the record of this range under the ID that its extents use. */
+  BackupBlock.Builder toRecord(long id) {
+    BackupBlock.Builder record =
+        BackupBlock.newBuilder().setBlock(id).setOffset((int) offset).setLength(length).setCrc(crc);
+    return id == block ? record : record.setSourceBlock(block).setSourceOffset(start);
+  }
+
+  /**
+   * Reads the range and verifies its checksum.
+   *
+   * @throws DamagedBackupException if it is corrupt or missing
+   */
+  byte[] read(BackupPlace place) throws IOException {
+    byte[] bytes = place.read(pack, offset, length);
+    if (BackupFiles.crc(bytes, 0, length) != crc) {
+      throw new DamagedBackupException(pack, "checksum mismatch at offset " + offset);
+    }
+    return bytes;
+  }
+}
