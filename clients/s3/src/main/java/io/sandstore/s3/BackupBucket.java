@@ -2,41 +2,22 @@ package io.sandstore.s3;
 
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
-import io.sandstore.host.Failures;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
-import java.net.http.HttpTimeoutException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
-/** A bucket of any store that speaks S3 as a place of backups. */
+/** A backup repository in a bucket of any S3-compatible store. */
 public final class BackupBucket implements BackupPlace {
 
-  private static final Duration DIAL_LIMIT = Duration.ofSeconds(10);
-
-  /** For a pack over a slow line. */
+  /** Long enough for a pack on a slow connection. */
   private static final Duration REQUEST_LIMIT = Duration.ofMinutes(5);
-
-  private static final int ATTEMPTS = 6;
-  private static final Duration PAUSE = Duration.ofMillis(200);
 
   /** Small parts are read with what is around them: mostly that is asked for next. */
   private static final int CHUNK_BYTES = 4 << 20;
@@ -85,18 +66,10 @@ public final class BackupBucket implements BackupPlace {
 
   private record Chunk(String name, long number) {}
 
-  private final Access access;
-  private final Duration limit;
-  private final String bucket;
+  private final BucketClient client;
 
   /** Empty, or ends with a slash. */
   private final String prefix;
-
-  private final HttpClient http =
-      HttpClient.newBuilder()
-          .version(HttpClient.Version.HTTP_1_1)
-          .connectTimeout(DIAL_LIMIT)
-          .build();
 
   @SuppressWarnings("serial")
   private final Map<Chunk, CompletableFuture<byte[]>> chunks =
@@ -118,60 +91,29 @@ public final class BackupBucket implements BackupPlace {
    * @param limit for a request with its answer
    */
   BackupBucket(Access access, String place, Duration limit) {
-    this.access = access;
-    this.limit = limit;
     int slash = place.indexOf('/');
-    this.bucket = slash < 0 ? place : place.substring(0, slash);
+    String bucket = slash < 0 ? place : place.substring(0, slash);
     String rest = slash < 0 ? "" : place.substring(slash).replaceAll("^/+|/+$", "");
     this.prefix = rest.isEmpty() ? "" : rest + "/";
     if (bucket.isEmpty()) {
       throw new IllegalArgumentException(
           "the backup location has no bucket: use s3://BUCKET/PREFIX");
     }
+    this.client = new BucketClient(access, bucket, limit);
   }
 
   @Override
   public NavigableMap<String, Long> list(String folder) throws IOException {
     NavigableMap<String, Long> files = new TreeMap<>();
-    String next = "";
-    do {
-      String query =
-          (next.isEmpty() ? "" : "continuation-token=" + Uris.encode(next, false) + "&")
-              + "list-type=2&prefix="
-              + Uris.encode(prefix + folder + "/", false);
-      HttpResponse<byte[]> answer = send("GET", "", query, Map.of(), new byte[0], 0);
-      require(answer, "the bucket " + bucket);
-      try {
-        next = read(answer.body(), files);
-      } catch (S3Exception e) {
-        throw new IOException("cannot parse the bucket listing: " + e.getMessage(), e);
-      }
-    } while (!next.isEmpty());
+    client
+        .list(prefix + folder + "/")
+        .forEach((key, size) -> files.put(key.substring(prefix.length()), size));
     return files;
-  }
-
-  /** Adds what a list names; where the next one begins, or nothing. */
-  private String read(byte[] list, Map<String, Long> files) throws S3Exception {
-    StringBuilder next = new StringBuilder();
-    Xml.parse(
-        list,
-        "ListBucketResult",
-        child -> {
-          switch (child.name()) {
-            case "NextContinuationToken" -> next.append(child.text());
-            case "Contents" ->
-                files.put(
-                    child.child("Key").substring(prefix.length()),
-                    Long.parseLong(child.child("Size")));
-            default -> {}
-          }
-        });
-    return next.toString();
   }
 
   @Override
   public void put(String name, byte[] bytes, int length) throws IOException {
-    require(send("PUT", name, "", Map.of(), bytes, length), name);
+    client.put(prefix + name, bytes, length);
   }
 
   @Override
@@ -213,7 +155,7 @@ public final class BackupBucket implements BackupPlace {
     try {
       return known.join();
     } catch (CompletionException e) {
-      throw new IOException(e.getCause());
+      throw e.getCause() instanceof IOException io ? io : new IOException(e.getCause());
     }
   }
 
@@ -222,130 +164,8 @@ public final class BackupBucket implements BackupPlace {
     if (length == 0) {
       return new byte[0];
     }
-    String range = "bytes=%d-%d".formatted(offset, offset + length - 1);
-    HttpResponse<byte[]> answer = send("GET", name, "", Map.of("range", range), new byte[0], 0);
-    if (answer.statusCode() == 404) {
-      throw new DamagedBackupException(name, "is missing");
-    }
-    if (answer.statusCode() == 416) {
-      return new byte[0];
-    }
-    require(answer, name);
-    return answer.body();
-  }
-
-  private static void require(HttpResponse<byte[]> answer, String what) throws IOException {
-    if (answer.statusCode() / 100 != 2) {
-      String code = new String(answer.body(), java.nio.charset.StandardCharsets.UTF_8);
-      throw new IOException(
-          "%s: the backup store returned HTTP %d %s"
-              .formatted(
-                  what,
-                  answer.statusCode(),
-                  code.contains("<Code>")
-                      ? code.replaceFirst("(?s).*<Code>(.*)</Code>.*", "$1")
-                      : ""));
-    }
-  }
-
-  /** Tries again what may go well the next time; all of these requests do no harm when repeated. */
-  private HttpResponse<byte[]> send(
-      String method, String name, String query, Map<String, String> more, byte[] body, int length)
-      throws IOException {
-    Duration pause = PAUSE;
-    for (int attempt = 1; ; attempt++) {
-      try {
-        HttpResponse<byte[]> answer = answer(request(method, name, query, more, body, length));
-        if (answer.statusCode() < 500 || attempt == ATTEMPTS) {
-          return answer;
-        }
-      } catch (S3Exception e) {
-        throw new IOException(e);
-      } catch (IOException e) {
-        if (attempt == ATTEMPTS) {
-          throw new IOException(access.endpoint + ": " + Failures.describe(e), e);
-        }
-      } catch (InterruptedException e) {
-        throw interrupted();
-      }
-      try {
-        Thread.sleep(pause);
-      } catch (InterruptedException e) {
-        throw interrupted();
-      }
-      pause = pause.multipliedBy(2);
-    }
-  }
-
-  /** All of it in time: the JDK's own limit ends where the answer's body begins. */
-  private HttpResponse<byte[]> answer(HttpRequest request)
-      throws IOException, InterruptedException {
-    CompletableFuture<HttpResponse<byte[]>> answer =
-        http.sendAsync(request, BodyHandlers.ofByteArray());
-    try {
-      return answer.get(limit.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (ExecutionException e) {
-      throw e.getCause() instanceof IOException io ? io : new IOException(e.getCause());
-    } catch (TimeoutException e) {
-      throw new HttpTimeoutException("no complete response within " + limit.toSeconds() + " s");
-    } finally {
-      answer.cancel(true);
-    }
-  }
-
-  private static IOException interrupted() {
-    Thread.currentThread().interrupt();
-    return new InterruptedIOException("interrupted");
-  }
-
-  private HttpRequest request(
-      String method, String name, String query, Map<String, String> more, byte[] body, int length)
-      throws S3Exception {
-    String path =
-        Uris.encode("/" + bucket, true)
-            + (name.isEmpty() ? "" : "/" + Uris.encode(prefix + name, true));
-    Map<String, String> headers = new TreeMap<>(more);
-    headers.put("host", access.endpoint.getRawAuthority());
-    headers.put("x-amz-date", Signatures.TIME.format(Instant.now()));
-    var hash = Seal.sha256();
-    hash.update(body, 0, length);
-    headers.put("x-amz-content-sha256", Seal.hex(hash.digest()));
-    if (!access.token.isEmpty()) {
-      headers.put("x-amz-security-token", access.token);
-    }
-    Signatures.Headers signed =
-        new Signatures.Headers() {
-          @Override
-          public List<String> values(String header) {
-            return headers.containsKey(header) ? List.of(headers.get(header)) : List.of();
-          }
-
-          @Override
-          public Set<String> names() {
-            return headers.keySet();
-          }
-        };
-    HttpRequest.Builder request =
-        HttpRequest.newBuilder(
-                URI.create(access.endpoint + path + (query.isEmpty() ? "" : "?" + query)))
-            .method(
-                method,
-                method.equals("PUT")
-                    ? BodyPublishers.ofByteArray(body, 0, length)
-                    : BodyPublishers.noBody())
-            .header(
-                "authorization",
-                Signatures.authorization(
-                    new Signatures.Message(method, path, query, signed),
-                    access.key,
-                    access.secret,
-                    access.region));
-    headers.forEach(
-        (header, value) -> {
-          if (!header.equals("host")) { // which the client says by itself
-            request.header(header, value);
-          }
-        });
-    return request.build();
+    return client
+        .get(prefix + name, offset, length)
+        .orElseThrow(() -> new DamagedBackupException(name, "is missing"));
   }
 }

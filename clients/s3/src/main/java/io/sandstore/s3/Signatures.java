@@ -90,28 +90,6 @@ final class Signatures {
     return new Seal(key, claim.time, claim.scope, claim.signature, known.user());
   }
 
-  /**
-   * The header by which a request says who sends it.
-   *
-   * @param message with the headers host, x-amz-date and x-amz-content-sha256, and no others but
-   *     those that are to be signed
-   */
-  static String authorization(Message message, String accessKey, String secret, String region)
-      throws S3Exception {
-    String time = message.header("x-amz-date");
-    String scope = time.substring(0, time.indexOf('T')) + "/" + region + "/s3/aws4_request";
-    String signed = String.join(";", new TreeSet<>(message.headers().names()));
-    String bodyHash = message.header("x-amz-content-sha256");
-    SecretKeySpec key = Seal.keyOf(secret, scope);
-    return "%s Credential=%s/%s,SignedHeaders=%s,Signature=%s"
-        .formatted(
-            ALGORITHM,
-            accessKey,
-            scope,
-            signed,
-            signature(key, message, signed, time, scope, bodyHash));
-  }
-
   private static String signature(
       SecretKeySpec key, Message message, String signed, String time, String scope, String bodyHash)
       throws S3Exception {

@@ -1,12 +1,22 @@
 package io.sandstore.s3;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.net.httpserver.Headers;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpHandler;
 import com.sun.net.httpserver.HttpServer;
+import io.sandstore.backup.DamagedBackupException;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -50,6 +60,93 @@ class BackupBucketTest {
       over.countDown();
       server.stop(0);
       threads.close();
+    }
+  }
+
+  private static HttpServer serve(HttpHandler handler) throws IOException {
+    HttpServer server =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.createContext("/", handler);
+    server.start();
+    return server;
+  }
+
+  private static void reply(HttpExchange exchange, int status, String body) throws IOException {
+    byte[] bytes = body.getBytes(UTF_8);
+    exchange.sendResponseHeaders(status, bytes.length == 0 ? -1 : bytes.length);
+    exchange.getResponseBody().write(bytes);
+    exchange.close();
+  }
+
+  private static BackupBucket bucket(HttpServer server, String path, String place) {
+    return new BackupBucket(
+        BackupBucket.Access.of(
+            Map.of(
+                "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort() + path,
+                "AWS_DEFAULT_REGION", "my_region",
+                "AWS_ACCESS_KEY_ID", "key",
+                "AWS_SECRET_ACCESS_KEY", "secret",
+                "AWS_SESSION_TOKEN", "session")),
+        place);
+  }
+
+  @Test
+  void uploadIsAPlainSignedPathStyleRequestAndIsRetried() throws Exception {
+    List<String> requests = new CopyOnWriteArrayList<>();
+    Headers headers = new Headers();
+    HttpServer server =
+        serve(
+            exchange -> {
+              String body = new String(exchange.getRequestBody().readAllBytes(), UTF_8);
+              headers.putAll(exchange.getRequestHeaders());
+              requests.add(exchange.getRequestURI() + " " + body);
+              reply(exchange, requests.size() == 1 ? 503 : 200, "");
+            });
+    try {
+      bucket(server, "/proxy/", "Old_Bucket/a b/").put("packs/1", "abcdef".getBytes(UTF_8), 3);
+      assertThat(requests).hasSize(2).containsOnly("/proxy/Old_Bucket/a%20b/packs/1 abc");
+      assertThat(headers.getFirst("authorization")).contains("=key/", "/my_region/s3/");
+      assertThat(headers.getFirst("x-amz-security-token")).isEqualTo("session");
+      assertThat(headers.getFirst("content-md5")).isEqualTo("kAFQmDzST7DWlj99KOF/cg==");
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  @Test
+  void listingFollowsPagesAndOnlyMissingOrShortObjectsCountAsCorruption() throws Exception {
+    String page =
+        "<ListBucketResult>%s<Contents><Key>p/packs/%s</Key><Size>5</Size></Contents></ListBucketResult>";
+    String next = "<IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken>";
+    HttpServer server =
+        serve(
+            exchange -> {
+              switch (exchange.getRequestURI().getPath()) {
+                case "/b/p/missing" ->
+                    reply(exchange, 404, "<Error><Code>NoSuchKey</Code></Error>");
+                case "/b/p/empty" -> reply(exchange, 416, "");
+                case "/b/p/denied" ->
+                    reply(exchange, 403, "<Error><Code>AccessDenied</Code></Error>");
+                case "/b/p/no-ranges" -> reply(exchange, 200, "x".repeat(4 << 20) + "tail");
+                default -> {
+                  boolean second = exchange.getRequestURI().getQuery().contains("token=t");
+                  reply(exchange, 200, second ? page.formatted("", 2) : page.formatted(next, 1));
+                }
+              }
+            });
+    try {
+      BackupBucket bucket = bucket(server, "", "b/p");
+      assertThat(bucket.list("packs")).isEqualTo(Map.of("packs/1", 5L, "packs/2", 5L));
+      assertThat(bucket.read("no-ranges", 4 << 20, 4)).asString().isEqualTo("tail");
+      for (String name : List.of("missing", "empty")) {
+        assertThatThrownBy(() -> bucket.read(name, 0, 1))
+            .isInstanceOf(DamagedBackupException.class);
+      }
+      assertThatThrownBy(() -> bucket.read("denied", 0, 1))
+          .isExactlyInstanceOf(IOException.class)
+          .hasMessageEndingWith("HTTP 403 AccessDenied");
+    } finally {
+      server.stop(0);
     }
   }
 

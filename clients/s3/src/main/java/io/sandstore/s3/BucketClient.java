@@ -1,0 +1,229 @@
+package io.sandstore.s3;
+
+import java.io.ByteArrayInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InterruptedIOException;
+import java.net.URI;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.AwsCredentials;
+import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
+import software.amazon.awssdk.awscore.exception.AwsServiceException;
+import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
+import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
+import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
+import software.amazon.awssdk.core.exception.RetryableException;
+import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.core.exception.SdkServiceException;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.endpoints.Endpoint;
+import software.amazon.awssdk.endpoints.EndpointUrl;
+import software.amazon.awssdk.http.ExecutableHttpRequest;
+import software.amazon.awssdk.http.HttpExecuteRequest;
+import software.amazon.awssdk.http.SdkHttpClient;
+import software.amazon.awssdk.http.SdkHttpRequest;
+import software.amazon.awssdk.http.auth.aws.scheme.AwsV4AuthScheme;
+import software.amazon.awssdk.http.auth.aws.signer.AwsV4HttpSigner;
+import software.amazon.awssdk.http.auth.spi.scheme.AuthSchemeOption;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.profiles.ProfileFile;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.retries.api.BackoffStrategy;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.GetObjectRequest;
+import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.utils.Md5Utils;
+
+/**
+ * Lists, reads and writes the objects of one bucket with the AWS SDK. All settings are explicit, so
+ * the SDK reads no profile and contacts no instance metadata service. Thread-safe.
+ */
+final class BucketClient {
+
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
+  private static final int ATTEMPTS = 6;
+  private static final BackoffStrategy BACKOFF =
+      BackoffStrategy.exponentialDelayHalfJitter(Duration.ofMillis(400), Duration.ofSeconds(5));
+
+  private final URI endpoint;
+  private final String bucket;
+  private final S3Client s3;
+
+  /**
+   * @param timeout for one attempt, including the response body
+   */
+  BucketClient(BackupBucket.Access access, String bucket, Duration timeout) {
+    this.endpoint = access.endpoint();
+    this.bucket = bucket;
+    if (endpoint.getHost() == null || !String.valueOf(endpoint.getScheme()).matches("(?i)https?")) {
+      throw new IllegalArgumentException(
+          "AWS_ENDPOINT_URL must be http://HOST[:PORT] or https://HOST[:PORT], not " + endpoint);
+    }
+    URI server = URI.create(endpoint.getScheme() + "://" + endpoint.getRawAuthority());
+    // Always path style, and without AWS's rules for the names of buckets and regions.
+    Endpoint bucketUrl =
+        Endpoint.builder()
+            .endpointUrl(EndpointUrl.fromString(server + "/" + Uris.encode(bucket, false)))
+            .build();
+    SdkHttpClient http =
+        UrlConnectionHttpClient.builder()
+            .connectionTimeout(CONNECT_TIMEOUT)
+            .socketTimeout(timeout)
+            .proxyConfiguration(proxy -> proxy.useEnvironmentVariablesValues(false))
+            .build();
+    this.s3 =
+        S3Client.builder()
+            .httpClient(new BehindProxyPath(http, endpoint.getRawPath()))
+            .endpointOverride(server)
+            .endpointProvider(parameters -> CompletableFuture.completedFuture(bucketUrl))
+            .forcePathStyle(true)
+            .dualstackEnabled(false)
+            .fipsEnabled(false)
+            .disableS3ExpressSessionAuth(true)
+            .authSchemeProvider(parameters -> List.of(signing(access)))
+            .region(Region.of(region(access)))
+            .credentialsProvider(StaticCredentialsProvider.create(credentials(access)))
+            .defaultsMode(DefaultsMode.STANDARD) // AUTO would query instance metadata
+            // Many S3-compatible stores reject chunked uploads and checksum trailers.
+            .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
+            .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
+            .serviceConfiguration(c -> c.chunkedEncodingEnabled(false).expectContinueEnabled(false))
+            .overrideConfiguration(
+                c ->
+                    c.defaultProfileFile(ProfileFile.aggregator().build())
+                        .apiCallAttemptTimeout(timeout)
+                        .retryStrategy(
+                            AwsRetryStrategy.standardRetryStrategy().toBuilder()
+                                .maxAttempts(ATTEMPTS)
+                                .backoffStrategy(BACKOFF)
+                                .circuitBreakerEnabled(false)
+                                .build()))
+            .build();
+  }
+
+  private static String region(BackupBucket.Access access) {
+    return access.region().isBlank() ? "us-east-1" : access.region();
+  }
+
+  /** Signature version 4 over the headers and the body, also with TLS. */
+  private static AuthSchemeOption signing(BackupBucket.Access access) {
+    return AuthSchemeOption.builder()
+        .schemeId(AwsV4AuthScheme.SCHEME_ID)
+        .putSignerProperty(AwsV4HttpSigner.SERVICE_SIGNING_NAME, "s3")
+        .putSignerProperty(AwsV4HttpSigner.REGION_NAME, region(access))
+        .putSignerProperty(AwsV4HttpSigner.DOUBLE_URL_ENCODE, false)
+        .putSignerProperty(AwsV4HttpSigner.NORMALIZE_PATH, false)
+        .putSignerProperty(AwsV4HttpSigner.PAYLOAD_SIGNING_ENABLED, true)
+        .build();
+  }
+
+  private static AwsCredentials credentials(BackupBucket.Access access) {
+    return access.token().isEmpty()
+        ? AwsBasicCredentials.create(access.key(), access.secret())
+        : AwsSessionCredentials.create(access.key(), access.secret(), access.token());
+  }
+
+  /** Adds the endpoint's path after signing, because a reverse proxy removes it again. */
+  private record BehindProxyPath(SdkHttpClient http, String path) implements SdkHttpClient {
+    @Override
+    public ExecutableHttpRequest prepareRequest(HttpExecuteRequest request) {
+      SdkHttpRequest signed = request.httpRequest();
+      return http.prepareRequest(
+          HttpExecuteRequest.builder()
+              .request(signed.toBuilder().encodedPath(path + signed.encodedPath()).build())
+              .contentStreamProvider(request.contentStreamProvider().orElse(null))
+              .build());
+    }
+
+    @Override
+    public void close() {
+      http.close();
+    }
+  }
+
+  /** Returns the size of each object whose key starts with a prefix. */
+  Map<String, Long> list(String prefix) throws IOException {
+    Map<String, Long> sizes = new HashMap<>();
+    try {
+      s3.listObjectsV2Paginator(request -> request.bucket(bucket).prefix(prefix))
+          .contents()
+          .forEach(object -> sizes.put(object.key(), object.size()));
+    } catch (SdkException e) {
+      throw failure("bucket " + bucket, e);
+    }
+    return sizes;
+  }
+
+  void put(String key, byte[] bytes, int length) throws IOException {
+    String md5 = Md5Utils.md5AsBase64(new ByteArrayInputStream(bytes, 0, length));
+    try {
+      s3.putObject(
+          request -> request.bucket(bucket).key(key).contentMD5(md5),
+          RequestBody.fromContentProvider(
+              () -> new ByteArrayInputStream(bytes, 0, length),
+              length,
+              "application/octet-stream"));
+    } catch (SdkException e) {
+      throw failure(key, e);
+    }
+  }
+
+  /** Returns a range, which is shorter at the end of the object, or nothing if that is missing. */
+  Optional<byte[]> get(String key, long offset, int length) throws IOException {
+    String range = "bytes=" + offset + "-" + (offset + length - 1);
+    try {
+      return Optional.of(
+          s3.getObject(
+              GetObjectRequest.builder().bucket(bucket).key(key).range(range).build(),
+              (response, body) -> readRange(response, body, offset, length)));
+    } catch (SdkException e) {
+      return switch (e instanceof SdkServiceException service ? service.statusCode() : 0) {
+        case 404 -> Optional.empty();
+        case 416 -> Optional.of(new byte[0]);
+        default -> throw failure(key, e);
+      };
+    }
+  }
+
+  private static byte[] readRange(
+      GetObjectResponse response, InputStream body, long offset, int length) {
+    long skip = response.sdkHttpResponse().statusCode() == 200 ? offset : 0; // range was ignored
+    long available = Objects.requireNonNullElse(response.contentLength(), -1L);
+    if (available >= 0 && available <= skip) {
+      return new byte[0];
+    }
+    try {
+      body.skipNBytes(skip);
+      byte[] bytes = body.readNBytes(length);
+      if (bytes.length < Math.min(length, available - skip)) {
+        throw new EOFException("the response ended early");
+      }
+      return bytes;
+    } catch (IOException e) {
+      throw RetryableException.create("cannot read the response: " + e.getMessage(), e);
+    }
+  }
+
+  private IOException failure(String what, SdkException e) {
+    if (Thread.currentThread().isInterrupted()) {
+      return new InterruptedIOException("interrupted");
+    }
+    if (e instanceof AwsServiceException service && service.awsErrorDetails() != null) {
+      String code = Objects.requireNonNullElse(service.awsErrorDetails().errorCode(), "");
+      return new IOException(
+          "%s: the backup store returned HTTP %d %s".formatted(what, service.statusCode(), code),
+          e);
+    }
+    return new IOException(endpoint + ": " + e.getMessage(), e);
+  }
+}
