@@ -1,6 +1,7 @@
 package io.sandstore.s3;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.text.TextFile;
 import io.sandstore.wire.Account;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -8,7 +9,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.security.SecureRandom;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
@@ -65,7 +65,11 @@ public final class AccessKeys {
             "access key file " + file + " is accessible to other users: run chmod 600 " + file);
       }
     }
-    return parse(Files.readAllLines(file), file.toString());
+    try {
+      return parse(TextFile.read(file, KeyFile.BYTES_MAX), file.toString());
+    } catch (IllegalArgumentException e) {
+      throw new IOException(e.getMessage(), e);
+    }
   }
 
   /**
@@ -74,28 +78,11 @@ public final class AccessKeys {
    * @param source where the lines are from, for messages
    */
   public static AccessKeys parse(Collection<String> lines, String source) throws IOException {
-    SequencedMap<String, String> secrets = new LinkedHashMap<>();
-    int number = 0;
-    for (String line : lines) {
-      number++;
-      String text = line.strip();
-      if (text.isEmpty() || text.startsWith("#")) {
-        continue;
-      }
-      String[] words = text.split("\\s+");
-      if (words.length != 2 || !words[0].matches("[\\w.-]{1,128}")) {
-        throw new IOException(
-            source + ", line " + number + ": invalid access key: expected KEY SECRET");
-      }
-      if (secrets.put(words[0], words[1]) != null) {
-        throw new IOException(
-            source + ", line " + number + ": duplicate access key: remove one of the lines");
-      }
+    try {
+      return new AccessKeys(KeyFile.parse(lines, source), Optional.empty());
+    } catch (IllegalArgumentException e) {
+      throw new IOException(e.getMessage(), e);
     }
-    if (secrets.isEmpty()) {
-      throw new IOException(source + " has no access key: add a line of the form KEY SECRET");
-    }
-    return new AccessKeys(secrets, Optional.empty());
   }
 
   /** With those of a cluster's users. */

@@ -139,6 +139,11 @@ public interface Profile {
     return Map.of();
   }
 
+  /** Returns the names of the settings that the profile's file sets. */
+  default Set<String> tuned() {
+    return ofNodes().keySet();
+  }
+
   /**
    * Refuses settings that are in order by themselves but not together.
    *
@@ -289,6 +294,24 @@ public interface Profile {
     // Nodes read the file themselves, from wherever they are started.
     String where = isFile(name) ? Path.of(name).toAbsolutePath().toString() : name;
     environment.put("SANDSTORE_PROFILE", where);
+    return environment;
+  }
+
+  /**
+   * Like {@link #environment}, but the profile's own settings are included and take precedence over
+   * {@code defaults}.
+   */
+  static Map<String, String> localEnvironment(String name, Map<String, String> defaults) {
+    Profile profile = named(name);
+    Map<String, String> wanted = new TreeMap<>(defaults);
+    wanted.keySet().removeAll(profile.tuned());
+    Map<String, String> environment = environment(name, wanted);
+    environment.putAll(profile.ofNodes());
+    for (Settings.Key key : profile.keys()) {
+      if (profile.tuned().contains(key.name())) {
+        environment.put(key.name(), Long.toString(key.standard()));
+      }
+    }
     return environment;
   }
 

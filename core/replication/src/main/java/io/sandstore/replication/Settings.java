@@ -1,5 +1,6 @@
 package io.sandstore.replication;
 
+import io.sandstore.text.Units;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -49,16 +50,13 @@ public record Settings(Map<String, Long> values) {
     }
 
     private long parse(String text) {
-      try {
-        long number = Long.parseLong(text);
-        if (number >= min && number <= max) {
-          return number;
-        }
-      } catch (NumberFormatException e) {
-        // Said below.
-      }
-      throw new IllegalArgumentException(
-          "%s must be a number from %d to %d, not '%s'".formatted(name, min, max, text));
+      Units units =
+          switch (unit) {
+            case MEGABYTES -> Units.MEBIBYTES;
+            case MILLISECONDS -> Units.MILLISECONDS;
+            case SECONDS -> Units.SECONDS;
+          };
+      return units.parse(name, text, min, max);
     }
   }
 

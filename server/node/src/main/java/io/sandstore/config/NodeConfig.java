@@ -3,6 +3,7 @@ package io.sandstore.config;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Settings;
 import io.sandstore.rpc.Addresses;
+import io.sandstore.text.Units;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -369,6 +370,10 @@ public record NodeConfig(
             if (!value.isBlank()) {
               values.put(name, value.strip());
             }
+          } else if (name.equals("SANDSTORE_HEAP")) {
+            require(
+                value.isBlank(),
+                "only bin/sandstore can apply SANDSTORE_HEAP: here, set _JAVA_OPTIONS=-Xmx<size> instead");
           } else if (name.startsWith(PREFIX) && !OF_CLIENTS.contains(name)) {
             throw new IllegalArgumentException(
                 "unknown variable %s; valid variables are %s".formatted(name, values.keySet()));
@@ -410,6 +415,12 @@ public record NodeConfig(
     anywhere.put("SANDSTORE_MEMBERS", "check-0=127.0.0.1:9070");
     anywhere.put("SANDSTORE_DATA_DIR", "/");
     of(anywhere);
+    // Scripts and nodes of earlier releases read these values, and know no units.
+    environment.replaceAll(
+        (name, value) ->
+            Units.ofSetting(name) == Units.COUNT
+                ? value
+                : Long.toString(Units.ofSetting(name).parse(name, value, 0, Long.MAX_VALUE)));
     return environment;
   }
 
@@ -451,17 +462,7 @@ public record NodeConfig(
     }
 
     long number(String key, long min, long max) {
-      try {
-        long value = Long.parseLong(text(key));
-        if (value >= min && value <= max) {
-          return value;
-        }
-      } catch (NumberFormatException e) {
-        // Said below.
-      }
-      throw new IllegalArgumentException(
-          "%s%s must be a number from %d to %d, not '%s'"
-              .formatted(PREFIX, key, min, max, text(key)));
+      return Units.ofSetting(PREFIX + key).parse(PREFIX + key, text(key), min, max);
     }
 
     Squash squash() {

@@ -307,4 +307,14 @@ class NodeConfigTest {
     assertThatThrownBy(() -> with("SANDSTORE_ADDRESS", "a:1 b:2"))
         .hasMessageContaining("SANDSTORE_ADDRESS must be host:port");
   }
+
+  @Test
+  void sizesAndDurationsAcceptUnits() {
+    assertThat(with("SANDSTORE_RESERVE_MB", "1GiB"))
+        .isEqualTo(with("SANDSTORE_RESERVE_MB", "1024"));
+    assertThat(with("SANDSTORE_ELECTION_MS", "1.5s"))
+        .isEqualTo(with("SANDSTORE_ELECTION_MS", "1500"));
+    assertThat(with("SANDSTORE_SESSION_TTL_S", "2h").sessionTtl()).hasHours(2);
+    assertThatThrownBy(() -> with("SANDSTORE_HEAP", "2g")).hasMessageContaining("_JAVA_OPTIONS");
+  }
 }

@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -26,18 +27,30 @@ import org.jspecify.annotations.Nullable;
  * @param description what it is for, in its author's words; may be empty
  * @param made what it is made of
  * @param keys of the log and of the blocks, with this profile's defaults
+ * @param tuned names of the settings that its file sets
  */
 public record ConfiguredProfile(
     String name,
     String description,
     Parts made,
     List<Settings.Key> keys,
-    Map<String, String> ofNodes)
+    Map<String, String> ofNodes,
+    Set<String> tuned)
     implements Profile {
 
   public ConfiguredProfile {
     keys = List.copyOf(keys);
     ofNodes = Map.copyOf(ofNodes);
+    tuned = Set.copyOf(tuned);
+  }
+
+  public ConfiguredProfile(
+      String name,
+      String description,
+      Parts made,
+      List<Settings.Key> keys,
+      Map<String, String> ofNodes) {
+    this(name, description, made, keys, ofNodes, ofNodes.keySet());
   }
 
   /**
@@ -67,7 +80,8 @@ public record ConfiguredProfile(
                     NODE_KEYS));
       }
     }
-    ConfiguredProfile profile = new ConfiguredProfile(name, description, parts, keys, left);
+    ConfiguredProfile profile =
+        new ConfiguredProfile(name, description, parts, keys, left, tuning.keySet());
     profile.check(Settings.of(keys, Map.of()));
     return profile;
   }

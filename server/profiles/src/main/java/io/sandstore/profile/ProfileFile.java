@@ -1,11 +1,9 @@
 package io.sandstore.profile;
 
 import io.sandstore.replication.Profile;
+import io.sandstore.text.TextFile;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -13,10 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/**
- * The text of a profile: {@code key = value} lines. A line's comment begins with {@code #} at its
- * begin or after a blank.
- */
+/** Parses a profile: {@code key = value} lines in a {@link TextFile}. */
 final class ProfileFile {
 
   static final String SUFFIX = ".conf";
@@ -30,10 +25,8 @@ final class ProfileFile {
   private static final String DESCRIPTION = "description";
   private static final String SETTING = "SANDSTORE_";
 
-  private record Entry(String value, int line) {}
-
   private final String origin;
-  private final Map<String, Entry> entries = new LinkedHashMap<>();
+  private final Map<String, TextFile.Line> entries = new LinkedHashMap<>();
 
   private ProfileFile(String origin) {
     this.origin = origin;
@@ -73,50 +66,18 @@ final class ProfileFile {
    */
   static ConfiguredProfile parse(String origin, String name, byte[] text) {
     ProfileFile file = new ProfileFile(origin);
-    if (text.length > BYTES_MAX) {
-      throw file.refused("the file exceeds the limit of %d bytes".formatted(BYTES_MAX));
-    }
+    List<String> lines = TextFile.decode(origin, text, BYTES_MAX);
     if (!Profile.isName(name)) {
       throw file.refused(
           "invalid profile name '%s': use 1 to 32 characters from a-z, 0-9 and -".formatted(name));
     }
-    try {
-      String characters =
-          StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(text)).toString();
-      List<String> lines = characters.lines().toList();
-      for (int i = 0; i < lines.size(); i++) {
-        file.take(i + 1, lines.get(i));
+    for (int i = 0; i < lines.size(); i++) {
+      if (lines.get(i).length() > LINE_MAX) {
+        throw file.refused(i + 1, "the line has more than %d characters".formatted(LINE_MAX));
       }
-    } catch (CharacterCodingException e) {
-      throw file.refused("the file is not valid UTF-8");
     }
+    file.entries.putAll(TextFile.assignments(origin, lines));
     return file.profile(name);
-  }
-
-  private void take(int number, String line) {
-    if (line.length() > LINE_MAX) {
-      throw refused(number, "the line has more than %d characters".formatted(LINE_MAX));
-    }
-    String words = line.replaceFirst("(^|\\s)#.*", "").strip();
-    if (words.isEmpty()) {
-      return;
-    }
-    if (words.chars().anyMatch(c -> Character.isISOControl(c) && c != '\t')) {
-      throw refused(number, "the line contains a control character");
-    }
-    int equals = words.indexOf('=');
-    String key = words.substring(0, Math.max(0, equals)).strip();
-    if (key.isEmpty()) {
-      throw refused(number, "'%s' is not key = value".formatted(words));
-    }
-    String value = words.substring(equals + 1).strip();
-    if (value.isEmpty()) {
-      throw refused(number, key + " has no value: remove the line to use the default");
-    }
-    Entry before = entries.putIfAbsent(key, new Entry(value, number));
-    if (before != null) {
-      throw refused(number, "duplicate key %s: already set on line %d".formatted(key, before.line));
-    }
   }
 
   private ConfiguredProfile profile(String name) {
@@ -124,24 +85,28 @@ final class ProfileFile {
     Map<String, String> tuning = new TreeMap<>();
     entries.forEach(
         (key, entry) -> {
+          if (entry.text().isBlank()) {
+            throw entry.error(key + " has no value: remove the line to use the default");
+          }
           if (Parts.KEYS.contains(key)) {
-            chosen.put(key, entry.value);
+            chosen.put(key, entry.text());
           } else if (key.startsWith(SETTING)) {
-            tuning.put(key, entry.value);
+            tuning.put(key, entry.text());
           } else if (!key.equals(DESCRIPTION)) {
             throw refused(
-                entry.line,
+                entry.number(),
                 "unknown key '%s'; valid keys are %s, %s and settings (%s...)"
                     .formatted(key, String.join(", ", Parts.KEYS), DESCRIPTION, SETTING));
           }
         });
     try {
-      Entry description = entries.getOrDefault(DESCRIPTION, new Entry("", 0));
-      return ConfiguredProfile.of(name, description.value, Parts.of(chosen), tuning);
+      TextFile.Line description = entries.get(DESCRIPTION);
+      return ConfiguredProfile.of(
+          name, description == null ? "" : description.text(), Parts.of(chosen), tuning);
     } catch (Refused e) {
-      Entry entry = entries.get(e.key());
+      TextFile.Line entry = entries.get(e.key());
       String why = String.valueOf(e.getMessage());
-      throw entry == null ? refused(why) : refused(entry.line, why);
+      throw entry == null ? refused(why) : refused(entry.number(), why);
     } catch (IllegalArgumentException e) {
       throw refused(String.valueOf(e.getMessage())); // of settings that do not go together
     }

@@ -185,4 +185,11 @@ class ProfileFileTest {
     }
     refused(() -> Profile.of("../mine", mine.line()), "invalid profile name");
   }
+
+  @Test
+  void byteOrderMarkQuotesAndUnitsAreAccepted() {
+    String text =
+        (char) 0xfeff + "log = \"raft\"\r\nblocks = 'files'\r\nSANDSTORE_RESERVE_MB = 1 GiB";
+    assertThat(parse(text)).isEqualTo(parse(LEAST + "SANDSTORE_RESERVE_MB = 1024"));
+  }
 }

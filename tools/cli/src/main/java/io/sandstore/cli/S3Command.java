@@ -7,7 +7,6 @@ import io.sandstore.s3.Gateway;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -23,7 +22,7 @@ import picocli.CommandLine.Option;
 final class S3Command implements Callable<Integer> {
 
   /** Lines of access keys, where there is no file. */
-  private static final String VARIABLE = "SANDSTORE_S3_KEYS";
+  static final String VARIABLE = "SANDSTORE_S3_KEYS";
 
   @Mixin final Seeds seeds = new Seeds();
 
@@ -84,7 +83,7 @@ final class S3Command implements Callable<Integer> {
     AccessKeys read() throws IOException {
       return keys.isEmpty()
           ? AccessKeys.parse(
-              List.of(Seeds.environment(VARIABLE).split("\n", -1)), "without --keys, $" + VARIABLE)
+              Seeds.environment(VARIABLE).lines().toList(), "without --keys, $" + VARIABLE)
           : AccessKeys.read(Path.of(keys));
     }
   }

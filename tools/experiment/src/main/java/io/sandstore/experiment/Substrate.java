@@ -1,11 +1,11 @@
 package io.sandstore.experiment;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import io.sandstore.text.TextFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -33,7 +33,7 @@ record Substrate(
   private static final String SUFFIX = ".conf";
   private static final Set<String> KEYS =
       Set.of("description", "type", "mkfs", "options", "package");
-  private static final long MOST_BYTES = 16 << 10;
+  private static final int MOST_BYTES = 16 << 10;
 
   /** One that needs neither root nor Linux. */
   @JsonIgnore
@@ -55,34 +55,31 @@ record Substrate(
           "unknown substrate '%s'; use one of %s, or a file name ending in %s"
               .formatted(wanted, String.join(", ", names(directory)), SUFFIX));
     }
-    if (Files.size(file) > MOST_BYTES) {
-      throw new IllegalArgumentException(file + " is longer than " + MOST_BYTES + " bytes");
-    }
     String fileName = String.valueOf(file.getFileName());
     return parse(
-        fileName.substring(0, fileName.length() - SUFFIX.length()), Files.readAllLines(file));
+        fileName.substring(0, fileName.length() - SUFFIX.length()),
+        file.toString(),
+        TextFile.read(file, MOST_BYTES));
   }
 
   static Substrate parse(String name, List<String> lines) {
+    return parse(name, name, lines);
+  }
+
+  private static Substrate parse(String name, String origin, List<String> lines) {
     if (!name.matches("[a-z0-9][a-z0-9-]{0,31}")) {
       throw new IllegalArgumentException(
           "substrate name must be 1 to 32 characters of a-z, 0-9 and '-', not " + name);
     }
     Map<String, String> said = new TreeMap<>();
-    for (int i = 0; i < lines.size(); i++) {
-      String line = lines.get(i).strip();
-      if (line.isEmpty() || line.startsWith("#")) {
-        continue;
+    for (TextFile.Line line : TextFile.lines(origin, lines)) {
+      if (!KEYS.contains(line.text().replaceFirst("\\s*=.*", "")) || !line.text().contains("=")) {
+        throw line.error(
+            "invalid line '%s'; expected KEY = VALUE, with each of %s at most once"
+                .formatted(line.text(), KEYS.stream().sorted().toList()));
       }
-      int equals = line.indexOf('=');
-      String key = equals < 0 ? line : line.substring(0, equals).strip();
-      if (equals < 0 || !KEYS.contains(key) || said.containsKey(key)) {
-        throw new IllegalArgumentException(
-            "%s, line %d: invalid line '%s'; expected KEY = VALUE, with each of %s at most once"
-                .formatted(name, i + 1, line, KEYS.stream().sorted().toList()));
-      }
-      said.put(key, line.substring(equals + 1).strip());
     }
+    TextFile.assignments(origin, lines).forEach((key, value) -> said.put(key, checked(key, value)));
     Substrate substrate =
         new Substrate(
             name,
@@ -92,9 +89,21 @@ record Substrate(
             said.getOrDefault("options", ""),
             said.getOrDefault("package", ""));
     if (substrate.isPlain() != substrate.mkfs.isEmpty()) {
-      throw new IllegalArgumentException(name + ": set both type and mkfs, or neither");
+      throw new IllegalArgumentException(origin + ": set both type and mkfs, or neither");
     }
     return substrate;
+  }
+
+  private static String checked(String key, TextFile.Line value) {
+    if (key.equals("description")) {
+      return value.text();
+    }
+    String text = key.equals("options") ? value.text().replaceAll("\\s*,\\s*", ",") : value.text();
+    int words = new TextFile.Line(value.origin(), value.number(), text).words().size();
+    if (words > 1 && (key.equals("type") || key.equals("options"))) {
+      throw value.error("%s must not contain spaces: '%s'".formatted(key, text));
+    }
+    return text;
   }
 
   static List<String> names(Path directory) throws IOException {
@@ -110,7 +119,7 @@ record Substrate(
 
   /** The command that makes it on a device. */
   List<String> mkfsOn(String device) {
-    List<String> command = new ArrayList<>(Arrays.asList(mkfs.split("\\s+")));
+    List<String> command = new ArrayList<>(new TextFile.Line(name, 1, mkfs).words());
     command.add(device);
     return command;
   }
@@ -126,7 +135,7 @@ record Substrate(
     if (!shell.ask("id", "-u").equals("0")) {
       return "needs root, for a loop device: sudo make experiment ...";
     }
-    String program = mkfs.split("\\s+")[0];
+    String program = mkfsOn("").getFirst();
     if (!shell.has(program)) {
       return program
           + " is missing"

@@ -42,4 +42,20 @@ class SubstrateTest {
     assertThatThrownBy(() -> Substrate.read(SHIPPED, "zfs"))
         .hasMessageContaining("unknown substrate 'zfs'; use one of btrfs, btrfs-nodatacow, ext4");
   }
+
+  @Test
+  void commentsAndQuotesAreNotPartOfAValue() {
+    Substrate mine =
+        Substrate.parse(
+            "mine",
+            List.of(
+                (char) 0xfeff + "type = \"ext4\" # usual",
+                "mkfs = mkfs.ext4 -L 'my disk' # quiet",
+                "options = noatime, discard # fast"));
+    assertThat(mine.type()).isEqualTo("ext4");
+    assertThat(mine.mkfsOn("/dev/x")).containsExactly("mkfs.ext4", "-L", "my disk", "/dev/x");
+    assertThat(mine.options()).isEqualTo("noatime,discard");
+    assertThatThrownBy(() -> Substrate.parse("mine", List.of("type = ext4 ; usual")))
+        .hasMessageContaining("mine, line 1: type must not contain spaces");
+  }
 }

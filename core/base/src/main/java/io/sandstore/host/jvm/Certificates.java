@@ -2,6 +2,7 @@ package io.sandstore.host.jvm;
 
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
+import io.sandstore.text.TextFile;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -28,6 +29,7 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 import org.slf4j.Logger;
@@ -216,11 +218,17 @@ public final class Certificates {
       return "";
     }
     String named = System.getenv().getOrDefault("SANDSTORE_TOKEN", "");
+    if (!named.isBlank()) {
+      return named.strip();
+    }
+    Path file = directory.resolve("token");
     try {
-      return named.isBlank()
-          ? new String(bytes(directory.resolve("token")), StandardCharsets.UTF_8).strip()
-          : named.strip();
-    } catch (IOException e) {
+      byte[] bytes = bytes(file);
+      List<String> decoded = TextFile.decode(file.toString(), bytes, bytes.length);
+      return TextFile.lines(file.toString(), decoded).stream()
+          .flatMap(line -> line.words().stream())
+          .collect(Collectors.joining(" "));
+    } catch (IOException | IllegalArgumentException e) {
       return "";
     }
   }
