@@ -29,7 +29,7 @@ final class SandstoreContender implements Contender {
   SandstoreContender(String profile, Map<String, String> more) {
     this.profile = profile;
     environment = new HashMap<>(more);
-    environment.putAll(Profile.environment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")));
+    environment.putAll(Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")));
   }
 
   @Override

@@ -23,8 +23,10 @@ final class CompareReports implements Callable<Integer> {
       description = "experiment ids (the names of their directories)")
   List<String> ids = List.of();
 
-  @Option(names = "--out", description = "directory of the reports (default: ${DEFAULT-VALUE})")
-  Path out = Path.of("target/experiments");
+  @Option(
+      names = "--out",
+      description = "directory of the reports (default: target/experiments in the checkout)")
+  Path out = Checkout.resolve("target/experiments");
 
   private Results results(String id) throws IOException {
     Path directory = out.resolve(id);

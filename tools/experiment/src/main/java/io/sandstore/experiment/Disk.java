@@ -13,7 +13,7 @@ import java.util.Optional;
  */
 final class Disk implements AutoCloseable {
 
-  private static final Path REMOVE = Path.of("substrates/remove.sh");
+  private static final Path REMOVE = Checkout.resolve("substrates/remove.sh");
 
   private final Shell shell;
   private final Path home;

@@ -31,12 +31,12 @@ import picocli.CommandLine.Option;
     mixinStandardHelpOptions = true)
 final class Experiment implements Callable<Integer> {
 
-  private static final Path SUBSTRATES = Path.of("substrates");
+  private static final Path SUBSTRATES = Checkout.resolve("substrates");
   private static final long GIBIBYTE = 1L << 30;
   private static final int FAILED = 1;
   private static final int INTERRUPTED = 130;
 
-  private static final Path LOCAL_IMAGES = Path.of("target/experiment-disk");
+  private static final Path LOCAL_IMAGES = Checkout.resolve("target/experiment-disk");
   private static final Duration TIDY_PATIENCE = Duration.ofSeconds(10);
   private static final Duration TIDY_PAUSE = Duration.ofMillis(200);
 
@@ -123,12 +123,14 @@ final class Experiment implements Callable<Integer> {
   @Option(
       names = "--dir",
       description =
-          "directory for disk images (default: target/experiment-disk; on Kubernetes, the "
+          "directory for disk images (default: target/experiment-disk in the checkout; on Kubernetes, the "
               + "directory of the local-path provisioner)")
   Optional<Path> images = Optional.empty();
 
-  @Option(names = "--out", description = "directory for reports (default: ${DEFAULT-VALUE})")
-  Path out = Path.of("target/experiments");
+  @Option(
+      names = "--out",
+      description = "directory for reports (default: target/experiments in the checkout)")
+  Path out = Checkout.resolve("target/experiments");
 
   @Option(
       names = "--port",

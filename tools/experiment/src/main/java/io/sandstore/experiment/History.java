@@ -23,8 +23,10 @@ final class History implements Callable<Integer> {
   @Parameters(paramLabel = "OPERATION", description = "name as in the reports, such as 'create x8'")
   String phase = "";
 
-  @Option(names = "--out", description = "directory of the reports (default: ${DEFAULT-VALUE})")
-  Path out = Path.of("target/experiments");
+  @Option(
+      names = "--out",
+      description = "directory of the reports (default: target/experiments in the checkout)")
+  Path out = Checkout.resolve("target/experiments");
 
   private record Line(String id, String commit, Turn.Pair pair, Range range) {}
 

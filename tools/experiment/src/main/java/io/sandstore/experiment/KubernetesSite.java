@@ -51,15 +51,16 @@ final class KubernetesSite implements Site {
 
   @Override
   public synchronized Map<String, String> open(List<String> profiles) throws IOException {
-    List<String> flow = new ArrayList<>(List.of("deploy/flows/experiment.sh", run));
-    flow.addAll(profiles);
+    List<String> flow =
+        new ArrayList<>(List.of(Checkout.resolve("deploy/flows/experiment.sh").toString(), run));
+    profiles.forEach(profile -> flow.add(Checkout.profileForFlows(profile)));
     mayHavePod = true;
     Shell.HERE
         .run(flow)
         .lines()
         .filter(line -> line.startsWith("image "))
         .map(line -> line.split(": ", 2))
-        .forEach(image -> facts.put(image[0], image[1]));
+        .forEach(image -> facts.put(asGiven(image[0], profiles), image[1]));
     String node = kubectl.run("get", "pod", POD, "--output=jsonpath={.spec.nodeName}");
     facts.put("Kubernetes", "node %s of context %s".formatted(node, context));
     if (directory.isEmpty()) {
@@ -75,6 +76,15 @@ final class KubernetesSite implements Site {
     shell().run("mkdir", "-p", directory().toString());
     kubectl.run("annotate", "pod", POD, "sandstore.io/home=" + home()); // for 'make k8s-destroy'
     return facts;
+  }
+
+  /** Names a profile file in the flow's "image PROFILE" as the user did. */
+  private static String asGiven(String fact, List<String> profiles) {
+    return profiles.stream()
+        .filter(profile -> fact.equals("image " + Checkout.profileForFlows(profile)))
+        .findFirst()
+        .map(profile -> "image " + profile)
+        .orElse(fact);
   }
 
   /** Where the local-path provisioner puts a node's volumes, by its config.json. */

@@ -37,7 +37,7 @@ record LocalSite(Path directory, int port) implements Site {
         new LocalCluster(
                 disk.directory().resolve("cluster"),
                 port,
-                Profile.environment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")))
+                Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")))
             .withEtcd(Profile.named(profile).needsViews());
     cluster.stopAll(); // those of a run that was killed in the middle
     System.out.println("the nodes run without TLS");

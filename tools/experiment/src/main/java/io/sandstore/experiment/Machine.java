@@ -61,11 +61,12 @@ record Machine(Shell shell) {
   }
 
   private static String commit() throws IOException {
-    String commit = Shell.HERE.ask("git", "rev-parse", "--short=12", "HEAD");
+    String checkout = Checkout.resolve("").toString();
+    String commit = Shell.HERE.ask("git", "-C", checkout, "rev-parse", "--short=12", "HEAD");
     if (commit.isEmpty()) {
       return "unknown: not a checkout";
     }
-    return Shell.HERE.ask("git", "status", "--porcelain", "-uno").isEmpty()
+    return Shell.HERE.ask("git", "-C", checkout, "status", "--porcelain", "-uno").isEmpty()
         ? commit
         : commit + " with changes";
   }

@@ -55,7 +55,7 @@ final class Pods implements Nodes {
     this.flows =
         Shell.HERE.through(
             "env",
-            "PROFILE=" + profile,
+            "PROFILE=" + Checkout.profileForFlows(profile),
             "REPLICAS=" + NAMES.size(),
             "SUBSTRATE_MOUNT=" + disk.directory());
   }
@@ -70,7 +70,7 @@ final class Pods implements Nodes {
       disk.shell().run("mkdir", "-m", "777", disk.directory().resolve(pod).toString());
     }
     deployed = true;
-    String said = flows.run("deploy/flows/deploy.sh");
+    String said = flows.run(Checkout.resolve("deploy/flows/deploy.sh").toString());
     endpoint = after(RUNS_AT, said);
     certificate = after(CERTIFICATE, said);
     for (String pod : NAMES) {
@@ -144,7 +144,7 @@ final class Pods implements Nodes {
     closed = true;
     if (deployed) {
       flows
-          .run("deploy/flows/destroy.sh")
+          .run(Checkout.resolve("deploy/flows/destroy.sh").toString())
           .lines()
           .dropWhile(line -> !line.startsWith("deleted:"))
           .forEach(line -> System.out.println("  " + line));

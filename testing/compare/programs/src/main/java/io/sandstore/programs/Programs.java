@@ -66,7 +66,7 @@ public final class Programs implements Callable<Integer> {
         new LocalCluster(
             here.resolve("cluster"),
             port,
-            Profile.environment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")));
+            Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")));
     try {
       cluster.startAll();
       cluster.awaitPrimary(3, Duration.ofSeconds(60));
