@@ -523,4 +523,40 @@ class FileCommandsTest {
     assertThat(shell(Map.of(), "$S find /control -type d -print0 >found").code()).isZero();
     assertThat(local.resolve("found")).hasContent("/control\0/control/" + name + "\0");
   }
+
+  @Test
+  void putEndedBySigtermLeavesNoTemporaryFile() throws Exception {
+    client.mkdirs("/terminated");
+    String script =
+        "mkfifo in; $S put - /terminated/file <in & put=$!; exec 3>in; head -c 3000000 /dev/urandom >&3;"
+            + " kill -TERM $put; wait $put";
+    assertThat(shell(Map.of(), script).code()).isEqualTo(128 + 15);
+    assertThat(names("/terminated")).isEmpty();
+  }
+
+  @Test
+  void sourcesWithOneNameDoNotReplaceEachOther() throws Exception {
+    for (String parent : List.of("/twins/a", "/twins/b")) {
+      client.mkdirs(parent);
+      assertThat(
+              run("put", Files.writeString(local.resolve("x"), parent).toString(), parent).code())
+          .isZero();
+    }
+    for (String command : List.of("mv", "cp")) {
+      assertThat(run(command, "/twins/*/x", "/twins").err()).contains("have the same name");
+    }
+    assertThat(names("/twins")).containsExactly("a", "b");
+    Run get = run("get", "-q", "/twins/*/x", local.toString());
+    assertThat(get.code()).isEqualTo(ExitCode.DATA.number());
+    assertThat(get.err()).contains("/twins/b/x (collides with /twins/a/x)");
+    assertThat(local.resolve("x")).hasContent("/twins/a");
+  }
+
+  @Test
+  void truncateAcceptsUnitsAndRejectsARelativeSize() throws Exception {
+    assertThat(run("touch", "/sized").code()).isZero();
+    assertThat(run("truncate", "-s", "2KiB", "--timeout", "1min", "/sized").code()).isZero();
+    assertThat(run("truncate", "-s", "+10", "/sized").code()).isEqualTo(ExitCode.USAGE.number());
+    assertThat(client.stat("/sized").size()).isEqualTo(2048);
+  }
 }

@@ -9,8 +9,10 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -45,6 +47,15 @@ final class CopyCommands {
     @Option(names = "--json", description = "print bytes, files and seconds as JSON at the end")
     boolean json;
 
+    final TemporaryFiles temporaries = new TemporaryFiles();
+
+    abstract void transfer(SandstoreClient client) throws IOException, InterruptedException;
+
+    @Override
+    final void run(SandstoreClient client) throws IOException, InterruptedException {
+      temporaries.removeOnSignalDuring(() -> transfer(client));
+    }
+
     void check() {
       if (parallel < 1 || parallel > PARALLEL_MAX) {
         throw new IllegalArgumentException(
@@ -71,10 +82,22 @@ final class CopyCommands {
 
     /** What cannot be copied is said, once everything else was. */
     static void requireAll(TreeCopy.Plan plan) throws NotCopiedException {
-      if (!plan.skipped().isEmpty()) {
+      requireAll(plan.skipped(), List.of());
+    }
+
+    static void requireAll(List<String> special, List<String> collisions)
+        throws NotCopiedException {
+      List<String> reasons = new ArrayList<>();
+      if (!special.isEmpty()) {
+        reasons.add("not a regular file, directory or symbolic link");
+      }
+      if (!collisions.isEmpty()) {
+        reasons.add("the target disk cannot hold both names");
+      }
+      if (!reasons.isEmpty()) {
         throw new NotCopiedException(
-            String.join(", ", plan.skipped()),
-            "skipped: not a regular file, directory or symbolic link; everything else was copied");
+            String.join(", ", Stream.concat(special.stream(), collisions.stream()).toList()),
+            "skipped: " + String.join(", or ", reasons) + "; everything else was copied");
       }
     }
 
@@ -108,7 +131,7 @@ final class CopyCommands {
       }
       TreeCopy.Way way =
           resume ? TreeCopy.Way.RESUME : inPlace ? TreeCopy.Way.IN_PLACE : TreeCopy.Way.REPLACE;
-      return new TreeCopy(client, parallel, way, keep);
+      return new TreeCopy(client, parallel, way, keep, temporaries);
     }
   }
 
@@ -118,7 +141,7 @@ final class CopyCommands {
           "Copy SOURCE recursively. If TARGET is an existing directory, SOURCE is copied "
               + "into it, as with cp -r. The data is durable when the command returns. Each file "
               + "is written to a temporary .sandstore-put-* file and then renamed, so it is "
-              + "replaced atomically; a killed copy leaves the temporary file behind. "
+              + "replaced atomically; only SIGKILL or a crash leaves the temporary file behind. "
               + "Permissions and modification times are preserved, 1 MiB runs of zeros become "
               + "holes, and hard links become separate files.",
       mixinStandardHelpOptions = true)
@@ -133,7 +156,7 @@ final class CopyCommands {
     String to = "";
 
     @Override
-    void run(SandstoreClient client) throws IOException, InterruptedException {
+    void transfer(SandstoreClient client) throws IOException, InterruptedException {
       TreeCopy copy = copy(client);
       String goal = absolute(to);
       if (source.equals("-")) {
@@ -172,7 +195,8 @@ final class CopyCommands {
       description =
           "Copy recursively. If the target is an existing directory, the sources are "
               + "copied into it, as with cp -r. Permissions and modification times are "
-              + "preserved, and 1 MiB runs of zeros become holes.",
+              + "preserved, and 1 MiB runs of zeros become holes. Names that collide on the local "
+              + "disk, such as README and readme, are skipped and listed.",
       mixinStandardHelpOptions = true)
   static final class Get extends InOrOut {
     @Parameters(
@@ -182,24 +206,28 @@ final class CopyCommands {
     List<String> paths = List.of();
 
     @Override
-    void run(SandstoreClient client) throws IOException, InterruptedException {
+    void transfer(SandstoreClient client) throws IOException, InterruptedException {
       TreeCopy copy = copy(client);
       List<String> sources = sources(client, paths);
       Path to = Path.of(paths.getLast());
       if (sources.size() > 1 && !Files.isDirectory(to)) {
         throw noDirectory(to.toString());
       }
+      NameCollisions collisions = new NameCollisions();
+      List<String> special = new ArrayList<>();
       for (String root : sources) {
         TreeCopy.Plan plan = copy.plan(root);
         boolean into = Files.isDirectory(to) && !name(root).isEmpty();
         Path goal = into ? to.resolve(name(root)) : to;
         checkSlash(paths.getLast(), into || !plan.directories().isEmpty());
+        plan = collisions.without(plan, root, goal, !into);
         try (ProgressBar bar = bar("get", plan)) {
           copy.get(plan, root, goal, bar);
           report(plan, bar);
         }
-        requireAll(plan);
+        special.addAll(plan.skipped());
       }
+      requireAll(special, collisions.skipped());
     }
   }
 
@@ -226,14 +254,17 @@ final class CopyCommands {
     boolean noReplace;
 
     @Override
-    void run(SandstoreClient client) throws IOException, InterruptedException {
+    void transfer(SandstoreClient client) throws IOException, InterruptedException {
       check();
-      TreeCopy copy = new TreeCopy(client, parallel, TreeCopy.Way.REPLACE, keep);
+      TreeCopy copy = new TreeCopy(client, parallel, TreeCopy.Way.REPLACE, keep, temporaries);
       String goal = absolute(paths.getLast());
       List<String> sources = sources(client, paths);
       boolean into = isDirectory(client, goal);
       if (sources.size() > 1 && !into) {
         throw noDirectory(goal);
+      }
+      if (!noReplace) {
+        requireDistinctNames(client, sources);
       }
       for (String source : sources) {
         checkSlash(paths.getLast(), into || client.stat(source).isDirectory());

@@ -7,6 +7,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
@@ -87,6 +88,21 @@ abstract class FileCommand implements Callable<Integer> {
         return false;
       }
       throw e;
+    }
+  }
+
+  /** Rejects sources that would replace each other in one target directory. Directories merge. */
+  static void requireDistinctNames(SandstoreClient client, List<String> sources)
+      throws IOException {
+    Map<String, String> byName = new LinkedHashMap<>();
+    for (String source : sources) {
+      String other = byName.putIfAbsent(name(source), source);
+      if (other != null && !other.equals(source) && !client.lstat(source).isDirectory()) {
+        throw new PosixException(
+            Errno.EEXIST,
+            "%s and %s have the same name and would replace each other; nothing was changed"
+                .formatted(other, source));
+      }
     }
   }
 }

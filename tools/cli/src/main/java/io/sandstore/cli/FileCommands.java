@@ -9,6 +9,7 @@ import io.sandstore.client.TreeRemoval;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
@@ -196,6 +197,9 @@ final class FileCommands {
             Errno.ENOTDIR,
             goal + " is not a directory; moving several sources needs a target directory");
       }
+      if (!noReplace) {
+        requireDistinctNames(client, sources);
+      }
       for (String source : sources) {
         if (!into) {
           checkSlash(paths.getLast(), client.lstat(source).isDirectory());
@@ -276,15 +280,20 @@ final class FileCommands {
     @Option(
         names = {"-s", "--size"},
         required = true,
-        description = "new size in bytes")
-    long size;
+        description = "new size in bytes, or with a unit such as 64KiB")
+    String size = "";
 
     @Parameters(description = "file to resize")
     String path = "";
 
     @Override
     void run(SandstoreClient client) throws IOException {
-      client.truncate(absolute(path), size);
+      if (size.strip().startsWith("+")) { // truncate(1) would extend the file by this much
+        throw new IllegalArgumentException(
+            "--size must be the new size, not a change such as " + size);
+      }
+      client.truncate(
+          absolute(path), Units.BYTES.parse("--size", size, Long.MIN_VALUE, Long.MAX_VALUE));
     }
   }
 

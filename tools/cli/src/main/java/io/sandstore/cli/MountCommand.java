@@ -51,6 +51,7 @@ final class MountCommand implements Callable<Integer> {
   @Option(
       names = "--timeout",
       paramLabel = "SECONDS",
+      converter = SecondsConverter.class,
       description =
           "seconds that a system call waits for an unresponsive cluster before it fails "
               + "with EIO (default: 60)")

@@ -140,7 +140,7 @@ final class SyncCommand extends CopyCommands.Copy {
   }
 
   @Override
-  void run(SandstoreClient client) throws IOException, InterruptedException {
+  void transfer(SandstoreClient client) throws IOException, InterruptedException {
     check();
     boolean up = to.startsWith(CLUSTER);
     if (up == from.startsWith(CLUSTER)) {
@@ -148,7 +148,7 @@ final class SyncCommand extends CopyCommands.Copy {
           "exactly one of FROM and TO must be a cluster path, such as sand:/pictures; to "
               + "copy within the cluster, use cp");
     }
-    TreeCopy copy = new TreeCopy(client, parallel, TreeCopy.Way.REPLACE, keep);
+    TreeCopy copy = new TreeCopy(client, parallel, TreeCopy.Way.REPLACE, keep, temporaries);
     String remote = absolute((up ? to : from).substring(CLUSTER.length()));
     Path local = Path.of(up ? from : to);
     End inside = new Remote(client, copy, remote);
@@ -165,9 +165,13 @@ final class SyncCommand extends CopyCommands.Copy {
                 copy.same(
                     TreeCopy.local(local, item), TreeCopy.join(remote, item.path()), item.size()));
     print(work);
+    NameCollisions collisions = new NameCollisions();
     if (!dryRun) {
       for (Node node : work.inTheWay) {
         end.remove(node.item, node.directory);
+      }
+      if (!up) {
+        leaveOutCollisions(work, end, source, remote, local, collisions);
       }
       long bytes = work.files.stream().mapToLong(TreeCopy.Item::size).sum();
       TreeCopy.Plan rest = new TreeCopy.Plan(work.directories, work.files, List.of(), bytes);
@@ -186,10 +190,23 @@ final class SyncCommand extends CopyCommands.Copy {
         end.setAttributes(item);
       }
     }
-    if (!source.skipped().isEmpty()) {
-      throw new NotCopiedException(
-          String.join(", ", source.skipped()),
-          "skipped: not a regular file, directory or symbolic link; everything else was copied");
+    requireAll(source.skipped(), collisions.skipped());
+  }
+
+  private static void leaveOutCollisions(
+      Work work, End end, TreeCopy.Plan source, String root, Path target, NameCollisions collisions)
+      throws IOException {
+    if (!work.surplus.isEmpty()
+        && !new NameCollisions().without(source, root, target, true).equals(source)) {
+      // After a rename that changed only the case, the old name must go first.
+      for (Node node : work.surplus) {
+        end.remove(node.item, node.directory);
+      }
+      work.surplus.clear();
+    }
+    Set<String> copyable = nodes(collisions.without(source, root, target, true)).keySet();
+    for (List<TreeCopy.Item> items : List.of(work.directories, work.files, work.attributes)) {
+      items.removeIf(item -> !copyable.contains(item.path()));
     }
   }
 

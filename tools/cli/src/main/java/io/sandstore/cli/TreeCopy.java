@@ -70,6 +70,7 @@ public final class TreeCopy {
   private final int parallel;
   private final Way way;
   private final boolean keep;
+  private final TemporaryFiles temporaries;
 
   public TreeCopy(SandstoreClient client, int parallel) {
     this(client, parallel, Way.REPLACE, false);
@@ -80,6 +81,12 @@ public final class TreeCopy {
    *     owners and set-id bits; and times of access
    */
   public TreeCopy(SandstoreClient client, int parallel, Way way, boolean keep) {
+    this(client, parallel, way, keep, new TemporaryFiles());
+  }
+
+  TreeCopy(
+      SandstoreClient client, int parallel, Way way, boolean keep, TemporaryFiles temporaries) {
+    this.temporaries = temporaries;
     this.client = client;
     this.parallel = parallel;
     this.way = way;
@@ -419,7 +426,11 @@ public final class TreeCopy {
             ".sandstore-put-%016x".formatted(ThreadLocalRandom.current().nextLong()));
     Set<OpenFlag> create = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
     try {
-      try (SandFile file = client.open(beside, create, old == null ? mode : old.mode())) {
+      try (SandFile file =
+          temporaries.create(
+              beside,
+              () -> client.open(beside, create, old == null ? mode : old.mode()),
+              () -> unlinkIfExists(beside))) {
         content.writeTo(file);
       }
       if (old != null) {
@@ -434,6 +445,18 @@ public final class TreeCopy {
         e.addSuppressed(nothingToRemove);
       }
       throw e;
+    } finally {
+      temporaries.forget(beside);
+    }
+  }
+
+  private void unlinkIfExists(String path) throws IOException {
+    try {
+      client.unlink(path);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
     }
   }
 
@@ -571,13 +594,23 @@ public final class TreeCopy {
           target.resolveSibling(
               ".sandstore-get-%016x".formatted(ThreadLocalRandom.current().nextLong()));
       try {
-        read(item, source, beside, bar);
+        temporaries.create(
+            beside.toString(), () -> Files.createFile(beside), () -> Files.deleteIfExists(beside));
+        read(item, source, beside, bar, StandardOpenOption.WRITE);
         Files.move(beside, target, StandardCopyOption.ATOMIC_MOVE);
       } finally {
         Files.deleteIfExists(beside);
+        temporaries.forget(beside.toString());
       }
     } else {
-      read(item, source, target, bar);
+      read(
+          item,
+          source,
+          target,
+          bar,
+          StandardOpenOption.WRITE,
+          StandardOpenOption.CREATE,
+          StandardOpenOption.TRUNCATE_EXISTING);
     }
     bar.addFile();
   }
@@ -611,15 +644,12 @@ public final class TreeCopy {
     Files.move(beside, target, StandardCopyOption.ATOMIC_MOVE);
   }
 
-  private void read(Item item, String source, Path target, ProgressBar bar) throws IOException {
+  private void read(
+      Item item, String source, Path target, ProgressBar bar, StandardOpenOption... options)
+      throws IOException {
     boolean regular = !Files.exists(target) || Files.isRegularFile(target); // no device or pipe
     try (SandFile in = client.open(source, EnumSet.of(OpenFlag.O_RDONLY), 0);
-        FileChannel out =
-            FileChannel.open(
-                target,
-                StandardOpenOption.WRITE,
-                StandardOpenOption.CREATE,
-                StandardOpenOption.TRUNCATE_EXISTING)) {
+        FileChannel out = FileChannel.open(target, options)) {
       SparseCopy.copy(SparseCopy.from(in), SparseCopy.to(out, regular), item.size, bar);
     }
     if (regular) {
