@@ -13,16 +13,16 @@ export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER
 
 # $(call boolean,NAME,TARGETS) is 1 or empty, and stops make on any other value. A variable is checked only for the
 # targets that use it, because other tools may use the same name in the environment.
-YES := 1 y Y yes Yes YES true True TRUE on On ON
-NO := 0 n N no No NO false False FALSE off Off OFF
+yes_words := 1 y Y yes Yes YES true True TRUE on On ON
+no_words := 0 n N no No NO false False FALSE off Off OFF
 not_boolean = $(error $(1) must be 1, yes, true or on, or 0, no, false or off, not '$($(1))')
-parse_boolean = $(if $(word 2,$($(1)))$(filter-out $(YES) $(NO),$($(1))),$(call not_boolean,$(1)),$(if $(filter $(YES),$($(1))),1))
+parse_boolean = $(if $(word 2,$($(1)))$(filter-out $(yes_words) $(no_words),$($(1))),$(call not_boolean,$(1)),$(if $(filter $(yes_words),$($(1))),1))
 boolean = $(if $(filter $(2),$(MAKECMDGOALS)),$(call parse_boolean,$(1)))
-FLOWS := k8s-% compose-% parity e2e% $(if $(filter k8s,$(WHERE)),experiment)
+flow_targets := k8s-% compose-% parity e2e% $(if $(filter k8s,$(WHERE)),experiment)
 override WIPE := $(call boolean,WIPE,down)
-override S3 := $(call boolean,S3,up $(FLOWS))
-override INSECURE := $(call boolean,INSECURE,up chaos $(FLOWS))
-override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,$(FLOWS) test test-long)
+override S3 := $(call boolean,S3,up $(flow_targets))
+override INSECURE := $(call boolean,INSECURE,up chaos $(flow_targets))
+override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,$(flow_targets) test test-long)
 override FOLLOW := $(if $(strip $(FOLLOW)),$(or $(call boolean,FOLLOW,k8s-logs),0),1)
 
 # Many shells have a NAMESPACE for other tools. Taken or ignored, it could wipe a store that was not meant.
@@ -36,13 +36,13 @@ endif
 	k8s-rollback k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 
 help: ## list the targets
-	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
+	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | awk -F ':[^#]*## ' '{ printf "%-17s %s\n", $$1, $$2 }'
 
 demo: build ## start three nodes, copy files in and out, kill the primary, then clean up: PROFILE=raft
 	@bin/sandstore demo --profile '$(PROFILE)'
 
-up: build ## start a local three-node cluster: PROFILE=raft or a .conf file; S3=1 adds a gateway; INSECURE=1 disables TLS
-	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(INSECURE),--insecure)
+up: build ## start a local three-node cluster: PROFILE=raft or a .conf file; S3=1 adds a gateway; INSECURE=1 disables TLS; HEAP=2GiB
+	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(INSECURE),--insecure) $(if $(HEAP),--heap '$(HEAP)')
 
 status: build ## show the status of the local cluster
 	@bin/sandstore status

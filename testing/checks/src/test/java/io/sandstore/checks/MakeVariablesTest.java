@@ -95,4 +95,9 @@ class MakeVariablesTest {
   void variableOfAnotherToolDoesNotBreakTargetsThatIgnoreIt() throws Exception {
     assertThat(make(Map.of("S3", "s3://bucket"), "down").output).isEqualTo("ran cluster down");
   }
+
+  @Test
+  void heapIsPassedToTheCluster() throws Exception {
+    assertThat(output("up", "HEAP=2GiB")).isEqualTo("ran cluster up --profile raft --heap 2GiB");
+  }
 }

@@ -3,19 +3,29 @@ package io.sandstore.cli;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.replication.Profile;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.NodeMemory;
 import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.ScopeType;
+import picocli.CommandLine.Spec;
 
 /** The local cluster behind {@code make up} and {@code make down}. */
 @Command(
@@ -26,13 +36,23 @@ import picocli.CommandLine.ScopeType;
 final class ClusterCommand {
 
   private static final String LOCK = "lock";
+  private static final Path DEFAULT_DIRECTORY = Path.of(".cluster");
 
   @Option(
       names = "--dir",
       scope = ScopeType.INHERIT,
       description = "directory for data, logs and certificates (default: ${DEFAULT-VALUE})",
       defaultValue = ".cluster")
-  Path directory = Path.of(".cluster");
+  Path directory = DEFAULT_DIRECTORY;
+
+  @Spec @Nullable CommandSpec spec;
+
+  /** The nodes listen on the next three ports. Tests change it. */
+  int basePort = 9070;
+
+  private LocalCluster cluster(Path home, Map<String, String> environment) {
+    return new LocalCluster(home.toAbsolutePath(), basePort, environment).withPages();
+  }
 
   @Command(
       description =
@@ -51,10 +71,38 @@ final class ClusterCommand {
               names = "--insecure",
               description =
                   "disable TLS and authentication: anyone who can connect has full access")
-          boolean insecure)
+          boolean insecure,
+      @Option(
+              names = "--heap",
+              paramLabel = "SIZE",
+              description =
+                  "Java heap of each node, such as 2GiB (default: SANDSTORE_HEAP, else the size "
+                      + "that this cluster last had, else 364MiB)")
+          @Nullable String heap)
       throws Exception {
-    Map<String, String> environment = LocalNodes.environment(profile); // or it is refused
-    return alone(() -> start(profile, environment, s3, insecure));
+    Map<String, String> caller = new HashMap<>(System.getenv());
+    String size = heap == null ? Seeds.environment(NodeMemory.HEAP) : heap;
+    if (heap != null || !size.isEmpty()) {
+      String source = heap == null ? NodeMemory.HEAP : "--heap";
+      caller.put(NodeMemory.HEAP, NodeMemory.heapMebibytes(source, size) + "MiB");
+    }
+    Map<String, String> environment = LocalNodes.environment(profile, 0, caller);
+    return alone(
+        () -> {
+          reconcile(environment, LocalNodes.chosen(profile, caller));
+          return start(profile, environment, s3, insecure);
+        });
+  }
+
+  /** Adds the remembered heap size, and rejects settings that running nodes would ignore. */
+  private void reconcile(Map<String, String> environment, Set<String> chosen) throws IOException {
+    StartSettings last = new StartSettings(directory);
+    last.heap().ifPresent(size -> environment.putIfAbsent(NodeMemory.HEAP, size));
+    if (!cluster(directory, environment).isRunning()) {
+      last.write(environment);
+    } else {
+      last.requireSame(chosen, environment);
+    }
   }
 
   /** Two that start the same nodes at once would each know half of them afterwards. */
@@ -69,9 +117,7 @@ final class ClusterCommand {
   private int start(String profile, Map<String, String> environment, boolean s3, boolean insecure)
       throws Exception {
     long begin = System.nanoTime();
-    LocalCluster cluster =
-        LocalNodes.complete(
-            LocalCluster.standard(directory.toAbsolutePath(), environment), profile);
+    LocalCluster cluster = LocalNodes.complete(cluster(directory, environment), profile);
     if (!insecure) {
       cluster.secure();
     } else if (Files.exists(LocalCluster.certificates(directory))) {
@@ -90,12 +136,16 @@ final class ClusterCommand {
         LocalCluster.clientCertificates(directory.toAbsolutePath())
             .map(own -> "TLS required; client certificate: SANDSTORE_CERTS=" + own)
             .orElse(Certificates.NONE));
+    if (environment.containsKey(NodeMemory.HEAP)) {
+      System.out.println("heap of each node: " + environment.get(NodeMemory.HEAP));
+    }
     System.out.println("dashboard: " + cluster.dashboard(primary));
     if (s3) {
       LocalGateway gateway = new LocalGateway(directory.toAbsolutePath());
-      gateway.start(LocalGateway.ADDRESS, cluster.seeds());
+      gateway.startForUser(cluster.seeds());
       System.out.println(
-          "S3: http://%s, key and secret in %s".formatted(LocalGateway.ADDRESS, gateway.keys()));
+          "S3: http://%s, key and secret in %s"
+              .formatted(LocalGateway.ADDRESS, gateway.keySource()));
     }
     return 0;
   }
@@ -122,15 +172,41 @@ final class ClusterCommand {
       @Option(names = "--wipe", description = "also delete data, logs and certificates")
           boolean wipe)
       throws Exception {
-    if (!Files.isDirectory(directory)) {
+    refuseIfRunningElsewhere();
+    if (Stream.concat(Stream.of(LOCK), cluster(directory, Map.of()).names().stream())
+        .noneMatch(name -> Files.exists(directory.resolve(name)))) {
       System.out.println("there is no cluster in " + directory);
       return 0;
     }
     return alone(() -> stop(wipe));
   }
 
+  /** Without --dir, the user means the cluster that is running, wherever it was started. */
+  private void refuseIfRunningElsewhere() throws IOException {
+    LocalCluster here = cluster(directory, Map.of());
+    if (isDirectoryGiven() || here.isRunning()) {
+      return;
+    }
+    for (String name : here.names()) {
+      if (here.isAddressInUse(name)) {
+        Path checkout = Path.of(System.getProperty("sandstore.checkout", "")).resolve(directory);
+        String where = cluster(checkout, Map.of()).isRunning() ? checkout.toString() : "DIR";
+        throw new PosixException(
+            Errno.EINVAL,
+            "nothing was stopped: %s is in use, but no node runs in %s; run 'sandstore cluster down --dir %s' with that cluster's directory"
+                .formatted(here.address(name), directory.toAbsolutePath(), where));
+      }
+    }
+  }
+
+  private boolean isDirectoryGiven() {
+    ParseResult parsed = spec == null ? null : spec.commandLine().getParseResult();
+    return parsed != null
+        && (parsed.hasMatchedOption("--dir") || parsed.subcommand().hasMatchedOption("--dir"));
+  }
+
   private int stop(boolean wipe) throws IOException {
-    LocalCluster cluster = LocalCluster.standard(directory.toAbsolutePath(), Map.of());
+    LocalCluster cluster = cluster(directory, Map.of());
     LocalGateway gateway = new LocalGateway(directory.toAbsolutePath());
     gateway.stop();
     cluster.stopAll();
@@ -145,6 +221,7 @@ final class ClusterCommand {
     }
     if (wipe) {
       Files.delete(directory.resolve(LOCK));
+      new StartSettings(directory).delete();
       gateway.wipe();
       cluster.wipe();
     }

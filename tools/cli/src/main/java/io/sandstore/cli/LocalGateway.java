@@ -11,6 +11,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The S3 gateway beside the nodes of {@code make up}: a process with a key of its own. */
 final class LocalGateway {
@@ -37,12 +38,31 @@ final class LocalGateway {
     return file("keys");
   }
 
+  private static boolean hasKeysInEnvironment() {
+    return !Seeds.environment(S3Command.VARIABLE).isEmpty();
+  }
+
+  /** Names the source of its keys, for the user. */
+  String keySource() {
+    return hasKeysInEnvironment() ? "$" + S3Command.VARIABLE : keys().toString();
+  }
+
   /** Starts it unless it runs, and waits until it can be used. */
   void start(String address, String seeds) throws IOException, InterruptedException {
+    start(address, seeds, false);
+  }
+
+  /** Starts it with the keys in the environment, if there are any. */
+  void startForUser(String seeds) throws IOException, InterruptedException {
+    start(ADDRESS, seeds, hasKeysInEnvironment());
+  }
+
+  private void start(String address, String seeds, boolean keysFromEnvironment)
+      throws IOException, InterruptedException {
     if (running().process().isPresent()) {
       return;
     }
-    if (!Files.exists(keys())) {
+    if (!keysFromEnvironment && !Files.exists(keys())) {
       byte[] secret = new byte[20];
       new SecureRandom().nextBytes(secret);
       Files.createFile(
@@ -63,14 +83,17 @@ final class LocalGateway {
                     System.getProperty("java.class.path"),
                     Main.class.getName(),
                     "s3",
-                    "--keys",
-                    keys().toString(),
                     "--listen",
                     address,
                     "--target",
                     seeds))
             .redirectErrorStream(true)
             .redirectOutput(file("log").toFile());
+    if (!keysFromEnvironment) {
+      builder.command(
+          Stream.concat(builder.command().stream(), Stream.of("--keys", keys().toString()))
+              .toList());
+    }
     String own = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
     builder.environment().put(Certificates.VARIABLE, own);
     Process process = builder.start();

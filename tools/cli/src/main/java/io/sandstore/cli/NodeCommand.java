@@ -46,6 +46,7 @@ import picocli.CommandLine.Command;
       "  SANDSTORE_MEMBERS         all nodes, as comma-separated name=host:port",
       "  SANDSTORE_DATA_DIR        this node's data directory",
       "  SANDSTORE_CERTS           its certificate directory; see 'sandstore certs'",
+      "  SANDSTORE_HEAP            its Java heap, such as 2GiB (default: 364MiB)",
       "  'sandstore node --variables' lists all settings and their defaults."
     })
 final class NodeCommand implements Callable<Integer> {

@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
 
 /** What {@code make up} and {@code make down} say is so. */
 class ClusterCommandTest {
@@ -63,5 +64,45 @@ class ClusterCommandTest {
     assertThat(deaf.getInputStream().read()).isEqualTo('r');
     file.end(Duration.ofMillis(50));
     assertThat(deaf.isAlive()).isFalse();
+  }
+
+  private record Result(int code, String err) {}
+
+  private static Result cluster(int basePort, String... arguments) {
+    StringWriter err = new StringWriter();
+    CommandLine line = Main.commandLine(arguments).setErr(new PrintWriter(err, true));
+    line.getSubcommands().get("cluster").<ClusterCommand>getCommand().basePort = basePort;
+    return new Result(line.execute(arguments), err.toString());
+  }
+
+  @Test
+  void downFailsIfTheClusterRunsInAnotherDirectory() throws IOException {
+    try (ServerSocket node = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      int base = node.getLocalPort() - 1;
+      Result result = cluster(base, "cluster", "down");
+      assertThat(result.code).isEqualTo(ExitCode.REFUSED.number());
+      assertThat(result.err).contains("nothing was stopped", "--dir");
+      assertThat(cluster(base, "cluster", "down", "--dir", directory.toString()).code).isZero();
+      assertThat(cluster(base, "cluster", "--dir", directory.toString(), "down").code).isZero();
+    }
+  }
+
+  @Test
+  void wipeDeletesNothingInADirectoryWithoutACluster() throws IOException {
+    Path certificates = Files.createDirectory(directory.resolve("certs"));
+    assertThat(cluster(0, "cluster", "down", "--wipe", "--dir", directory.toString()).code)
+        .isZero();
+    assertThat(certificates).exists();
+  }
+
+  @Test
+  void heapIsRememberedAndCannotChangeWhileNodesRun() throws IOException {
+    StartSettings settings = new StartSettings(directory);
+    settings.write(Map.of("SANDSTORE_HEAP", "512MiB"));
+    assertThat(settings.heap()).contains("512MiB");
+    Path node = Files.createDirectory(directory.resolve("sandstore-0"));
+    new ProcessFile(node.resolve("pid")).write(ProcessHandle.current());
+    Result result = cluster(0, "cluster", "up", "--heap", "1g", "--dir", directory.toString());
+    assertThat(result.err).contains("cannot apply SANDSTORE_HEAP=1024MiB to running nodes");
   }
 }

@@ -44,11 +44,10 @@ public final class LocalCluster {
   /** Name of the client that has a certificate. */
   private static final String CLIENT = "client";
 
-  private static final String MEMORY = "SANDSTORE_MEMORY_MB";
   private static final String ETCD = "SANDSTORE_ETCD";
 
   /** By name: this module must not depend on the command line, which depends on it. */
-  private static final String PROGRAM = "io.sandstore.cli.Main";
+  static final String PROGRAM = "io.sandstore.cli.Main";
 
   private final Path directory;
   private final int basePort;
@@ -192,11 +191,12 @@ public final class LocalCluster {
     requireFree(name);
     Files.createDirectories(data(name));
     List<String> more = new ArrayList<>(options);
-    more.add(memory(environment.getOrDefault(MEMORY, "")));
+    more.addAll(NodeMemory.options(environment));
     ProcessBuilder builder = new ProcessBuilder(command(more.toArray(String[]::new)));
     Map<String, String> env = builder.environment();
     env.keySet().removeIf(key -> key.startsWith("SANDSTORE_"));
     env.putAll(environment);
+    env.remove(NodeMemory.HEAP);
     env.put("SANDSTORE_NAME", name);
     env.put("SANDSTORE_LISTEN", address(name));
     env.put("SANDSTORE_DATA_DIR", data(name).toString());
@@ -273,21 +273,37 @@ public final class LocalCluster {
    * @param megabytes SANDSTORE_MEMORY_MB of the node; empty: as many as there are by default
    */
   public static String memory(String megabytes) {
-    int blocks = megabytes.isEmpty() ? 256 : Integer.parseInt(megabytes);
-    return "-XX:MaxDirectMemorySize=" + (144 + blocks) + "m";
+    return NodeMemory.direct(megabytes, "");
   }
 
   private void requireFree(String name) throws IOException {
-    int port = basePort + 1 + NAMES.indexOf(name);
-    try {
-      new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1")).close();
-    } catch (BindException e) {
+    if (isAddressInUse(name)) {
       throw new IOException(
           "cannot start %s: address %s is already in use; if another local cluster has it,"
                   .formatted(name, address(name))
-              + " stop that with 'sandstore cluster down --dir DIR'",
-          e);
+              + " stop that with 'sandstore cluster down --dir DIR'");
     }
+  }
+
+  /** Returns true if any process listens on a node's address. */
+  public boolean isAddressInUse(String name) throws IOException {
+    try {
+      new ServerSocket(basePort + 1 + NAMES.indexOf(name), 1, InetAddress.getByName("127.0.0.1"))
+          .close();
+      return false;
+    } catch (BindException e) {
+      return true;
+    }
+  }
+
+  /** Returns true if a node that was started in this directory is running. */
+  public boolean isRunning() throws IOException {
+    for (String name : NAMES) {
+      if (process(name).isPresent()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private ProcessFile processFile(String name) {
@@ -307,12 +323,10 @@ public final class LocalCluster {
 
   /** Kills a node as a power switch would, as far as processes go, and waits until it is gone. */
   public void kill(String name) throws IOException {
-    process(name)
-        .ifPresent(
-            process -> {
-              process.destroyForcibly();
-              process.onExit().join();
-            });
+    Optional<ProcessHandle> process = process(name);
+    if (process.isPresent()) {
+      ProcessFile.kill(process.get());
+    }
   }
 
   /** Asks all nodes to stop, and makes them after a while; then the etcd beside them, if any. */
@@ -372,10 +386,8 @@ public final class LocalCluster {
 
   /** Nodes that do not run, because of a setting say, will not answer however long one waits. */
   private void failIfNoneRuns() throws IOException {
-    for (String name : NAMES) {
-      if (process(name).isPresent()) {
-        return;
-      }
+    if (isRunning()) {
+      return;
     }
     List<String> said = Files.readAllLines(log(NAMES.getFirst()));
     throw new IOException(

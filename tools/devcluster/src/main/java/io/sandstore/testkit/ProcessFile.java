@@ -26,20 +26,35 @@ public record ProcessFile(Path file) {
     Files.writeString(file, process.pid() + " " + began(process));
   }
 
-  /** The process, if it runs. */
+  /** Returns the process if it runs. If it was just killed, waits until it has exited. */
   public Optional<ProcessHandle> process() throws IOException {
     if (!Files.exists(file)) {
       return Optional.empty();
     }
     String text = Files.readString(file).strip();
-    if (!text.matches("[0-9]{1,18} [0-9]{1,18}")) {
+    if (!text.matches("[0-9]{1,18}( [0-9]{1,18})?")) {
       return Optional.empty();
     }
-    long pid = Long.parseLong(text.substring(0, text.indexOf(' ')));
-    long began = Long.parseLong(text.substring(text.indexOf(' ') + 1));
-    return ProcessHandle.of(pid)
-        .filter(ProcessHandle::isAlive)
-        .filter(p -> Math.abs(began(p) - began) <= BEGAN_WITHIN_MS);
+    String[] fields = text.split(" ", -1);
+    Optional<ProcessHandle> found = ProcessHandle.of(Long.parseLong(fields[0]));
+    if (found.isEmpty() || !isOurs(found.get(), fields)) {
+      return Optional.empty();
+    }
+    ProcessState state = ProcessState.of(found.get());
+    boolean gone =
+        state == ProcessState.EXITED
+            || (state == ProcessState.EXITING && endsWithin(found.get(), KILLED_WITHIN));
+    return gone ? Optional.empty() : found;
+  }
+
+  private boolean isOurs(ProcessHandle process, String[] fields) throws IOException {
+    if (fields.length == 2) {
+      return Math.abs(began(process) - Long.parseLong(fields[1])) <= BEGAN_WITHIN_MS;
+    }
+    // Release 0.1.0 wrote only a node's process ID. A process that reuses it is newer than the
+    // file.
+    return began(process) <= Files.getLastModifiedTime(file).toMillis() + BEGAN_WITHIN_MS
+        && ProcessState.commandLine(process).contains(LocalCluster.PROGRAM + " node");
   }
 
   /** Asks the process to end, if it runs, and makes it after a while. */
@@ -54,16 +69,32 @@ public record ProcessFile(Path file) {
   /** Waits for a process that was asked to end, and makes it after a while. */
   static void awaitEnd(ProcessHandle process, Duration patience) throws IOException {
     if (!endsWithin(process, patience)) {
-      process.destroyForcibly();
-      if (!endsWithin(process, KILLED_WITHIN)) {
-        throw new IOException("process %d is still running after SIGKILL".formatted(process.pid()));
-      }
+      kill(process);
+    }
+  }
+
+  /** Sends SIGKILL and waits until the process has exited. */
+  static void kill(ProcessHandle process) throws IOException {
+    process.destroyForcibly();
+    if (!endsWithin(process, KILLED_WITHIN)) {
+      throw new IOException("process %d is still running after SIGKILL".formatted(process.pid()));
     }
   }
 
   private static boolean endsWithin(ProcessHandle process, Duration limit) throws IOException {
     try {
-      process.onExit().get(limit.toMillis(), TimeUnit.MILLISECONDS);
+      if (process.parent().equals(Optional.of(ProcessHandle.current()))) {
+        process.onExit().get(limit.toMillis(), TimeUnit.MILLISECONDS);
+        return true;
+      }
+      // For another parent's child, onExit() also waits until that parent reaps it.
+      long start = System.nanoTime();
+      while (ProcessState.of(process) != ProcessState.EXITED) {
+        if (System.nanoTime() - start > limit.toNanos()) {
+          return false;
+        }
+        Thread.sleep(20);
+      }
       return true;
     } catch (TimeoutException e) {
       return false;

@@ -49,7 +49,12 @@ final class ConfigurationPage {
         A node reads its settings from environment variables at start. An empty variable has its
         default, and an unknown `SANDSTORE_` variable is an error. `sandstore node --variables` lists
         the settings of the profile in `SANDSTORE_PROFILE`. The suffix gives the unit: `_MS` is
-        milliseconds, `_S` seconds and `_MB` MiB.
+        milliseconds, `_S` seconds and `_MB` MiB. A value may give another unit: `ms`, `s`, `min`, `h` or
+        `d` for a duration, and `KiB`, `MiB`, `GiB` or `TiB` for a size. `2G` and `2GB` also mean 2 GiB.
+
+        `bin/sandstore` also reads `SANDSTORE_HEAP`, the size of the node's Java heap (default 364 MiB, at
+        least 64). `cluster up`, `demo` and `failover` pass these settings on to their nodes, and reject
+        those that name or locate a node.
         """);
     page.markdown("## Node settings");
     page.table(List.of("Variable", "Default", "Meaning"), general);

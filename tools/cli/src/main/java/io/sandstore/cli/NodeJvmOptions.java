@@ -1,0 +1,31 @@
+package io.sandstore.cli;
+
+import io.sandstore.config.NodeConfig;
+import io.sandstore.testkit.ErrorText;
+import io.sandstore.testkit.NodeMemory;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Prints the memory options with which {@code bin/sandstore node} must start the node's JVM. */
+final class NodeJvmOptions {
+
+  private NodeJvmOptions() {}
+
+  public static void main(String[] args) {
+    try {
+      System.out.println(String.join(" ", of(System.getenv())));
+    } catch (IllegalArgumentException e) {
+      System.err.println("sandstore: " + ErrorText.of(e));
+      System.exit(ExitCode.USAGE.number());
+    }
+  }
+
+  static List<String> of(Map<String, String> environment) {
+    Map<String, String> settings = new HashMap<>(environment);
+    settings.values().removeIf(String::isBlank);
+    NodeConfig.keys(NodeConfig.profile(environment))
+        .forEach(key -> settings.putIfAbsent(key.name(), key.standard()));
+    return NodeMemory.options(settings);
+  }
+}

@@ -1,0 +1,62 @@
+package io.sandstore.cli;
+
+import io.sandstore.testkit.NodeMemory;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Properties;
+import java.util.Set;
+
+/** Records the settings with which {@code cluster up} last started a stopped cluster. */
+final class StartSettings {
+
+  private final Path file;
+
+  StartSettings(Path directory) {
+    this.file = directory.resolve("started-with.properties");
+  }
+
+  private Properties read() throws IOException {
+    Properties settings = new Properties();
+    if (Files.exists(file)) {
+      try (InputStream in = Files.newInputStream(file)) {
+        settings.load(in);
+      }
+    }
+    return settings;
+  }
+
+  void write(Map<String, String> environment) throws IOException {
+    Properties settings = new Properties();
+    settings.putAll(environment);
+    try (OutputStream out = Files.newOutputStream(file)) {
+      settings.store(out, "Written by 'sandstore cluster up'");
+    }
+  }
+
+  /** Returns the last heap size. It is reused, because the metadata may need it by now. */
+  Optional<String> heap() throws IOException {
+    return Optional.ofNullable(read().getProperty(NodeMemory.HEAP));
+  }
+
+  /** Rejects chosen settings that the running nodes were not started with. */
+  void requireSame(Set<String> chosen, Map<String, String> environment) throws IOException {
+    Properties running = read();
+    for (String name : chosen) {
+      String wanted = environment.getOrDefault(name, "");
+      if (!wanted.equals(running.getProperty(name))) {
+        throw new IllegalArgumentException(
+            "cannot apply %s=%s to running nodes: stop them first (sandstore cluster down)"
+                .formatted(name, wanted));
+      }
+    }
+  }
+
+  void delete() throws IOException {
+    Files.deleteIfExists(file);
+  }
+}
