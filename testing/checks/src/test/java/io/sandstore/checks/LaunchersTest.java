@@ -1,0 +1,75 @@
+package io.sandstore.checks;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the scripts in bin/ against programs that only print what they are given. */
+class LaunchersTest {
+
+  @TempDir Path checkout;
+
+  private void script(String name, String body) throws IOException {
+    Path file = checkout.resolve(name);
+    Files.createDirectories(file.getParent());
+    Files.writeString(file, "#!/bin/sh\n" + body + "\n");
+    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwx------"));
+  }
+
+  /** Returns the output and the exit code of a command that starts with a launcher's name. */
+  private String run(String launcher, String variables, String arguments) throws Exception {
+    script("bin/" + launcher, Files.readString(Path.of("../../bin", launcher)));
+    String line = "%s ../bin/%s %s; echo exit $?".formatted(variables, launcher, arguments);
+    ProcessBuilder builder = new ProcessBuilder("sh", "-c", line).redirectErrorStream(true);
+    builder.environment().keySet().retainAll(List.of("PATH"));
+    builder.environment().merge("PATH", checkout + "/bin", (path, own) -> own + ":" + path);
+    Process process =
+        builder.directory(Files.createDirectories(checkout.resolve("elsewhere")).toFile()).start();
+    return new String(process.getInputStream().readAllBytes(), UTF_8).strip();
+  }
+
+  private void java(String body) throws IOException {
+    script("bin/find-jdk", "echo " + checkout);
+    script("bin/java", body);
+  }
+
+  @Test
+  void experimentRunsInTheCurrentDirectory() throws Exception {
+    java("pwd");
+    Files.createDirectories(checkout.resolve("tools/experiment/target/classes"));
+    assertThat(run("experiment", "", "history")).endsWith("/elsewhere\nexit 0");
+  }
+
+  @Test
+  void nodeGetsTheMemoryOptionsOfItsSettingsLast() throws Exception {
+    java(
+        "case $* in *NodeJvmOptions) echo -Xmx$SANDSTORE_HEAP ;; *) echo \"[$SANDSTORE_HEAP] $*\" ;; esac");
+    script("tools/cli/target/lib/sandstore-cli-0.jar", "");
+    assertThat(run("sandstore", "SANDSTORE_HEAP=2g SANDSTORE_MEMORY_MB=1GiB", "node"))
+        .startsWith("[] ")
+        .containsSubsequence("-Xmx364m", "-Xmx2g", "Main node", "exit 0");
+  }
+
+  @Test
+  void mountHelperAcceptsOrdinaryFstabOptions() throws Exception {
+    script("bin/sandstore", "echo \"$*|$SANDSTORE_CERTS\"");
+    script("bin/mount", "echo \"$*\"");
+    String helper = "mount.sandstore";
+    assertThat(run(helper, "", "h:1 /m -n -o ro,noatime,relatime,_netdev,x-systemd.automount,rw"))
+        .isEqualTo("mount /m --target h:1|\nexit 0");
+    assertThat(run(helper, "", "h:1 /m -o 'certs=/my certs' -o ro,noexec"))
+        .isEqualTo(
+            "mount /m --target h:1 --read-only|/my certs\n-i -o remount,bind,ro,nosuid,nodev,noexec /m\nexit 0");
+    assertThat(run(helper, "", "h:1 /m -f -o rw")).isEqualTo("exit 0");
+    assertThat(run(helper, "", "h:1 /m -o sync"))
+        .contains("option sync is not supported")
+        .endsWith("exit 1");
+  }
+}
