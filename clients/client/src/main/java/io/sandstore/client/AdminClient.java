@@ -2,22 +2,32 @@ package io.sandstore.client;
 
 import static io.sandstore.client.ClientContext.interrupted;
 
+import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.UntrustedException;
 import io.sandstore.wire.BeginAnew;
 import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.FinalizeUpgrade;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Ping;
 import io.sandstore.wire.StatusRequest;
 import io.sandstore.wire.StepAside;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 
 /** Sends administrative requests to individual nodes. Thread-safe. */
 final class AdminClient {
 
   /** How long {@link #status} waits for one node before it tries the next. */
   private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(3);
+
+  /** Long enough for a node to wait for several unresponsive members. */
+  private static final Duration FINALIZE_TIMEOUT = Duration.ofSeconds(10);
 
   private final ClientContext context;
   private final ClusterClient cluster;
@@ -63,6 +73,36 @@ final class AdminClient {
 
   void bootstrapAgain(String address) throws IOException {
     call(address, Header.newBuilder().setBeginAnew(BeginAnew.getDefaultInstance()));
+  }
+
+  /** Sends the request to the first node that responds. */
+  int finalizeUpgrade() throws IOException {
+    Header.Builder request =
+        Header.newBuilder().setFinalizeUpgrade(FinalizeUpgrade.getDefaultInstance());
+    Deadline deadline = context.deadline();
+    List<String> failures = new ArrayList<>();
+    for (RpcClient peer : cluster.peers()) {
+      Deadline limit = context.clock().deadline(deadline.leftAtMost(FINALIZE_TIMEOUT));
+      try (RpcClient operator = cluster.operator(peer.address());
+          Frame response = operator.call(request.clone(), limit)) {
+        return Math.toIntExact(response.header().getOutcome().getValue());
+      } catch (InterruptedException e) {
+        throw interrupted(e);
+      } catch (PosixException e) {
+        if (e.errno() != Errno.EPROTO) {
+          throw e;
+        }
+        throw new PosixException(
+            Errno.EOPNOTSUPP,
+            "cannot raise the feature level while the node at %s runs an older release"
+                .formatted(peer.address()));
+      } catch (UntrustedException e) {
+        throw e;
+      } catch (IOException e) {
+        failures.add(peer.address() + ": " + e.getMessage());
+      }
+    }
+    throw new PosixException(Errno.ETIMEDOUT, "no node responds: " + String.join("; ", failures));
   }
 
   private void call(String address, Header.Builder request) throws IOException {

@@ -455,6 +455,17 @@ public final class SandstoreClient implements Closeable {
     admin.bootstrapAgain(address);
   }
 
+  /**
+   * Raises the feature level to that of the nodes' release now, which rules out a rollback. For
+   * admins. Does nothing if the cluster is at that level.
+   *
+   * @return the cluster's feature level
+   * @throws PosixException EOPNOTSUPP if a member runs an older release, EAGAIN if one is down
+   */
+  public int finalizeUpgrade() throws IOException {
+    return admin.finalizeUpgrade();
+  }
+
   /** Flushes and closes all open files, then disconnects. Throws the last failure of a file. */
   @Override
   public void close() throws IOException {

@@ -15,6 +15,14 @@ public interface Memory {
   boolean hasRoom(long stateBytes);
 
   /**
+   * Returns the size at which {@link #hasRoom} turns false, if that is fixed for the life of the
+   * process. The other nodes admit no command that would exceed it.
+   */
+  default long stateBytesMax() {
+    return Long.MAX_VALUE;
+  }
+
+  /**
    * So many bytes of zeros that are not part of the state, and go with the last who uses them.
    *
    * @throws OutOfMemoryError if the machine, or a limit of this process, gives no more

@@ -85,6 +85,11 @@ public interface BlockPlane extends Closeable {
   /** What is too little here to take a command that adds something; empty: nothing. */
   String lacks() throws IOException;
 
+  /** Returns what {@link #lacks()} would after this many more bytes were written to the disk. */
+  default String lacks(long moreBytes) throws IOException {
+    return lacks();
+  }
+
   /**
    * Room on this member.
    *

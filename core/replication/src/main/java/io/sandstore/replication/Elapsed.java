@@ -11,6 +11,13 @@ public final class Elapsed {
   /** Whoever knows a primary hears of it, or is it, more often: else this process stood still. */
   private static final long STILL_NANOS = 5_000 * MILLI;
 
+  /** After this long with a primary, some batch has reported the downtime before it. */
+  private static final long REPORTED_NANOS = 30_000 * MILLI;
+
+  /** Downtime that is not reported yet. The time before this process started is unknown. */
+  private long downMillis = Long.MAX_VALUE;
+
+  private long orderedSinceNanos;
   private long term;
   private long untilNanos;
 
@@ -43,12 +50,28 @@ public final class Elapsed {
       // Something may have been applied in that time.
       fromNanos = Math.min(Math.max(fromNanos, appliedNanos) + without, nowNanos);
       untilNanos = Math.min(untilNanos + without, nowNanos);
+      downMillis += Math.min(without / MILLI, Long.MAX_VALUE - downMillis);
     } else if (!now && ordered) {
       orderedUntilNanos = nowNanos;
+    }
+    if (!said || !ordered) {
+      orderedSinceNanos = nowNanos;
+    } else if (nowNanos - orderedSinceNanos > REPORTED_NANOS) {
+      downMillis = 0;
     }
     ordered = now;
     saidNanos = nowNanos;
     said = true;
+  }
+
+  /**
+   * Returns an upper bound on the recent time that {@link #millis} left out, and resets it. With it
+   * the state machine tells downtime from a jump of the wall clock.
+   */
+  public long takeDowntimeMillis() {
+    long taken = downMillis;
+    downMillis = 0;
+    return taken;
   }
 
   /**

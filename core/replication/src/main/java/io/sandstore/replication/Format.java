@@ -20,6 +20,9 @@ public enum Format {
   /** {@code Batch.elapsed_ms}. A replica that ignores it computes different times. */
   ELAPSED_TIME(1),
 
+  /** {@code Batch.downtime_ms}. A replica that ignores it computes a different date. */
+  DOWNTIME(10),
+
   /** The Raft messages that let one member at a time write a snapshot. */
   SNAPSHOT_TURNS(1),
 

@@ -55,7 +55,7 @@ public interface StateMachine {
     return 0;
   }
 
-  /** So many more it takes at most once this is applied; 0 of what nodes ask for to make room. */
+  /** Returns the most memory in bytes that applying a command takes; 0 if it only frees some. */
   default long growth(Command command) {
     return 0;
   }

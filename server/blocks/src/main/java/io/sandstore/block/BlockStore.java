@@ -58,6 +58,11 @@ public interface BlockStore extends BlockSink {
    */
   String lacks() throws IOException;
 
+  /** Returns what {@link #lacks()} would after this many more bytes were written to the disk. */
+  default String lacks(long moreBytes) throws IOException {
+    return lacks();
+  }
+
   /**
    * The checksums that are kept with data that came: the sender's, or new ones if it made none or
    * of other chunks.

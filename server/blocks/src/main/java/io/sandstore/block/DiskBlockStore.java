@@ -43,7 +43,12 @@ abstract class DiskBlockStore extends CommonBlockStore {
 
   @Override
   public final String lacks() throws IOException {
-    String lacks = reserve.lacks();
+    return lacks(0);
+  }
+
+  @Override
+  public final String lacks(long moreBytes) throws IOException {
+    String lacks = reserve.lacks(moreBytes);
     return lacks.isEmpty() ? staged.waiting() : lacks;
   }
 

@@ -245,6 +245,11 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
+  public String lacks(long moreBytes) throws IOException {
+    return store.lacks(moreBytes);
+  }
+
+  @Override
   public Capacity capacity() throws IOException {
     return new Capacity(store.totalBytes(), store.freeBytes(), store.availableBytes());
   }

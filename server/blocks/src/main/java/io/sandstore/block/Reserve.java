@@ -44,14 +44,14 @@ final class Reserve {
   }
 
   /** As {@link BlockStore#lacks}: half of it is for commands that were taken already. */
-  String lacks() throws IOException {
+  String lacks(long moreBytes) throws IOException {
     long now = clock.nanos();
     Free known = free;
     if (known.atNanos == 0 || now - known.atNanos > SAMPLE_NANOS) {
       known = new Free(now, disk.freeBytes(), disk.freeFiles());
       free = known;
     }
-    if (known.bytes < bytes / 2) {
+    if (known.bytes - moreBytes < bytes / 2) {
       return "no space left";
     }
     return known.files < BlockStore.RESERVE_FILES / 2 ? "no inodes left" : "";

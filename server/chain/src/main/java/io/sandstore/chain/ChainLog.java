@@ -148,7 +148,7 @@ public final class ChainLog implements CommandLog {
     this.core = new ChainCore(self, name, site.identity().getClusterId(), timing, clock.nanos());
     this.copies = new Copies(self, traffic, host.memory());
     this.room = new Room(host.memory(), machine, core);
-    this.proposals = new Proposals(host, core, room);
+    this.proposals = new Proposals(host, core, room, machine);
     this.inbox = new Mailbox<>(clock, INBOX_MAX);
     this.lookedAt = clock.nanos();
     machine.configure(members);
@@ -314,7 +314,7 @@ public final class ChainLog implements CommandLog {
         machine.configure(members);
         core.admit(Members.admissible(members));
       }
-      case COMMANDS -> proposals.apply(entry, machine);
+      case COMMANDS -> proposals.apply(entry);
     }
     applied = entry.index();
   }

@@ -2,6 +2,7 @@ package io.sandstore.chain;
 
 import io.sandstore.host.Host;
 import io.sandstore.replication.Elapsed;
+import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
@@ -31,15 +32,17 @@ final class Proposals {
   private final Host host;
   private final ChainCore core;
   private final Room room;
+  private final StateMachine machine;
   private final Elapsed elapsed = new Elapsed();
   private final Map<Long, Pending> pending = new HashMap<>();
   private long epoch;
   private long appliedNanos;
 
-  Proposals(Host host, ChainCore core, Room room) {
+  Proposals(Host host, ChainCore core, Room room, StateMachine machine) {
     this.host = host;
     this.core = core;
     this.room = room;
+    this.machine = machine;
     this.appliedNanos = host.clock().nanos();
   }
 
@@ -102,13 +105,16 @@ final class Proposals {
     Batch.Builder batch = Batch.newBuilder();
     proposals.forEach(proposal -> batch.addCommands(proposal.command));
     long sinceLast = elapsed.millis(core.view().epoch(), appliedNanos, at);
+    if (Format.DOWNTIME.isAllowedAt(machine.featureLevel())) {
+      batch.setDowntimeMs(elapsed.takeDowntimeMillis());
+    }
     Batch timed = batch.setTimeMs(host.clock().millis()).setElapsedMs(sinceLast).build();
     pending.put(core.last() + 1, new Pending(proposals, at));
     room.entered(core.propose(Entry.Kind.COMMANDS, timed.toByteString()));
   }
 
   /** Carries out an entry, and answers those whose commands are in it. */
-  void apply(Entry entry, StateMachine machine) {
+  void apply(Entry entry) {
     long began = host.clock().nanos();
     Batch batch = entry.commands();
     List<Outcome> outcomes = machine.apply(entry.index(), batch);

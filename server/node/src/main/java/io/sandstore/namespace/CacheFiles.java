@@ -1,6 +1,5 @@
 package io.sandstore.namespace;
 
-import com.google.protobuf.ByteString;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.Outcome;
 import java.util.ArrayList;
@@ -10,10 +9,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which files are a cache: those that have the extended attribute {@link #MARK}, or are below a
- * directory that has it. The nearest mark counts, that of the file itself first; and it counts as
- * it is at the moment when something is chosen, and again when it goes. Only owners set marks,
- * which reach no directories of others.
+ * Lists and evicts cache files: those that have the extended attribute {@link #MARK}, or are below
+ * a directory that has it. {@link CacheRules} decides which mark applies, when a file is chosen and
+ * again when it is evicted.
  */
 public final class CacheFiles {
 
@@ -23,11 +21,6 @@ public final class CacheFiles {
    */
   public static final String MARK = Keys.CACHE_MARK;
 
-  /** No value that means something is longer. */
-  private static final int MARK_BYTES_MAX = 64;
-
-  private static final long TTL_SECONDS_MAX = 1L << 40;
-
   private final NamespaceState namespace;
   private final Names names;
   private final TreeCopies treeCopies;
@@ -36,49 +29,6 @@ public final class CacheFiles {
     this.namespace = namespace;
     this.names = names;
     this.treeCopies = treeCopies;
-  }
-
-  /**
-   * What a mark says.
-   *
-   * @param evictable false of what is pinned, or is not a cache
-   * @param ttlMs 0: none
-   */
-  record Mark(boolean evictable, long ttlMs) {
-
-    static final Mark NONE = new Mark(false, 0);
-
-    static Mark of(ByteString value) {
-      if (value.size() > MARK_BYTES_MAX) {
-        return NONE;
-      }
-      long ttl = 0;
-      for (String word : value.toStringUtf8().split(",", -1)) {
-        String stripped = word.strip();
-        if (stripped.startsWith("ttl=")) {
-          ttl = seconds(stripped.substring(4));
-          if (ttl < 0) {
-            return NONE;
-          }
-        } else if (!stripped.isEmpty()) {
-          return NONE; // pin, off, or a word of a later release
-        }
-      }
-      return new Mark(true, ttl * 1000);
-    }
-
-    private static long seconds(String text) {
-      try {
-        long seconds = Long.parseLong(text);
-        return seconds > 0 && seconds <= TTL_SECONDS_MAX ? seconds : -1;
-      } catch (NumberFormatException e) {
-        return -1;
-      }
-    }
-
-    boolean isOver(long changedMs, long nowMs) {
-      return evictable && ttlMs > 0 && nowMs - changedMs >= ttlMs;
-    }
   }
 
   /** A place in the walk over all names. */
@@ -95,7 +45,7 @@ public final class CacheFiles {
       long directory, String name, long inode, long size, long changedMs, long ttlMs) {
 
     public boolean isOver(long nowMs) {
-      return new Mark(true, ttlMs).isOver(changedMs, nowMs);
+      return new CacheMark(true, ttlMs).isOver(changedMs, nowMs);
     }
 
     public Evict.Entry entry(boolean open) {
@@ -118,7 +68,7 @@ public final class CacheFiles {
     Keys.Dentry from = new Keys.Dentry(after.directory(), after.name());
     long directory = -1;
     boolean cached = false;
-    Mark above = Mark.NONE;
+    CacheRules rules = new CacheRules(namespace);
     int looked = 0;
     for (Map.Entry<Keys.Dentry, Long> entry :
         namespace.tree.dentries.live.tailMap(from, false).entrySet()) {
@@ -129,11 +79,11 @@ public final class CacheFiles {
       if (name.parent() != directory) {
         directory = name.parent();
         cached = hasCaches(directory);
-        above = cached ? ofDirectory(directory) : Mark.NONE;
       }
       Inode inode = namespace.tree.inode(entry.getValue());
-      Mark mark = cached && isCandidate(inode) ? own(inode.id()).orElse(above) : Mark.NONE;
+      CacheMark mark = cached && isCandidate(inode) ? rules.of(inode, directory) : CacheMark.NONE;
       if (mark.evictable()) {
+        long skippedMs = mark.ttlMs() == 0 ? 0 : namespace.dateJumps.skippedSince(inode.ctimeMs());
         files.add(
             new CacheFile(
                 name.parent(),
@@ -141,7 +91,7 @@ public final class CacheFiles {
                 inode.id(),
                 inode.size(),
                 inode.ctimeMs(),
-                mark.ttlMs()));
+                mark.ttlMs() + skippedMs));
       }
       from = name;
     }
@@ -153,44 +103,19 @@ public final class CacheFiles {
     return inode.isRegular() && inode.links() == 1;
   }
 
-  private Optional<Mark> own(long inode) {
-    if (!namespace.xattrs.marked.contains(inode)) {
-      return Optional.empty();
-    }
-    @Nullable ByteString value = namespace.xattrs.values.get(new Keys.Xattr(inode, MARK));
-    return Optional.of(value == null ? Mark.NONE : Mark.of(value));
-  }
-
   /** False in a copy of a moment, whose marks say what those of the copied files said. */
   private boolean hasCaches(long directory) {
     return !namespace.xattrs.marked.isEmpty() && !treeCopies.isInCopy(directory);
   }
 
-  /**
-   * Of the nearest directory that has one, upwards from this one. What its owner could not remove
-   * it cannot have evicted: but for root's, a mark ends where somebody else's directory begins.
-   */
-  private Mark ofDirectory(long directory) {
-    Inode here = namespace.tree.inode(directory);
-    int owner = here.uid();
-    boolean ofOne = true;
-    while (true) {
-      ofOne &= here.uid() == owner;
-      Optional<Mark> mark = ofOne || here.uid() == 0 ? own(here.id()) : Optional.empty();
-      if (mark.isPresent() || here.id() == Inode.ROOT) {
-        return mark.orElse(Mark.NONE);
-      }
-      here = namespace.tree.inode(here.parent());
-    }
-  }
-
   Outcome evict(Evict op) {
     long files = 0;
     long bytes = 0;
+    CacheRules rules = new CacheRules(namespace);
     for (Evict.Entry entry : op.getEntriesList()) {
       Keys.Dentry name = new Keys.Dentry(entry.getDirectory(), entry.getName());
       @Nullable Inode inode = chosen(name, entry);
-      if (inode != null && may(inode, entry.getDirectory(), op.getExpired())) {
+      if (inode != null && may(rules, inode, entry.getDirectory(), op.getExpired())) {
         names.evict(name, namespace.tree.inode(entry.getDirectory()), inode, entry.getOpen());
         files++;
         bytes += inode.size();
@@ -212,11 +137,14 @@ public final class CacheFiles {
     return same ? inode : null;
   }
 
-  private boolean may(Inode inode, long directory, boolean expired) {
+  private boolean may(CacheRules rules, Inode inode, long directory, boolean expired) {
     if (!hasCaches(directory)) {
       return false;
     }
-    Mark mark = own(inode.id()).orElseGet(() -> ofDirectory(directory));
+    CacheMark mark =
+        namespace.level.includes(FeatureLevel.RELEASE_0_3)
+            ? rules.of(inode, directory)
+            : rules.beforeLevel10(inode, directory);
     return expired ? mark.isOver(inode.ctimeMs(), namespace.time.dateMs()) : mark.evictable();
   }
 }

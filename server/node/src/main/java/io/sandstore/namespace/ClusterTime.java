@@ -14,7 +14,8 @@ import io.sandstore.wire.NamespaceHeader;
  *       {@link #CONFIRM_MS}; until then the date goes on by itself, with what primaries measured.
  *       So a clock that jumps leaves no trace if it is right again within that time; one that stays
  *       wrong is followed, and the date is right again that long after a primary's clock is, be it
- *       back or forth. After a time without any primary the date is late by that time, for as long.
+ *       back or forth. A clock that is ahead by no more than the downtime that the batch reports is
+ *       believed immediately. Below feature level 10 no batch reports any.
  *   <li>The <b>age</b>, which decides how long ago something was used. It is the sum of what
  *       primaries measured with their monotonic clocks between two batches, so that no wall clock
  *       moves it: it never goes back, stands still while there is no primary (nobody could have
@@ -58,6 +59,9 @@ record ClusterTime(long dateMs, long ageMs, long strayedBy, long strayedMs) {
     long ahead = said - expected;
     if (isSmall(ahead)) {
       return new ClusterTime(Math.max(dateMs, said), age, 0, 0);
+    }
+    if (ahead > 0 && ahead - STEP_MAX_MS <= batch.getDowntimeMs()) {
+      return new ClusterTime(said, age, 0, 0);
     }
     boolean asBefore = strayedBy != 0 && isSmall(ahead - strayedBy);
     if (asBefore && strayedMs + elapsed >= CONFIRM_MS) {

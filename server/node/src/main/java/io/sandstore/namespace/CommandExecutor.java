@@ -18,6 +18,9 @@ import java.util.stream.Collectors;
  */
 final class CommandExecutor {
 
+  /** On in tests, so that every test of a command also tests its {@link Cost}. */
+  private static final boolean CHECK_COSTS = CommandExecutor.class.desiredAssertionStatus();
+
   private final NamespaceState state;
   private final Contents contents;
   private final Names names;
@@ -71,6 +74,17 @@ final class CommandExecutor {
 
   /** Applies one command. A rejected command changes no file and yields a fault. */
   Outcome apply(Command command) {
+    long before = CHECK_COSTS ? state.liveBytes() : 0;
+    Outcome outcome = applyOnce(command);
+    if (CHECK_COSTS && state.liveBytes() - before > Cost.of(command).heapBytes()) {
+      throw new AssertionError(
+          "%s took %d bytes, more than its %s"
+              .formatted(command.getOpCase(), state.liveBytes() - before, Cost.of(command)));
+    }
+    return outcome;
+  }
+
+  private Outcome applyOnce(Command command) {
     try {
       CommandCheck.checkNumbering(command);
       if (command.getSession() == 0) {

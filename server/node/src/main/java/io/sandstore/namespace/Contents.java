@@ -61,6 +61,12 @@ final class Contents {
     }
     int uid = op.hasUid() ? op.getUid() : inode.uid();
     int gid = op.hasGid() ? op.getGid() : inode.gid();
+    if (uid != inode.uid()
+        && inode.uid() != 0
+        && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      // A mark acts with its owner's rights, and the user who set it lacks those of the new owner.
+      namespace.xattrs.disableCacheMark(inode.id());
+    }
     int mode = op.hasMode() ? caller.modeOfChange(op.getMode(), gid) : inode.mode();
     Inode changed = inode.withOwner(mode, uid, gid, namespace.time.dateMs());
     changed =

@@ -123,6 +123,11 @@ final class FrozenMap<K extends Comparable<K>, V> {
     return bytes + beforeBytes;
   }
 
+  /** Returns {@link #bytes} without what is retained for a snapshot in progress. */
+  long liveBytes() {
+    return bytes;
+  }
+
   private void remember(K key) {
     boolean wasThere = frozen && last != null && order.compare(key, last) <= 0;
     if (wasThere && (readUpTo == null || order.compare(key, readUpTo) > 0)) {

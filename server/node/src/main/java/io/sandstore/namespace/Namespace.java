@@ -71,6 +71,9 @@ public final class Namespace implements StateMachine, Catalog {
   /** Estimated heap size of the state after the last batch. */
   private volatile long heapBytes;
 
+  /** The part of {@link #heapBytes} that sessions and their outcomes take. */
+  private volatile long sessionBytes;
+
   /**
    * Creates the namespace of a cluster that predates feature levels. Snapshots load on one thread.
    *
@@ -122,14 +125,14 @@ public final class Namespace implements StateMachine, Catalog {
     List<Keys.Request> waitsEnded;
     lock.writeLock().lock();
     try {
-      state.time = state.time.after(batch);
+      state.advanceTime(batch);
       for (Command command : batch.getCommandsList()) {
         state.changes.at(index, outcomes.size() + 1);
         outcomes.add(commands.apply(command));
       }
       garbage = state.blocks.takeReleased();
       waitsEnded = state.locks.takeEnded();
-      heapBytes = state.heapBytes();
+      measure();
     } finally {
       lock.writeLock().unlock();
     }
@@ -146,6 +149,11 @@ public final class Namespace implements StateMachine, Catalog {
       sink.release(garbage);
     }
     return outcomes;
+  }
+
+  private void measure() {
+    heapBytes = state.heapBytes();
+    sessionBytes = state.sessions.sessions.bytes() + state.sessions.outcomes.bytes();
   }
 
   /**
@@ -194,14 +202,19 @@ public final class Namespace implements StateMachine, Catalog {
     return heapBytes;
   }
 
+  /** Returns the part of {@link #bytes} that sessions and their stored outcomes take. */
+  public long sessionBytes() {
+    return sessionBytes;
+  }
+
   @Override
   public long growth(Command command) {
-    return CommandCheck.isOfNodes(command) ? 0 : Weights.growth(command);
+    return Cost.of(command).heapBytes();
   }
 
   @Override
   public long brings(Command command) {
-    return Weights.brings(command);
+    return Cost.blockBytes(command);
   }
 
   @Override
@@ -248,7 +261,7 @@ public final class Namespace implements StateMachine, Catalog {
     try {
       new SnapshotLoader(state, other).load(snapshot);
       state.changes.forget();
-      heapBytes = state.heapBytes();
+      measure();
       state.locks.takeEnded();
     } finally {
       lock.writeLock().unlock();

@@ -78,6 +78,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
             .setChosenIds(namespace.accounts.chosen)
             .setLevel(namespace.level.number());
     namespace.time.writeTo(header);
+    namespace.dateJumps.writeTo(header);
     return header.build();
   }
 

@@ -1,7 +1,9 @@
 package io.sandstore.namespace;
 
 import io.sandstore.replication.Whereabouts;
+import io.sandstore.wire.Batch;
 import java.io.IOException;
+import java.util.function.ToLongFunction;
 
 /**
  * The tables and scalars that make up the namespace. Commands, queries and snapshots work on this
@@ -25,6 +27,7 @@ final class NamespaceState {
   final Xattrs xattrs = new Xattrs(tree);
   final Changes changes = new Changes();
   ClusterTime time = ClusterTime.UNKNOWN;
+  DateJumps dateJumps = DateJumps.NONE;
 
   /** The caller of the command that is being applied. */
   Access caller = Access.unchecked();
@@ -52,6 +55,12 @@ final class NamespaceState {
   /** Returns true if the features of {@link FeatureLevel#POSIX} are enabled. */
   boolean isPosix() {
     return level.includes(FeatureLevel.POSIX);
+  }
+
+  void advanceTime(Batch batch) {
+    ClusterTime before = time;
+    time = before.after(batch);
+    dateJumps = dateJumps.after(batch, before, time);
   }
 
   void setLevel(FeatureLevel newLevel) {
@@ -94,17 +103,26 @@ final class NamespaceState {
 
   /** Returns the estimated heap size of all tables, in bytes. Takes constant time. */
   long heapBytes() {
-    return tree.inodes.bytes()
-        + tree.dentries.bytes()
-        + extents.runs.bytes()
-        + blocks.blocks.bytes()
-        + sessions.sessions.bytes()
-        + sessions.outcomes.bytes()
-        + locks.files.bytes()
-        + orphans.bytes()
-        + accounts.all.bytes()
-        + linked.names.bytes()
-        + blocks.spent.bytes()
-        + xattrs.values.bytes();
+    return sum(FrozenMap::bytes);
+  }
+
+  /** Returns {@link #heapBytes} without what is retained for a snapshot in progress. */
+  long liveBytes() {
+    return sum(FrozenMap::liveBytes);
+  }
+
+  private long sum(ToLongFunction<FrozenMap<?, ?>> size) {
+    return size.applyAsLong(tree.inodes)
+        + size.applyAsLong(tree.dentries)
+        + size.applyAsLong(extents.runs)
+        + size.applyAsLong(blocks.blocks)
+        + size.applyAsLong(sessions.sessions)
+        + size.applyAsLong(sessions.outcomes)
+        + size.applyAsLong(locks.files)
+        + size.applyAsLong(orphans)
+        + size.applyAsLong(accounts.all)
+        + size.applyAsLong(linked.names)
+        + size.applyAsLong(blocks.spent)
+        + size.applyAsLong(xattrs.values);
   }
 }

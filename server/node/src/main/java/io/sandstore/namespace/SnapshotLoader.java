@@ -303,6 +303,7 @@ final class SnapshotLoader {
         namespace.sessions.next = h.getNextSession();
         namespace.accounts.chosen = h.getChosenIds();
         namespace.time = ClusterTime.of(h);
+        namespace.dateJumps = DateJumps.of(h);
         namespace.restoreLevel(h.getLevel());
       }
       case INODE -> {

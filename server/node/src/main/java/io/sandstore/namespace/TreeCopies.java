@@ -43,6 +43,12 @@ final class TreeCopies {
     final List<Name> names = new ArrayList<>();
   }
 
+  /** Returns the most heap that a copy takes, including its plan, which is a quarter at most. */
+  static long peakBytes(CopyTree op) {
+    long bytes = Math.clamp(op.getBytesMax(), 0, BYTES_MAX);
+    return bytes + bytes / 4;
+  }
+
   Outcome copy(CopyTree op) {
     Inode directory = tree.find(op.getLocation(), true, namespace.caller);
     if (!directory.isDirectory()) {

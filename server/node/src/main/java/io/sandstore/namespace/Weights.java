@@ -2,7 +2,6 @@ package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.wire.Account;
-import io.sandstore.wire.Command;
 
 /**
  * About how many bytes of the heap the entries of the namespace's maps take, with compact object
@@ -17,37 +16,9 @@ final class Weights {
   private static final int DENTRY = 24;
   private static final int STRING = 24;
 
-  /** What a request leaves at most: its answer, an inode, two names, locks, without any words. */
-  private static final int REQUEST = 1 << 10;
-
-  /** An extent with its block, and what is left of one that it was laid into. */
-  private static final int WRITTEN = 256;
-
-  /** Beside the bytes of a small block: what describes it, and the rest of its last page. */
-  private static final int SMALL_BLOCK = 2 << 10;
+  static final int EXTENT = ENTRY + 24 + 24;
 
   private Weights() {}
-
-  /** So much at most a client's command adds to what it finds. */
-  static long growth(Command command) {
-    int bytes = inlineBytes(command);
-    // A name may be in an answer, too, and a byte of it may take two.
-    long words = 4L * (command.getSerializedSize() - bytes);
-    long extents = (long) WRITTEN * command.getWrite().getExtentsCount();
-    long copied = command.hasCopyRange() ? (long) WRITTEN * Limits.COPIED_EXTENTS_MAX : 0;
-    long account = command.hasSetAccount() ? account("", command.getSetAccount().getAccount()) : 0;
-    return REQUEST + words + extents + copied + account + command.getCopyTree().getBytesMax();
-  }
-
-  private static int inlineBytes(Command command) {
-    return command.getWrite().getInlineData().size() + command.getPublish().getData().size();
-  }
-
-  /** So much at most the block takes that is made of a command's bytes. */
-  static long brings(Command command) {
-    int bytes = inlineBytes(command);
-    return bytes == 0 ? 0 : bytes + SMALL_BLOCK;
-  }
 
   static long inode(Long id, Inode inode) {
     return ENTRY + LONG + INODE + (inode.target().isEmpty() ? 0 : string(inode.target()));
@@ -64,7 +35,7 @@ final class Weights {
   }
 
   static long extent(Keys.Offset at, Keys.Run run) {
-    return ENTRY + 24 + 24;
+    return EXTENT;
   }
 
   static long block(Long id, Keys.Block block) {

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -121,6 +122,20 @@ final class Xattrs {
     values.put(key, value);
     if (key.name().equals(Keys.CACHE_MARK)) {
       marked.add(key.inode());
+    }
+  }
+
+  /** Returns the inode's own cache mark, if it has one. */
+  Optional<CacheMark> cacheMark(long inode) {
+    return marked.contains(inode)
+        ? Optional.ofNullable(values.get(new Keys.Xattr(inode, Keys.CACHE_MARK))).map(CacheMark::of)
+        : Optional.empty();
+  }
+
+  /** Sets the inode's cache mark to {@code off} if it allows eviction. */
+  void disableCacheMark(long inode) {
+    if (cacheMark(inode).filter(CacheMark::evictable).isPresent()) {
+      keep(new Keys.Xattr(inode, Keys.CACHE_MARK), ByteString.copyFromUtf8("off"));
     }
   }
 

@@ -10,6 +10,7 @@ import io.sandstore.wire.Adopt;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Join;
+import io.sandstore.wire.Outcome;
 import io.sandstore.wire.StatusRequest;
 import java.io.IOException;
 
@@ -43,6 +44,12 @@ final class AdminRequests {
   /** Abandons the unresponsive nodes and bootstraps a new cluster with the remaining ones. */
   void bootstrapAgain() throws PosixException {
     node.founding().beginAnew();
+  }
+
+  /** Raises the feature level now and returns it. */
+  Reply finalizeUpgrade(Deadline deadline) throws IOException, InterruptedException {
+    int level = node.serving().level().raiseNow(deadline);
+    return Reply.of(Header.newBuilder().setOutcome(Outcome.newBuilder().setValue(level)));
   }
 
   /** Hands the primary role to the named node, or to any node if the name is empty. */

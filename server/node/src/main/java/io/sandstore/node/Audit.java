@@ -119,7 +119,7 @@ public final class Audit {
 
   private static boolean isChange(Header request) {
     return switch (request.getBodyCase()) {
-      case STEP_ASIDE, BEGIN_ANEW -> true;
+      case STEP_ASIDE, BEGIN_ANEW, FINALIZE_UPGRADE -> true;
       case MUTATE ->
           switch (request.getMutate().getCommand().getOpCase()) {
             case OPEN_SESSION,

@@ -96,8 +96,7 @@ final class Evictor {
   private final AtomicLong evicted = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
   private final AtomicLong rounds = new AtomicLong();
-  private long dateMs;
-  private long datedAtNanos;
+  private final ExpiryClock date;
   private volatile boolean running = true;
 
   Evictor(
@@ -117,6 +116,7 @@ final class Evictor {
     this.blocks = blocks;
     this.uses = uses;
     this.config = config;
+    this.date = new ExpiryClock(clock, namespace::dateMs);
   }
 
   CacheUses uses() {
@@ -147,6 +147,7 @@ final class Evictor {
     while (running) {
       try {
         clock.sleep(EVERY);
+        date.observe();
         if (namespace.level().includes(FeatureLevel.CACHE) && namespace.hasCache()) {
           uses.begin();
           tell();
@@ -327,12 +328,14 @@ final class Evictor {
   /** Looks at all names; those to take first, in no order, if any are wanted. */
   private List<Candidate> walk(List<CacheFile> over, boolean wanted) {
     PriorityQueue<Candidate> first = new PriorityQueue<>(Candidate.ORDER.reversed());
-    long now = nowMs();
+    date.observe();
+    long now = date.nowMs();
+    long certain = date.certainMs();
     Optional<CacheFiles.Position> at = Optional.of(CacheFiles.Position.BEGIN);
     while (running && at.isPresent()) {
       CacheFiles.Page page = namespace.cacheFiles(at.get(), PAGE);
       for (CacheFile file : page.files()) {
-        if (file.isOver(now)) {
+        if (file.isOver(certain)) {
           if (over.size() < CHOSEN_MAX) {
             over.add(file);
           }
@@ -347,16 +350,6 @@ final class Evictor {
       at = page.next();
     }
     return new ArrayList<>(first);
-  }
-
-  /** The cluster's date now, though nothing may have been applied for a while. */
-  private long nowMs() {
-    long known = namespace.dateMs();
-    if (known != dateMs) {
-      dateMs = known;
-      datedAtNanos = clock.nanos();
-    }
-    return dateMs + Duration.ofNanos(clock.nanos() - datedAtNanos).toMillis();
   }
 
   private static List<Evict.Entry> enough(List<Candidate> chosen, long wanted) {

@@ -48,7 +48,9 @@ final class Handshake {
             .addAllAddresses(node.config().addressing().clientAddresses())
             .setReadsEverywhere(node.profile().readsEverywhere())
             .setGivesLeases(node.profile().givesLeases());
-    return caller instanceof Caller.Node ? reply.build() : withNodes(reply).build();
+    return caller instanceof Caller.Node
+        ? reply.setStateBytesMax(node.memory().stateBytesMax()).build()
+        : withNodes(reply).build();
   }
 
   /** Rejects an unknown account before it occupies a client slot. */

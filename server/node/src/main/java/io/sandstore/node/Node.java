@@ -4,6 +4,7 @@ import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
+import io.sandstore.host.Memory;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.replication.BlockPlane;
@@ -73,6 +74,7 @@ public final class Node implements Closeable {
       Router router,
       Leases leases,
       Housekeeping chores,
+      LevelRaise level,
       Evictor evictor,
       Merger merger) {}
 
@@ -158,6 +160,8 @@ public final class Node implements Closeable {
             commands,
             namespace,
             Optional.of(LEASES_FROM).filter(level -> profile.givesLeases()));
+    Budget budget = new Budget(config.name(), host.memory(), peers, namespace, blocks);
+    UpgradeOutlook outlook = new UpgradeOutlook(clock(), build.grace());
     Router router =
         new Router(
             config.name(),
@@ -167,19 +171,20 @@ public final class Node implements Closeable {
             namespace,
             blocks,
             holds,
-            () -> lacks(planes),
+            new Admission(commands, namespace, budget),
+            outlook,
             uses,
             profile.readsEverywhere(),
             leases);
     blocks.connect(namespace, router);
-    LevelRaise level = new LevelRaise(clock(), router, namespace, build);
+    LevelRaise level = new LevelRaise(clock(), router, namespace, build, outlook);
     Housekeeping chores =
         new Housekeeping(clock(), router, commands, namespace, holds, level, config);
     Evictor evictor = new Evictor(host, router, commands, namespace, blocks, uses, config.cache());
     Merger merger = new Merger(host, router, namespace, blocks, commands::coordinates);
     parts =
         Optional.of(
-            new Parts(commands, namespace, blocks, router, leases, chores, evictor, merger));
+            new Parts(commands, namespace, blocks, router, leases, chores, level, evictor, merger));
     commands.refersTo(() -> blocks.health().complete());
     commands.start();
     blocks.start();
@@ -227,17 +232,8 @@ public final class Node implements Closeable {
     return new Planes(profile.log(site, namespace), namespace, blocks);
   }
 
-  /** What this node has too little of to take anything but removal; empty: nothing. */
-  private String lacks(Planes planes) {
-    if (!host.memory().hasRoom(planes.namespace().bytes())) {
-      return "no memory left for more files on " + config.name() + ": give the nodes a larger heap";
-    }
-    try {
-      String lacking = planes.blocks().lacks();
-      return lacking.isEmpty() ? "" : "the disk of " + config.name() + ": " + lacking;
-    } catch (IOException e) {
-      return "cannot read the free space on the disk of " + config.name() + ": " + e.getMessage();
-    }
+  Memory memory() {
+    return host.memory();
   }
 
   Clock clock() {

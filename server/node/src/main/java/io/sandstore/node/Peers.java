@@ -74,6 +74,18 @@ final class Peers implements Closeable {
     }
   }
 
+  /** Returns a node whose last handshake announced no more memory for the state than this. */
+  Optional<String> tooSmallFor(long stateBytes) {
+    for (Map.Entry<String, RpcClient> peer : peers.entrySet()) {
+      HelloReply greeting = peer.getValue().greeting();
+      long max = greeting == null ? 0 : greeting.getStateBytesMax();
+      if (max > 0 && stateBytes >= max && discovery.addresses().containsKey(peer.getKey())) {
+        return Optional.of(peer.getKey());
+      }
+    }
+    return Optional.empty();
+  }
+
   /**
    * Asks all others, until closed, whether they still answer, so that the first who needs one that
    * stands still does not find that out by waiting for it.

@@ -69,7 +69,7 @@ final class Permissions {
           request.getMutate().getForwarded() ? NODES : may(request.getMutate().getCommand());
       case WRITE_BLOCK -> WHO_WRITES;
       case STEP_ASIDE -> WHO_OPERATES;
-      case BEGIN_ANEW -> ADMINS;
+      case BEGIN_ANEW, FINALIZE_UPGRADE -> ADMINS;
       case BLOCK_CALL, LOG_CALL, PROBE, ADOPT, JOIN, CACHE_USE, MAKE_ROOM -> NODES;
       case FAULT,
           HELLO,

@@ -66,6 +66,7 @@ final class RequestDispatcher {
         admin.bootstrapAgain();
         yield done();
       }
+      case FINALIZE_UPGRADE -> admin.finalizeUpgrade(deadline);
       case CACHE_USE -> {
         node.serving().evictor().uses().heard(request.getCacheUse());
         yield done();

@@ -20,7 +20,6 @@ import io.sandstore.wire.Compact;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
-import io.sandstore.wire.LockFile;
 import io.sandstore.wire.Merge;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.NewExtent;
@@ -69,14 +68,14 @@ final class Router implements Cluster {
   private final Namespace namespace;
   private final BlockPlane blocks;
   private final BlockHolds holds;
-  private final Supplier<String> lacks;
+  private final Admission admission;
+  private final UpgradeOutlook outlook;
   private final CacheUses uses;
   private final boolean othersAnswer;
   private final Leases leases;
 
   /**
    * @param holds told of what clients hold while commands are proposed here
-   * @param lacks what this node has too little of for anything but removal; empty: nothing
    * @param uses told of what clients use
    * @param othersAnswer queries, without this node: who asks it has others to ask
    * @param leases for which commands wait, and which come with answers
@@ -89,7 +88,8 @@ final class Router implements Cluster {
       Namespace namespace,
       BlockPlane blocks,
       BlockHolds holds,
-      Supplier<String> lacks,
+      Admission admission,
+      UpgradeOutlook outlook,
       CacheUses uses,
       boolean othersAnswer,
       Leases leases) {
@@ -101,7 +101,8 @@ final class Router implements Cluster {
     this.namespace = namespace;
     this.blocks = blocks;
     this.holds = holds;
-    this.lacks = lacks;
+    this.admission = admission;
+    this.outlook = outlook;
     this.uses = uses;
     this.othersAnswer = othersAnswer;
     this.leases = leases;
@@ -206,54 +207,31 @@ final class Router implements Cluster {
     Command command = mutate.getCommand();
     Optional<Fault> tooEarly = namespace.tooEarly(command);
     if (tooEarly.isPresent()) {
-      throw PosixException.of(tooEarly.get());
+      throw PosixException.of(outlook.explain(tooEarly.get()));
     }
     Command proposed = command;
-    switch (command.getOpCase()) {
-      case CREATE,
-          MKDIR,
-          SYMLINK,
-          WRITE,
-          LINK,
-          MAKE_NODE,
-          SET_XATTR,
-          CREATE_UNNAMED,
-          COPY_RANGE,
-          COPY_TREE,
-          PUBLISH -> {
-        String lacking = lacks.get();
-        if (!lacking.isEmpty() && !namespace.hasAnswered(command)) {
-          throw new PosixException(Errno.ENOSPC, lacking);
-        }
+    if (command.hasRetainOrphans()) {
+      log.readBarrier(deadline); // one that is cut off must not say that all is well
+      requirePrimary(); // who only follows is not asked what blocks are held
+      RetainOrphans retain = command.getRetainOrphans();
+      if (retain.getHolder() != 0) {
+        holds.hold(retain.getHolder(), retain.getLowestBlock());
       }
-      case LOCK_FILE -> {
-        LockFile.How how = command.getLockFile().getHow();
-        String lacking = how == LockFile.How.TRY || how == LockFile.How.WAIT ? lacks.get() : "";
-        if (!lacking.isEmpty() && !namespace.hasAnswered(command)) {
-          throw new PosixException(Errno.ENOLCK, lacking);
-        }
+      uses.open(retain.getInodesList());
+      List<Long> orphans = namespace.orphansAmong(retain.getInodesList());
+      if (orphans.isEmpty()) {
+        return Header.newBuilder().setOutcome(Outcome.getDefaultInstance());
       }
-      case RETAIN_ORPHANS -> {
-        log.readBarrier(deadline); // one that is cut off must not say that all is well
-        requirePrimary(); // who only follows is not asked what blocks are held
-        RetainOrphans retain = command.getRetainOrphans();
-        if (retain.getHolder() != 0) {
-          holds.hold(retain.getHolder(), retain.getLowestBlock());
-        }
-        uses.open(retain.getInodesList());
-        List<Long> orphans = namespace.orphansAmong(retain.getInodesList());
-        if (orphans.isEmpty()) {
-          return Header.newBuilder().setOutcome(Outcome.getDefaultInstance());
-        }
-        proposed =
-            command.toBuilder()
-                .setRetainOrphans(RetainOrphans.newBuilder().addAllInodes(orphans))
-                .build();
-      }
-      default -> {}
+      proposed =
+          command.toBuilder()
+              .setRetainOrphans(RetainOrphans.newBuilder().addAllInodes(orphans))
+              .build();
     }
     proposed = withCaller(toppedUp(proposed, deadline), mutate, deadline);
-    return Header.newBuilder().setOutcome(leases.propose(proposed, mutate, deadline));
+    Outcome outcome =
+        admission.propose(
+            proposed, deadline, admitted -> leases.propose(admitted, mutate, deadline));
+    return Header.newBuilder().setOutcome(outcome);
   }
 
   /** With its new blocks on all members that must have them by now. */
@@ -308,7 +286,11 @@ final class Router implements Cluster {
     if (ask.getQuery().hasLayout()) {
       uses.read(ask.getQuery().getLayout().getInode());
     }
-    return Header.newBuilder().setAnswer(leases.answer(ask));
+    Answer answer = leases.answer(ask);
+    if (answer.getFault().getErrno() == Errno.EPROTO) {
+      answer = answer.toBuilder().setFault(outlook.explain(answer.getFault())).build();
+    }
+    return Header.newBuilder().setAnswer(answer);
   }
 
   /** Answers when there is something to tell, or as if nothing had happened when the time is up. */

@@ -73,6 +73,7 @@ public final class StatusReport {
     return status
         .setBlocks(health.blocks())
         .setFeatureLevel(parts.namespace().level().number())
+        .setUpgrade(parts.level().forecast())
         .setUnderReplicatedBlocks(parts.namespace().underReplicatedCount())
         .setDiskFreeBytes(capacity.freeBytes())
         .setDiskTotalBytes(capacity.totalBytes())

@@ -3,6 +3,7 @@ package io.sandstore.namespace;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.wire.Account;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Create;
@@ -18,6 +19,7 @@ import io.sandstore.wire.Query;
 import io.sandstore.wire.ReapOrphans;
 import io.sandstore.wire.Rename;
 import io.sandstore.wire.RetainOrphans;
+import io.sandstore.wire.SetAccount;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.SetXattr;
 import io.sandstore.wire.Unlink;
@@ -29,12 +31,13 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What may leave a cache, and that nothing else does. */
 class CacheFilesTest {
 
-  private final Namespace namespace = empty(FeatureLevel.CACHE);
+  private Namespace namespace = empty(FeatureLevel.CACHE);
 
   private static Namespace empty(FeatureLevel level) {
     Namespace namespace = TestNamespace.empty(FeatureLevel.newest(), level);
@@ -292,6 +295,180 @@ class CacheFilesTest {
     assertThat(names()).containsExactly("a");
     assertThat(markAs(0, "/d").hasFault()).isFalse();
     assertThat(names()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  private void chown(String path, int uid, int gid) {
+    SetAttributes.Builder op = SetAttributes.newBuilder().setLocation(at(path));
+    apply(Command.newBuilder().setSetAttributes(op.setUid(uid).setGid(gid)));
+  }
+
+  private void directory(String path, int uid, int mode) {
+    mkdir(path);
+    chown(path, uid, uid);
+    apply(setMode(path, mode));
+  }
+
+  /** A directory /u of user 5, marked as a cache, with a file of root in it. */
+  private void cacheOfUser() {
+    directory("/u", 5, 0755);
+    create("/u/f", 1);
+    assertThat(markAs(5, "/u").hasFault()).isFalse();
+    assertThat(names()).containsExactly("f");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"pin", "off", "unknown"})
+  void pinCoversSubdirectoriesOfEveryOwner(String pin) {
+    directory("/c", 0, 0755);
+    directory("/c/keep", 5, 0755);
+    directory("/c/keep/roots", 0, 0755);
+    directory("/c/keep/others", 6, 0755);
+    create("/c/keep/roots/a", 1);
+    create("/c/keep/others/b", 1);
+    create("/c/control", 1);
+    mark("/c", "ttl=2");
+    mark("/c/keep", pin);
+    assertThat(names()).containsExactly("control");
+  }
+
+  @Test
+  void nearerMarkWithoutRightsStillExtendsTheTtl() {
+    directory("/c", 0, 0755);
+    directory("/c/long", 5, 0755);
+    directory("/c/long/roots", 0, 0755);
+    create("/c/long/roots/f", 1);
+    mark("/c", "ttl=2");
+    mark("/c/long", "ttl=600");
+    assertThat(file("f").ttlMs()).isEqualTo(600_000);
+    mark("/c/long", "");
+    assertThat(file("f").ttlMs()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"755,false", "775,false", "757,false", "777,true", "1777,true"})
+  void markOnAFileNeedsWritePermissionOnItsDirectory(String mode, boolean evicted) {
+    directory("/d", 0, Integer.parseInt(mode, 8));
+    create("/d/f", 1);
+    chown("/d/f", 5, 0);
+    apply(setMode("/d/f", 0644));
+    assertThat(markAs(5, "/d/f").hasFault()).isFalse();
+    assertThat(names()).hasSize(evicted ? 1 : 0);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"/p,700", "/p/u,555", "/p/u,655", "/p/u/sub,555"})
+  void markStopsWhereRemovalIsDenied(String path, String mode) {
+    directory("/p", 0, 0755);
+    directory("/p/u", 5, 0755);
+    directory("/p/u/sub", 5, 0755);
+    String file = (path.endsWith("sub") ? path : "/p/u") + "/f";
+    create(file, 1);
+    mark("/p/u", "");
+    assertThat(names()).containsExactly("f");
+    apply(setMode(path, Integer.parseInt(mode, 8)));
+    Unlink.Builder unlink = Unlink.newBuilder().setLocation(at(file));
+    assertThat(as(5, Command.newBuilder().setUnlink(unlink)).getFault().getErrno())
+        .isEqualTo(Errno.EACCES);
+    assertThat(names()).isEmpty();
+  }
+
+  private void setUser(Account.User.Builder user) {
+    user.setUid(5).setGid(5).setCapabilityKey(ByteString.copyFrom(new byte[32]));
+    setAccount(Account.newBuilder().setName("uma").setUser(user));
+  }
+
+  private void setAccount(Account.Builder account) {
+    SetAccount.Builder op = SetAccount.newBuilder().setAccount(account);
+    assertThat(apply(Command.newBuilder().setSetAccount(op)).hasFault()).isFalse();
+  }
+
+  @Test
+  void markOfAnAccountIsLimitedByItsRoleAndTrees() {
+    namespace = empty(FeatureLevel.newest());
+    cacheOfUser();
+    Account.Grant.Builder tree = Account.Grant.newBuilder().setDirectory(Inode.ROOT);
+    setUser(Account.User.newBuilder().setRole("reader"));
+    assertThat(names()).isEmpty();
+    setUser(Account.User.newBuilder().setRole("user").addTrees(tree));
+    assertThat(names()).isEmpty();
+    setUser(Account.User.newBuilder().setRole("user").addTrees(tree.setWrites(true)));
+    assertThat(names()).containsExactly("f");
+  }
+
+  @Test
+  void markOfAnAccountUsesItsGroups() {
+    namespace = empty(FeatureLevel.newest());
+    directory("/d", 9, 0770);
+    create("/d/f", 1);
+    chown("/d/f", 5, 5);
+    mark("/d/f", "");
+    setAccount(Account.newBuilder().setName("team").setGroup(Account.Group.newBuilder().setGid(9)));
+    setUser(Account.User.newBuilder().setRole("user"));
+    assertThat(names()).isEmpty();
+    setUser(Account.User.newBuilder().setRole("user").addGroups("team"));
+    assertThat(names()).containsExactly("f");
+  }
+
+  @Test
+  void markOfAUserDoesNotGainTheRightsOfANewOwner() {
+    namespace = empty(FeatureLevel.newest());
+    cacheOfUser();
+    chown("/u", 5, 6);
+    assertThat(names()).as("only the group changed").containsExactly("f");
+    chown("/u", 0, 0);
+    assertThat(names()).isEmpty();
+    mark("/u", "");
+    chown("/u", 6, 6);
+    assertThat(names()).as("root set the mark").containsExactly("f");
+  }
+
+  /** Moves the primary's clock, and lets it stay there until the date follows. */
+  private void jumpBy(long ms) {
+    long to = namespace.dateMs() + ms;
+    for (long elapsed : new long[] {0, ClusterTime.CONFIRM_MS}) {
+      namespace.apply(2, Batch.newBuilder().setTimeMs(to + elapsed).setElapsedMs(elapsed).build());
+    }
+  }
+
+  @Test
+  void timeSkippedByAClockJumpExtendsTheTtlOfEarlierFiles() throws Exception {
+    mark("/", "ttl=60");
+    create("/before", 1);
+    jumpBy(500_000);
+    create("/after", 1);
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    namespace.freeze().writeTo(out);
+    namespace = empty(FeatureLevel.CACHE);
+    namespace.restore(new ByteArrayInputStream(out.toByteArray()));
+    assertThat(file("before").ttlMs()).isEqualTo(560_000);
+    assertThat(file("after").ttlMs()).isEqualTo(60_000);
+    jumpBy(-500_000);
+    assertThat(file("before").ttlMs()).isBetween(60_000L, 60_000 + ClusterTime.CONFIRM_MS);
+  }
+
+  @Test
+  void onlyTheLatestClockJumpsAreRecorded() {
+    mark("/", "ttl=60");
+    create("/f", 1);
+    for (int i = 0; i <= DateJumps.JUMPS_MAX; i++) {
+      jumpBy(100_000);
+    }
+    assertThat(file("f").ttlMs()).isEqualTo(60_000 + DateJumps.JUMPS_MAX * 100_000L);
+  }
+
+  /** Release 0.2.0 ignores this pin, and its replicas must reach the same state. */
+  @ParameterizedTest
+  @CsvSource({"ACCOUNTS,1", "RELEASE_0_3,0"})
+  void pinSetAfterTheChoiceIsCheckedFromLevel10(FeatureLevel level, long evicted) {
+    namespace = empty(level);
+    directory("/c", 0, 0755);
+    directory("/c/keep", 5, 0755);
+    directory("/c/keep/sub", 0, 0755);
+    create("/c/keep/sub/f", 1);
+    mark("/c", "");
+    Evict.Entry chosen = file("f").entry(false);
+    mark("/c/keep", "pin");
+    assertThat(apply(evict(false, chosen)).getValue()).isEqualTo(evicted);
   }
 
   private static Command.Builder setMode(String path, int mode) {

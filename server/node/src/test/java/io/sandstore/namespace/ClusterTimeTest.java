@@ -99,6 +99,17 @@ class ClusterTimeTest {
   }
 
   @Test
+  void clockIsBelievedImmediatelyOnlyAsFarAsDowntimeExplainsIt() {
+    Batch.Builder late = batch(NOW + YEAR, 5).toBuilder();
+    assertThat(begun().after(late.setDowntimeMs(YEAR).build()))
+        .isEqualTo(new ClusterTime(NOW + YEAR, NOW + 5, 0, 0));
+    assertThat(begun().after(late.setDowntimeMs(YEAR / 2).build()).dateMs()).isEqualTo(NOW + 5);
+    assertThat(begun().after(late.setTimeMs(0).setDowntimeMs(Long.MAX_VALUE).build()).dateMs())
+        .as("downtime never turns a clock back")
+        .isEqualTo(NOW + 5);
+  }
+
+  @Test
   void whateverABatchSaysNothingOverflows() {
     long[] odd = {Long.MIN_VALUE, -1, 0, 1, NOW, Long.MAX_VALUE};
     ClusterTime time = begun();

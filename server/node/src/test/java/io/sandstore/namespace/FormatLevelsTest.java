@@ -66,6 +66,7 @@ class FormatLevelsTest {
           Format.NAMESPACE_V3, FeatureLevel.BASE,
           Format.NAMESPACE_V4, FeatureLevel.POSIX,
           Format.ELAPSED_TIME, FeatureLevel.BASE,
+          Format.DOWNTIME, FeatureLevel.RELEASE_0_3,
           Format.SNAPSHOT_TURNS, FeatureLevel.BASE,
           Format.TRAILING_RESET_MARKER, FeatureLevel.BASE);
 

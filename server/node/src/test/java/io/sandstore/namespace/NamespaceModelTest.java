@@ -442,7 +442,7 @@ class NamespaceModelTest {
       long bytes = namespace.bytes();
       Outcome first = namespace.apply(index, batch).getFirst();
       long grown = namespace.bytes() - bytes;
-      if (!CommandCheck.isOfNodes(numbered) && grown > namespace.growth(numbered)) {
+      if (grown > namespace.growth(numbered)) {
         throw new AssertionError(numbered + " takes " + grown + " bytes");
       }
       Outcome second = namespace.apply(++index, batch).getFirst();

@@ -54,6 +54,7 @@ class PermissionsTest {
       status_request              x      x      x       x        x     x      x      -
       step_aside                  -      -      x       -        x     -      -      -
       begin_anew                  -      -      x       -        -     -      -      -
+      finalize_upgrade            -      -      x       -        -     -      -      -
       read_block                  x      x      x       -        -     x      x      -
       write_block                 x      x      x       -        -     x      -      -
       keep_leases                 x      x      x       -        -     x      x      -

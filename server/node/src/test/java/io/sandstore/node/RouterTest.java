@@ -14,6 +14,7 @@ import io.sandstore.replication.Route;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.Location;
@@ -21,6 +22,7 @@ import io.sandstore.wire.Mkdir;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -49,20 +51,34 @@ class RouterTest {
               if (method.getName().equals("commands")) {
                 return new Route.Here();
               }
+              if (method.getName().equals("standing")) {
+                return new CommandLog.Standing(
+                    CommandLog.PRIMARY,
+                    1,
+                    0,
+                    0,
+                    Configuration.getDefaultInstance(),
+                    true,
+                    List.of());
+              }
               full.set(true);
               throw new LostException("timed out waiting for a majority of the members");
             });
     BlockSink nowhere = proxy(BlockSink.class, (self, method, arguments) -> null);
     Namespace namespace = new Namespace(nowhere, new HolderMask());
+    Peers peers = new Peers(host, Map::of, Hello::getDefaultInstance);
+    BlockPlane blocks =
+        proxy(BlockPlane.class, (self, method, arguments) -> full.get() ? "no space left" : "");
     return new Router(
         "n-0",
         host.clock(),
-        new Peers(host, Map::of, Hello::getDefaultInstance),
+        peers,
         log,
         namespace,
-        proxy(BlockPlane.class, (self, method, arguments) -> null),
+        blocks,
         new BlockHolds(host.clock()),
-        () -> full.get() ? "no space left" : "",
+        new Admission(log, namespace, new Budget("n-0", host.memory(), peers, namespace, blocks)),
+        new UpgradeOutlook(host.clock(), Duration.ofHours(1)),
         new CacheUses(host.clock()),
         false,
         new Leases(host, log, namespace, Optional.empty()));

@@ -102,6 +102,9 @@ final class ProposalBatcher {
     if (Format.ELAPSED_TIME.isAllowedAt(machine.featureLevel())) {
       batch.setElapsedMs(sinceLast);
     }
+    if (Format.DOWNTIME.isAllowedAt(machine.featureLevel())) {
+      batch.setDowntimeMs(elapsed.takeDowntimeMillis());
+    }
     byte[] data = batch.setTimeMs(clock.millis()).build().toByteArray();
     long index = core.propose(List.of(data), at);
     if (index == 0) {

@@ -11,7 +11,7 @@ import java.util.Random;
  * Clients that not every run has, beside those with a directory of their own: in a third of all
  * runs some that lock the same files, in a fifth one that changes things and one that watches it,
  * in half of those where clients have leases some that keep a file open, or list a directory, while
- * others change it.
+ * others change it, and in a seventh one that copies the tree.
  */
 final class Guests {
 
@@ -23,6 +23,9 @@ final class Guests {
 
   /** Seeds that it divides have clients that keep a file open, where those keep what they know. */
   static final int KEEPING = 2;
+
+  /** Seeds that it divides have little memory on every profile, and a client that copies trees. */
+  static final int COPYING = 7;
 
   private static final int LOCKERS = 4;
   private static final int KEEPERS = 2;
@@ -71,6 +74,12 @@ final class Guests {
       loads.add(writer);
       loads.add(watcher);
       watchers.add(watcher);
+    }
+    if (seed % COPYING == 0) {
+      SimProcess process = process(simulation, "copier");
+      loads.add(
+          new TreeCopier(
+              simulation, process, simulation.client(process), new Random(random.nextLong())));
     }
     if (seed % KEEPING == 0 && simulation.givesLeases()) {
       Register bytes = new Register(simulation);

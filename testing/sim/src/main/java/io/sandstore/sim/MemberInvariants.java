@@ -38,7 +38,7 @@ import java.util.Set;
  *       applied.
  *   <li><b>LeaseExclusion</b>: while a member may answer reads by itself, nobody is primary in a
  *       later term. Not of a chain, where that begins when all its members are in it.
- *   <li><b>StateHasRoom</b>: a state in memory never takes more than it was given.
+ *   <li><b>StateHasRoom</b>: no state takes more memory than its node has for it.
  *   <li><b>OneSnapshotStream</b>: a primary sends each member one snapshot at a time.
  * </ul>
  */

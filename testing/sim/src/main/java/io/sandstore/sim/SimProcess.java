@@ -4,6 +4,7 @@ import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.host.Memory;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.Threads;
@@ -54,6 +55,9 @@ final class SimProcess {
   /** Below this its state has room. */
   long stateBytesMax = Long.MAX_VALUE;
 
+  /** A further limit, which other nodes learn of and which must not change once it runs. */
+  long heapBytes = Long.MAX_VALUE;
+
   /** How often a thread of this process began, or went on after it had waited. */
   private long handOvers;
 
@@ -77,7 +81,7 @@ final class SimProcess {
             new SimThreads(builder),
             network.of(this),
             new BufferPool(8, Frame.PAYLOAD_BYTES_MAX),
-            stateBytes -> stateBytes < stateBytesMax,
+            new SimMemory(),
             telemetry,
             this::halt);
   }
@@ -147,6 +151,18 @@ final class SimProcess {
     paused = false;
     while (!held.isEmpty()) {
       schedule(held.pollFirst());
+    }
+  }
+
+  private final class SimMemory implements Memory {
+    @Override
+    public boolean hasRoom(long stateBytes) {
+      return stateBytes < Math.min(stateBytesMax, heapBytes);
+    }
+
+    @Override
+    public long stateBytesMax() {
+      return heapBytes;
     }
   }
 

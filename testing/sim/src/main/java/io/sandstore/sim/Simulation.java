@@ -440,11 +440,10 @@ public final class Simulation {
     return profile.givesLeases() && readsEverywhere();
   }
 
-  /** Of every third cluster in memory: so little that what clients do would not fit into it. */
+  /** Returns the memory limit of each state. In some runs the workload does not fit into it. */
   long stateBytesMax() {
-    return healing || survivesRestart() || seed % 3 != 0
-        ? Long.MAX_VALUE
-        : STATE_BYTES_LEAST + seed % 8 * 1024;
+    boolean tight = seed % Guests.COPYING == 0 || (!survivesRestart() && seed % 3 == 0);
+    return tight && !healing ? STATE_BYTES_LEAST + seed % 8 * 1024 : Long.MAX_VALUE;
   }
 
   boolean readsEverywhere() {

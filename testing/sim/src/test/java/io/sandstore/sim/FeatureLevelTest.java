@@ -1,6 +1,7 @@
 package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -9,12 +10,16 @@ import io.sandstore.host.Host;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
 /** Updates from a build that lacks a command to this one, and back. */
@@ -154,6 +159,64 @@ class FeatureLevelTest {
           cluster.start(cluster.names().getLast());
           host.clock().sleep(Duration.ofMinutes(65));
           assertThat(levels(cluster)).containsExactly(FeatureLevel.newest());
+        });
+  }
+
+  private static void assertFails(ThrowingCallable call, Errno errno, String... parts) {
+    assertThatThrownBy(call)
+        .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno))
+        .hasMessageContainingAll(parts);
+  }
+
+  @Test
+  void rejectionSaysWhenTheLevelRisesAndFinalizingRaisesItNow() throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of(), OLDER);
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          roll(cluster, host, Build.THIS);
+          host.clock().sleep(Duration.ofSeconds(150));
+          int newest = FeatureLevel.newest().number();
+          String[] forecast = {"rises to " + newest + " in about 58 min", "sandstore finalize"};
+          try (SandstoreClient client = CalmCluster.client(host)) {
+            assertFails(() -> client.freeze("/", false), Errno.EPROTO, forecast);
+            assertFails(() -> client.xattrs("/").list(), Errno.EPROTO, forecast);
+            NodeStatus primary = cluster.node(cluster.primary(host)).status().ofThis();
+            assertThat(primary.getUpgrade()).contains(forecast);
+
+            assertThat(client.finalizeUpgrade()).isEqualTo(newest);
+            client.freeze("/", false).close();
+            assertThat(client.finalizeUpgrade()).isEqualTo(newest);
+            assertThat(client.status().getNodesList())
+                .allMatch(node -> node.getStatus().getUpgrade().isEmpty());
+          }
+        });
+  }
+
+  @Test
+  void finalizingIsRefusedWhileAMemberIsOldOrDown() throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of(), OLDER);
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          roll(cluster, host, Build.THIS);
+          try (SandstoreClient client = CalmCluster.client(host)) {
+            for (String name : cluster.names()) {
+              cluster.kill(name);
+              host.clock().sleep(Duration.ofSeconds(10));
+              String down = name + " does not respond";
+              assertFails(client::finalizeUpgrade, Errno.EAGAIN, down);
+              assertFails(() -> client.freeze("/", false), Errno.EPROTO, down);
+              cluster.start(name, OLDER);
+              cluster.awaitAll(host);
+              host.clock().sleep(Duration.ofSeconds(5));
+              assertFails(client::finalizeUpgrade, Errno.EOPNOTSUPP, name + " runs an older");
+              cluster.kill(name);
+              cluster.start(name, Build.THIS);
+              cluster.awaitAll(host);
+            }
+          }
+          assertThat(levels(cluster)).containsExactly(FeatureLevel.BASE);
         });
   }
 

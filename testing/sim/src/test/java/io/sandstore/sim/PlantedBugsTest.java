@@ -93,6 +93,9 @@ class PlantedBugsTest {
             "block/StagedBlocks",
             "why = \"small blocks are waiting for free space: \" + e.getMessage();",
             "throw e;")),
+    TREE_COPY_ADMITTED_WITHOUT_ITS_COST(
+        Guests.COPYING,
+        edit("node", "namespace/Cost", "TreeCopies.peakBytes(command.getCopyTree())", "0")),
     MERGE_PROPOSED_BELOW_ITS_LEVEL(
         edit(
             "node",

@@ -52,16 +52,16 @@ class PlantedInTestsTest {
         "sim.CacheTest",
         edit(
             "node",
-            "namespace/CacheFiles",
+            "namespace/CacheMark",
             "        return NONE; // pin, off, or a word of a later release",
-            "        return new Mark(true, 0);")),
+            "        return new CacheMark(true, 0);")),
     WHAT_IS_NO_CACHE_IS_EVICTED(
         "sim.CacheTest",
         edit(
             "node",
-            "namespace/CacheFiles",
-            "return mark.orElse(Mark.NONE);",
-            "return mark.orElse(new Mark(true, 0));")),
+            "namespace/CacheRules",
+            "return CacheMark.NONE;",
+            "return new CacheMark(true, 0);")),
     WHAT_WAS_USED_LAST_LEAVES_FIRST(
         "sim.CacheTest",
         edit(
@@ -159,8 +159,8 @@ class PlantedInTestsTest {
         edit(
             "node",
             "node/LevelRaise",
-            "known = Math.min(known, same ? status.getKnownLevel() : 0);",
-            "known = Math.max(known, same ? status.getKnownLevel() : 0);")),
+            "int common = Collections.min(levels.values());",
+            "int common = Collections.max(levels.values());")),
     A_STREAM_OF_A_SNAPSHOT_BEFORE_THE_LAST_ONE_ENDED(
         "raft.SnapshotStreamTest",
         edit(

@@ -169,6 +169,12 @@ final class SimCluster {
     boot(name);
   }
 
+  /** Restarts a node with this much memory for its state. */
+  void restartWithHeap(String name, long bytes) {
+    restart(name, false);
+    processes.get(name).heapBytes = bytes;
+  }
+
   /** The node that takes commands. */
   String primary() {
     awaitWhole();

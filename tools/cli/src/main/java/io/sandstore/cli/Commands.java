@@ -49,6 +49,10 @@ final class Commands {
                       "Show the role and health of each node.",
                       "sandstore status --watch"),
                   new Entry(
+                      "finalize",
+                      "Finish an upgrade now: enable new features, give up rollback.",
+                      "sandstore finalize"),
+                  new Entry(
                       "df",
                       "Show capacity, free space, and file and block counts.",
                       "sandstore df"),
@@ -280,6 +284,7 @@ final class Commands {
       case "group" -> new AccountCommands.Groups();
       case "token" -> new AccountCommands.Tokens();
       case "key" -> new AccountCommands.Keys();
+      case "finalize" -> new FinalizeUpgradeCommand();
       case "recover" -> new RecoverCommand();
       case "completion" -> new CompletionCommand();
       default -> throw new IllegalArgumentException("no class for " + name);

@@ -179,6 +179,10 @@ final class StatusCommand implements Callable<Integer> {
             .map(s -> s.getName() + " supports " + s.getKnownLevel())
             .collect(Collectors.joining(", "));
     System.out.printf("feature level %d%s%n", level, same ? "" : ": " + known);
+    nodes.stream()
+        .map(NodeStatus::getUpgrade)
+        .filter(s -> !s.isEmpty())
+        .forEach(System.out::println);
   }
 
   /** Of a cluster whose log is in memory, and that is not the first. */

@@ -121,6 +121,7 @@ class CommandsTest {
           Map.entry("du", List.of("/a")),
           Map.entry("watch", List.of("/a")),
           Map.entry("recover", List.of("--anew")),
+          Map.entry("finalize", List.of()),
           Map.entry("df", List.of()),
           Map.entry("status", List.of()),
           Map.entry("smoke", List.of()));

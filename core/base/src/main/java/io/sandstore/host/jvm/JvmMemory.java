@@ -34,6 +34,11 @@ final class JvmMemory implements Memory {
     return stateBytes < stateBytesMax;
   }
 
+  @Override
+  public long stateBytesMax() {
+    return stateBytesMax;
+  }
+
   /**
    * Outside the heap, of an automatic arena: it goes with the last buffer that shows it, never
    * before.

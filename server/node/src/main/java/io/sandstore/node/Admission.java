@@ -1,0 +1,174 @@
+package io.sandstore.node;
+
+import io.sandstore.host.Deadline;
+import io.sandstore.namespace.Cost;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.CommandLog;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.AllocateBlocks;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Fault;
+import io.sandstore.wire.Outcome;
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * Proposes a command only if its worst-case {@link Cost} fits the {@link Budget} together with all
+ * commands in flight. A committed command cannot be rejected any more: a node that lacks the memory
+ * to apply it stops, and stops again on every restart.
+ *
+ * <p>Runs on the primary, above the log, and so covers every profile. Thread-safe.
+ */
+final class Admission {
+
+  /** Puts an admitted command into the log, as {@link CommandLog#propose} does. */
+  interface Proposer {
+    Outcome propose(Command command) throws IOException, InterruptedException;
+  }
+
+  private static final Command NO_OP =
+      Command.newBuilder().setAllocateBlocks(AllocateBlocks.newBuilder().setCount(1)).build();
+
+  /** A tree copy leaves this fraction of the free space to concurrent commands. */
+  private static final int SPARED_DIVISOR = 16;
+
+  private final CommandLog log;
+  private final Namespace namespace;
+  private final Budget budget;
+  private final Reservations reservations = new Reservations();
+
+  /** The last epoch in which the state was seen to include the commands of earlier primaries. */
+  private volatile long caughtUpEpoch = -1;
+
+  Admission(CommandLog log, Namespace namespace, Budget budget) {
+    this.log = log;
+    this.namespace = namespace;
+    this.budget = budget;
+  }
+
+  /**
+   * Admits and proposes a command.
+   *
+   * @throws PosixException ENOSPC (ENOLCK for a lock) if it does not fit, EAGAIN if it may fit once
+   *     the commands in flight are applied
+   */
+  Outcome propose(Command command, Deadline deadline, Proposer proposer)
+      throws IOException, InterruptedException {
+    Cost cost = Cost.of(command);
+    if (cost.heapBytes() == 0) {
+      return proposer.propose(command);
+    }
+    awaitEarlierPrimaries(deadline);
+    return command.hasCopyTree()
+        ? proposeTreeCopy(command, deadline, proposer)
+        : proposeReserved(command, cost, deadline, proposer);
+  }
+
+  /** Inherited entries have no reservation here, so they must be applied first. */
+  private void awaitEarlierPrimaries(Deadline deadline) throws IOException, InterruptedException {
+    CommandLog.Standing standing = log.standing();
+    if (standing.epoch() == caughtUpEpoch) {
+      return;
+    }
+    if (!standing.serves()) {
+      log.readBarrier(deadline);
+      standing = log.standing();
+    }
+    if (!standing.serves()) {
+      throw new PosixException(Errno.NOT_PRIMARY, "this node does not accept commands yet");
+    }
+    caughtUpEpoch = standing.epoch();
+  }
+
+  private Outcome proposeReserved(Command command, Cost cost, Deadline deadline, Proposer proposer)
+      throws IOException, InterruptedException {
+    Reservations.Ticket ticket = reservations.reserve(cost);
+    Reservations.Fate fate = Reservations.Fate.REJECTED;
+    try {
+      // A duplicate only repeats the stored outcome.
+      if (budget.shortage(ticket.withOthers()).isPresent() && !namespace.hasAnswered(command)) {
+        throw rejection(command, cost, deadline);
+      }
+      fate = Reservations.Fate.UNKNOWN;
+      Outcome outcome = proposer.propose(command);
+      fate = Reservations.Fate.APPLIED;
+      return outcome;
+    } catch (PosixException e) {
+      fate = Reservations.Fate.REJECTED;
+      throw e;
+    } finally {
+      reservations.end(ticket, fate);
+    }
+  }
+
+  private PosixException rejection(Command command, Cost cost, Deadline deadline)
+      throws IOException, InterruptedException {
+    Optional<String> shortage = budget.shortage(cost);
+    if (shortage.isPresent()) {
+      return new PosixException(
+          command.hasLockFile() ? Errno.ENOLCK : Errno.ENOSPC, shortage.get());
+    }
+    if (reservations.hasUnknown()) {
+      resolveUnknown(deadline);
+    }
+    return new PosixException(Errno.EAGAIN, "commands in flight have reserved the free space");
+  }
+
+  /** Applies a no-op, since an idle cluster has no other command that would release them. */
+  private void resolveUnknown(Deadline deadline) throws InterruptedException {
+    Reservations.Ticket ticket = reservations.reserve(Cost.of(NO_OP));
+    Reservations.Fate fate = Reservations.Fate.REJECTED;
+    try {
+      log.propose(NO_OP, deadline);
+      fate = Reservations.Fate.APPLIED;
+    } catch (IOException e) {
+      // The caller's retry tries again.
+    } finally {
+      reservations.end(ticket, fate);
+    }
+  }
+
+  /**
+   * Lowers the copy's own limit to the free space, so that a small tree is copied even if the limit
+   * that the client allows would not fit. Every node checks the limit before it copies.
+   */
+  private Outcome proposeTreeCopy(Command command, Deadline deadline, Proposer proposer)
+      throws IOException, InterruptedException {
+    Optional<String> shortage = budget.shortage(Cost.of(command));
+    if (shortage.isEmpty()) {
+      return proposeReserved(command, Cost.of(command), deadline, proposer);
+    }
+    long fits = 1;
+    long tooLarge = command.getCopyTree().getBytesMax();
+    while (tooLarge - fits > 1) {
+      long middle = (fits + tooLarge) / 2;
+      Optional<String> missing = budget.shortage(Cost.of(withLimit(command, middle)));
+      if (missing.isEmpty()) {
+        fits = middle;
+      } else {
+        tooLarge = middle;
+        shortage = missing;
+      }
+    }
+    long limit = fits - fits / SPARED_DIVISOR;
+    Command limited = withLimit(command, limit);
+    Outcome outcome = proposeReserved(limited, Cost.of(limited), deadline, proposer);
+    if (outcome.getFault().getErrno() != Errno.E2BIG) {
+      return outcome;
+    }
+    // An outcome, not an exception: cache files are not evicted for the sake of a backup.
+    String why =
+        "the tree copy needs more than the %d bytes available for it; %s"
+            .formatted(limit, shortage.get());
+    return Outcome.newBuilder()
+        .setFault(Fault.newBuilder().setErrno(Errno.ENOSPC).setMessage(why))
+        .build();
+  }
+
+  private static Command withLimit(Command command, long bytes) {
+    return command.toBuilder()
+        .setCopyTree(command.getCopyTree().toBuilder().setBytesMax(bytes))
+        .build();
+  }
+}
