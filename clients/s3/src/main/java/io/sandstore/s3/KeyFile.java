@@ -56,8 +56,9 @@ final class KeyFile {
       if (pair.codePoints().anyMatch(c -> Character.getType(c) == Character.FORMAT)) {
         throw line.error("the secret contains an invisible character: type it again");
       }
-      if (words.getLast().contains("#") && line.text().endsWith(words.getLast())) {
-        log.warn("{}: the # is part of the secret; put a space before a comment", line);
+      if (words.getLast().matches(".*[#,;].*") && line.text().endsWith(words.getLast())) {
+        log.warn(
+            "{}: the secret includes a #, comma or semicolon; quote it if that is intended", line);
       }
       if (secrets.put(words.getFirst(), words.getLast()) != null) {
         throw line.error("duplicate access key: remove one of the lines");
