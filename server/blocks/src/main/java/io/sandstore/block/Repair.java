@@ -178,7 +178,10 @@ public final class Repair {
 
   /** Returns why this member cannot store blocks that it should hold; empty if it can. */
   String degraded() {
-    return backoff.reason();
+    String reason = backoff.reason();
+    return reason.isEmpty() && store.waitsForRoom()
+        ? "no space left for small blocks from the log"
+        : reason;
   }
 
   /** Damaged blocks found so far. */
@@ -273,7 +276,7 @@ public final class Repair {
       }
       checking = false;
     }
-    if (clock.nanos() >= nextLook || !degraded().isEmpty()) {
+    if (clock.nanos() >= nextLook || !backoff.reason().isEmpty()) {
       replaceNextOfLost();
       done &= isDone(this::adopt);
       nextLook = clock.nanos() + pace.look.toNanos();
@@ -342,7 +345,7 @@ public final class Repair {
   private List<Long> obtain(List<Long> blocks) throws InterruptedException {
     AtomicInteger next = new AtomicInteger();
     List<CompletableFuture<List<Long>>> shares = new ArrayList<>();
-    int parallel = degraded().isEmpty() ? PARALLEL : 1;
+    int parallel = backoff.reason().isEmpty() ? PARALLEL : 1;
     for (int i = 0; i < Math.min(parallel, blocks.size()); i++) {
       CompletableFuture<List<Long>> share = new CompletableFuture<>();
       shares.add(share);

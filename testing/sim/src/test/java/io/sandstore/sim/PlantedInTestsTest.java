@@ -270,6 +270,13 @@ class PlantedInTestsTest {
     SMALL_PIECES_ARE_NEVER_MERGED(
         "sim.MergeTest",
         edit("node", "node/MergePlan", "if (window.size() < FEW) {", "if (window.size() > 0) {")),
+    COMPACTION_MOVES_OTHER_BYTES_OF_THE_BLOCK(
+        "namespace.CompactTest",
+        edit(
+            "node",
+            "namespace/Extents",
+            "run.blockOffset() == move.getOldOffset() + within",
+            "run.blockOffset() >= 0")),
     A_CLOCK_IS_BELIEVED_AT_ONCE(
         "sim.ClockJumpTest",
         edit(

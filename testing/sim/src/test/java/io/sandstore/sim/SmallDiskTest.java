@@ -80,6 +80,21 @@ class SmallDiskTest {
     assertThat(degraded(SMALL)).isEmpty();
   }
 
+  @Test
+  void aNodeThatCannotStoreSmallWritesIsDegraded() {
+    start("raft", SimCluster.NAMES);
+    String follower = cluster.primary().equals(SMALL) ? "n-0" : SMALL;
+    SimDisk disk = cluster.disks.get(follower);
+    disk.capacityFiles = disk.files();
+    write(100);
+    idle(1);
+    assertThat(degraded(follower)).contains("small blocks");
+
+    disk.capacityFiles = Simulation.ROOMY;
+    idle(1);
+    assertThat(degraded(follower)).isEmpty();
+  }
+
   /** A quota, for example, does not show in the free space. */
   @Test
   void aNodeWhoseWritesFailBacksOff() {
