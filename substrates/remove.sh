@@ -4,7 +4,7 @@
 set -eu
 case ${1##*/} in
 sandstore-experiment-*) ;;
-*) echo "$1 is not the directory of a substrate" >&2 && exit 1 ;;
+*) echo "$1 is not a substrate directory" >&2 && exit 1 ;;
 esac
 [ -e "$1" ] || exit 0
 # macOS has no such program, and nothing is mounted there.

@@ -16,7 +16,7 @@ jars() {
         for (i = 2; i < NF - 2; i++) group = group "." $i
         print "pkg:maven/" group "/" $(NF - 2) "@" $(NF - 1)
       }
-      END { if (!found) { print "Maven does not know " jar >"/dev/stderr"; exit 1 } }' ;;
+      END { if (!found) { print "not in the local Maven repository: " jar >"/dev/stderr"; exit 1 } }' ;;
     esac
   done
 }

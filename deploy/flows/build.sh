@@ -43,12 +43,12 @@ DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \
   --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
   --build-arg COMMIT="${revision:0:8}$dirty" --label "org.opencontainers.image.revision=$revision$dirty" \
   --label "org.opencontainers.image.version=$version" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
-  die "the image was not built; the cluster was not touched (all of it: target/k8s/build.log)"
+  die "the image was not built; the cluster was not touched (full log: target/k8s/build.log)"
 
 step "pushing $tag"
 within BUILD_TIMEOUT docker push "$tag" 2>&1 | tee target/k8s/push.log "$scratch/pushed" ||
-  die "the image was not pushed; the cluster was not touched (all of it: target/k8s/push.log)"
+  die "the image was not pushed; the cluster was not touched (full log: target/k8s/push.log)"
 digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' "$scratch/pushed" | tail -1)
-[ -n "$digest" ] || die "docker push named no digest (target/k8s/push.log)"
+[ -n "$digest" ] || die "docker push printed no digest (target/k8s/push.log)"
 say "pushed ${tag%:*}@$digest"
 printf '%s\n' "${tag%:*}@$digest" >"${1:-target/k8s/$profile.image}"

@@ -33,8 +33,8 @@ keep_authorities() {
     printf '%s\n' "$archive" | base64 --decode | tar -xzf - -C "$authorities"
   else
     ask answer get secret sandstore-0-tls --ignore-not-found -o name
-    [ -z "$answer" ] || die "the Secret $AUTHORITIES is gone, and the nodes believe in no other authority" \
-      "bring it back; or: make k8s-deploy (it wipes)"
+    [ -z "$answer" ] || die "the Secret $AUTHORITIES is missing, and the nodes trust no other CA" \
+      "restore it, or run: make k8s-deploy (deletes all data)"
     make_authorities
   fi
   publish # first what a flow before may have been interrupted in
@@ -42,7 +42,7 @@ keep_authorities() {
     change_authorities
     publish
   fi
-  [ "${verb:-show}" = show ] || say "the kubelets bring the files to the pods within about two minutes: wait so long before a next step"
+  [ "${verb:-show}" = show ] || say "the pods get the new files within about two minutes: wait that long before the next step"
 }
 
 require_context
@@ -55,7 +55,7 @@ find_brought
 if [ -z "$brought" ]; then
   keep_authorities
 elif [ -n "$verb" ]; then
-  die "the certificates are not of this flow's making: ask whoever makes$brought"
+  die "the certificates are managed externally: change them with the issuer of$brought"
 fi
 
 # An etcd that was applied by hand, or has lost its disk, knows no users.
@@ -63,7 +63,7 @@ ask answer get pod etcd-cluster-0 --ignore-not-found -o 'jsonpath={.status.condi
 if [ "$answer" = True ]; then
   confine_etcd "$prefix" etcdctl_in_pod
 else
-  say "etcd is not ready: if it is new, run 'make k8s-certs$where' when it is, to keep the nodes below $prefix/"
+  say "etcd is not ready: if it is new, run 'make k8s-certs$where' once it is ready, to restrict the nodes to $prefix/"
 fi
 
 fetch_client

@@ -37,7 +37,7 @@ definite() {
 # call WORDS...: one call of kubectl, repeated. True with its output in answer, or false with the API
 # server's definite words in refusal. Without an answer it does not come back.
 call() {
-  [ "$BASH_SUBSHELL" = 0 ] || { complain "a query in a subshell: kubectl $*"; kill -TERM $$; }
+  [ "$BASH_SUBSHELL" = 0 ] || { complain "internal error: a query ran in a subshell: kubectl $*"; kill -TERM $$; }
   local began
   began=$(now)
   until answer=$(kube "$@" 2>"$scratch/words"); do
@@ -50,9 +50,9 @@ call() {
 }
 
 unknown() {
-  complain "the cluster does not answer (asked for $QUERY_TIMEOUT s: kubectl $1)" "$refusal" \
-    "known: ${known:-nothing yet}${changed:+; what was begun may be half done}" \
-    "nothing else is known of the cluster now; when it answers again, run the same command"
+  complain "the cluster is unreachable (retried for $QUERY_TIMEOUT s: kubectl $1)" "$refusal" \
+    "known: ${known:-nothing yet}${changed:+; changes may be incomplete}" \
+    "the rest of the cluster's state is unknown; run the same command when it is reachable again"
   state=unknown
   exit 1
 }
@@ -61,14 +61,14 @@ unknown() {
 ask() {
   local into=$1
   shift
-  call "$@" || die "the cluster refuses: kubectl $*" "$refusal"
+  call "$@" || die "the cluster rejected: kubectl $*" "$refusal"
   printf -v "$into" '%s' "$answer"
 }
 
 # change WORDS...: what it does must bear repetition, because an answer can be lost.
 change() {
   changed=yes
-  call "$@" || die "the cluster refuses: kubectl $*" "$refusal"
+  call "$@" || die "the cluster rejected: kubectl $*" "$refusal"
   [ -z "$answer" ] || say "$answer"
 }
 
@@ -79,26 +79,26 @@ require_context() {
   local server
   refuse_insecure
   [[ $NAMESPACE =~ ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$ ]] ||
-    die "NAMESPACE must be up to 63 small letters, digits and hyphens, not '$NAMESPACE'"
+    die "NAMESPACE must be up to 63 lowercase letters, digits and hyphens, not '$NAMESPACE'"
   [ "$NAMESPACE" = default ] || where=" NAMESPACE=$NAMESPACE"
   command -v kubectl >/dev/null || die "kubectl is not installed"
   server=$(kubectl --context="$KUBE_CONTEXT" config view --minify -o 'jsonpath={.clusters[0].cluster.server}' 2>"$scratch/words") ||
-    die "kubectl knows no context '$KUBE_CONTEXT'" "$(cat "$scratch/words")" \
+    die "kubectl has no context '$KUBE_CONTEXT'" "$(cat "$scratch/words")" \
       "kubectl config get-contexts lists them; set KUBE_CONTEXT"
   if [ -z "$ALLOW_LOCAL_CLUSTER" ]; then
     case $KUBE_CONTEXT in
     docker-desktop | docker-for-desktop | rancher-desktop | orbstack | colima* | kind-* | k3d-*)
       die "context '$KUBE_CONTEXT' is a cluster on this computer, not the remote one" \
-        "set KUBE_CONTEXT; or, if you mean it, ALLOW_LOCAL_CLUSTER=1" ;;
+        "set KUBE_CONTEXT; or set ALLOW_LOCAL_CLUSTER=1 to use a local cluster" ;;
     esac
     case $server in
     *//localhost[:/]* | *//localhost | *//127.* | *//\[::1\]* | *//0.0.0.0* | *docker.internal*)
       die "context '$KUBE_CONTEXT' points to $server, which is this computer and not the remote cluster" \
-        "set KUBE_CONTEXT; or, if you mean it, ALLOW_LOCAL_CLUSTER=1" ;;
+        "set KUBE_CONTEXT; or set ALLOW_LOCAL_CLUSTER=1 to use a local cluster" ;;
     esac
   fi
   answers ||
-    die "the cluster of context '$KUBE_CONTEXT' does not answer at $server" "$(cat "$scratch/words")" "try: $kube_words get nodes"
+    die "the cluster of context '$KUBE_CONTEXT' is unreachable at $server" "$(cat "$scratch/words")" "try: $kube_words get nodes"
 }
 
 # Once would be enough, but for a moment in which it does not.
@@ -144,13 +144,13 @@ find_elsewhere() {
   elsewhere=''
   call get statefulset --all-namespaces -l "$OURS,component=node" -o 'jsonpath={.items[*].metadata.namespace}' || return 0
   for namespace in $answer; do
-    [ "$namespace" = "$NAMESPACE" ] || elsewhere="${elsewhere:-Sand Store runs in other namespaces; to mean one, add:} NAMESPACE=$namespace"
+    [ "$namespace" = "$NAMESPACE" ] || elsewhere="${elsewhere:-Sand Store runs in other namespaces; to select one, add:} NAMESPACE=$namespace"
   done
 }
 
 not_running() {
   find_elsewhere
-  die "Sand Store does not run in namespace $NAMESPACE of context $KUBE_CONTEXT" "${elsewhere:-run: make k8s-deploy PROFILE=$PROFILE}"
+  die "Sand Store is not deployed in namespace $NAMESPACE of context $KUBE_CONTEXT" "${elsewhere:-run: make k8s-deploy PROFILE=$PROFILE}"
 }
 
 # Sets machine: the address of the cluster's first node.
@@ -176,8 +176,8 @@ find_endpoint() {
     elif [ -n "$address" ]; then
       target=$address:$port
     else
-      [ $((left--)) -gt 0 ] || die "the load balancer has no address" "see why: $kube_words describe service sandstore-client" \
-        "or go around it: make k8s-smoke ENDPOINT=<a machine of the cluster>:$node_port"
+      [ $((left--)) -gt 0 ] || die "the load balancer has no address" "see: $kube_words describe service sandstore-client" \
+        "or bypass it: make k8s-smoke ENDPOINT=<a machine of the cluster>:$node_port"
       sleep 1
     fi
   done
@@ -243,7 +243,7 @@ await_steady() {
       if ! pod_is_ready; then
         missing="$pod is not Ready"
       elif ! says_ready "$pod"; then
-        missing="$pod does not say that it is in the quorum: $(head -1 "$scratch/words")"
+        missing="$pod does not report that it is in the quorum: $(head -1 "$scratch/words")"
       fi
       [ -z "$missing" ] || break
     done
@@ -256,7 +256,7 @@ await_steady() {
       return 0
     fi
     before=$seen
-    [ "$time" -lt "$deadline" ] || { missing=${missing:-"they are Ready for moments only"} && return 1; }
+    [ "$time" -lt "$deadline" ] || { missing=${missing:-"the pods do not stay Ready"} && return 1; }
     sleep 1
   done
 }

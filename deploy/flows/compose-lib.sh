@@ -25,7 +25,7 @@ compose() {
 fetch_compose_client() {
   mkdir -p target/compose
   within QUERY_TIMEOUT docker cp sandstore-volumes-1:/authorities/store/client target/compose 2>"$scratch/words" ||
-    die "Compose has no certificate for a client" "$(cat "$scratch/words")" "run: make compose-up"
+    die "cannot fetch the client certificate from Compose" "$(cat "$scratch/words")" "run: make compose-up"
   export SANDSTORE_CERTS=$PWD/target/compose/client
 }
 
@@ -33,9 +33,9 @@ fetch_compose_client() {
 require_free_port() {
   local mine
   mine=$(docker ps --quiet --filter label=com.docker.compose.project=sandstore --filter "publish=$COMPOSE_PORT") ||
-    die "docker does not say what has port $COMPOSE_PORT" "see: docker ps"
+    die "cannot list the containers that publish port $COMPOSE_PORT" "see: docker ps"
   [ -z "$mine" ] || return 0
   if (: >"/dev/tcp/127.0.0.1/$COMPOSE_PORT") 2>/dev/null; then
-    die "port $COMPOSE_PORT of this computer is taken by another program" "choose another: make compose-up COMPOSE_PORT=<port>"
+    die "port $COMPOSE_PORT of this computer is in use by another program" "choose another: make compose-up COMPOSE_PORT=<port>"
   fi
 }

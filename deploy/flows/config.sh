@@ -59,8 +59,8 @@ fill_in_choices() {
 swap() {
   local file=$rendered/$1.yaml
   [ "$2" != "$3" ] || return 0
-  grep -qF "$2" "$file" || die "$1.yaml does not say '$2' any more, so it cannot be made '$3'" \
-    "take that edit back and use the variable for it: see docs/operations/kubernetes.md, Environments"
+  grep -qF "$2" "$file" || die "$1.yaml no longer contains '$2', so it cannot be changed to '$3'" \
+    "revert that edit and set the variable instead: see docs/operations/kubernetes.md, Environments"
   sed "s|$2|$3|" "$file" >"$scratch/swapped"
   mv "$scratch/swapped" "$file"
 }
@@ -81,7 +81,7 @@ lay_over() {
     cat "$file" && say --- && rm "$file"
   done >"$copy/base.yaml"
   kubectl --context="$KUBE_CONTEXT" kustomize "$copy" >"$scratch/laid" 2>"$scratch/words" ||
-    die "kubectl cannot lay $overlay over deploy/k8s" "$(cat "$scratch/words")"
+    die "kubectl cannot apply the overlay $overlay to deploy/k8s" "$(cat "$scratch/words")"
   say --- | cat "$scratch/laid" - | awk -v into="$rendered" '
     /^kind:/ { kind = $2 }
     /^  name:/ { name = $2 }

@@ -26,14 +26,14 @@ await_set() {
       '' | *Image*) ;; # find_trouble knows more of images
       *)
         save_crash "$set-$i"
-        die "$set-$i does not start: $reason; its last words are in $crash_file" "more: make k8s-logs-crash POD=$set-$i" ;;
+        die "$set-$i does not start: $reason; its crash log is in $crash_file" "more: make k8s-logs-crash POD=$set-$i" ;;
       esac
     done
     if [ "$up" != "$shown" ]; then say "   $up of $replicas pods of $set are ready"; fi
     shown=$up known="$up of $replicas pods of $set are ready"
     [ $up -lt "$replicas" ] || return 0
     find_trouble "$set" "$replicas"
-    [ -z "$hopeless" ] || die "$set cannot come up: only $up of $replicas nodes are ready" "$trouble"
+    [ -z "$hopeless" ] || die "$set cannot start: only $up of $replicas nodes are ready" "$trouble"
     if [ -n "$trouble" ] && [ "$trouble" != "$told" ]; then printf '%s\n' "$trouble" | sed 's/^/   /' >&2; fi
     told=$trouble
     if [ "$(now)" -ge "$deadline" ]; then
@@ -49,7 +49,7 @@ await_set() {
 # It has its address before it passes anything on. If it never does, the smoke test says so.
 await_load_balancer() {
   local deadline=$(($(now) + DEPLOY_TIMEOUT))
-  say "   waiting for an answer at $target; this computer has to be among CLIENTS=$CLIENTS"
+  say "   waiting for a response from $target; this computer's address must be in CLIENTS=$CLIENTS"
   until bin/sandstore status --target "$target" --timeout 10 >/dev/null 2>&1 || [ "$(now)" -ge "$deadline" ]; do sleep 1; done
 }
 
@@ -100,7 +100,7 @@ ask phases get pvc -l "$OURS,component=node" -o 'jsonpath={.items[*].status.phas
 # shellcheck disable=SC2154 # ask has set it
 [[ "$phases " =~ ^(Bound.){$REPLICAS}$ ]] || die "not all claims are Bound: $phases" "see: $kube_words get pvc -l app=sandstore"
 kube get pods,pvc -l "$OURS" -o wide || true # for people only
-doing="trying it from outside"
+doing="running the smoke test"
 find_endpoint "$DEPLOY_TIMEOUT"
 fetch_client
 if has_load_balancer; then await_load_balancer; fi

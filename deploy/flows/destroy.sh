@@ -11,11 +11,11 @@ if has_namespace; then
   lock k8s-destroy
   step "destroying Sand Store in namespace $NAMESPACE of context $KUBE_CONTEXT, data included"
   destroy
-  [ "$NAMESPACE" = default ] || say "the namespace stays, as others may have things in it: $kube_words delete namespace $NAMESPACE"
+  [ "$NAMESPACE" = default ] || say "the namespace is kept, because it may contain other objects; to delete it: $kube_words delete namespace $NAMESPACE"
 else
   find_volumes
-  [ -z "$volumes" ] || die "there is no namespace $NAMESPACE, but volumes of its Sand Store are left:" "$volumes" \
-    "see where their bytes are: $kube_words describe pv"
+  [ -z "$volumes" ] || die "namespace $NAMESPACE does not exist, but its Sand Store volumes remain:" "$volumes" \
+    "to locate their data: $kube_words describe pv"
   say "deleted: nothing, context $KUBE_CONTEXT has no namespace $NAMESPACE"
 fi
 find_elsewhere

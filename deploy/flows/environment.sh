@@ -9,7 +9,7 @@ choose_environment() {
   local name value
   overlay=deploy/environments/${ENVIRONMENT:=laptop}
   [[ $ENVIRONMENT =~ ^[a-z0-9-]+$ && -f $overlay/defaults ]] ||
-    die "there is no environment '$ENVIRONMENT'" "environments: $(cd deploy/environments && echo *)"
+    die "unknown environment '$ENVIRONMENT'" "environments: $(cd deploy/environments && echo *)"
   while IFS='=' read -r name value; do
     case $name in
     SANDSTORE_*) override "$name" "$value" ;;
@@ -28,20 +28,20 @@ choose_environment() {
 
 check_choices() {
   local range='[0-9]{1,3}(\.[0-9]{1,3}){3}/[0-9]{1,2}'
-  require_number REPLICAS 1 7 "how many nodes there are"
+  require_number REPLICAS 1 7 "the number of nodes"
   require_number NODE_MB 256 32768 "a node's memory in MiB"
   [ -z "$CACHE_MB" ] || require_number CACHE_MB 32 1000000 "a node's memory for blocks in MiB"
-  require_number CPUS 1 256 "how many processors a node may use"
+  require_number CPUS 1 256 "a node's CPU limit"
   require_number CLAIM_GB 1 65536 "a node's volume in GiB"
-  [ "$NODE_PORT" = any ] || require_number NODE_PORT 30000 32767 "the machines' port for clients, or 'any'"
+  [ "$NODE_PORT" = any ] || require_number NODE_PORT 30000 32767 "the NodePort for clients, or 'any'"
   [[ $STORAGE_CLASS =~ ^[a-z0-9][a-z0-9.-]*$ ]] ||
     die "STORAGE_CLASS must name a StorageClass of the cluster, not '$STORAGE_CLASS'" "see: $kube_words get storageclass"
   if has_load_balancer; then
     [[ $CLIENTS =~ ^$range(,$range)*$ ]] ||
-      die "CLIENTS must say which addresses may reach the load balancer, not '$CLIENTS'" \
-        "name this computer too: CLIENTS=203.0.113.7/32,10.0.0.0/8"
+      die "CLIENTS must list the address ranges that may reach the load balancer, not '$CLIENTS'" \
+        "include this computer, for example: CLIENTS=203.0.113.7/32,10.0.0.0/8"
   elif [ -n "$CLIENTS" ]; then
-    die "CLIENTS would keep nobody out: environment '$ENVIRONMENT' has no load balancer" "leave it out, and use the machine's firewall"
+    die "CLIENTS has no effect: environment '$ENVIRONMENT' has no load balancer" "remove it and use the machine's firewall"
   fi
 }
 
@@ -75,8 +75,8 @@ recall_environment() {
     given=${!name:-}
     recall "$name"
     [ -z "$given" ] || [ "$given" = "$recalled" ] ||
-      die "it was deployed with $name=$recalled, and an update cannot make that $given" \
-        "leave $name out; or: make k8s-deploy $name=$given ... (it wipes)" "deployed with: $set_choices"
+      die "it was deployed with $name=$recalled, and an update cannot change it to $given" \
+        "omit $name, or run: make k8s-deploy $name=$given ... (deletes all data)" "deployed with: $set_choices"
     printf -v "$name" '%s' "$recalled"
   done
   choose_environment

@@ -9,7 +9,7 @@ confine_etcd() {
     'user add sandstore --no-password' 'role add sandstore' \
     "role grant-permission sandstore --prefix readwrite $1/" 'user grant-role sandstore sandstore' 'auth enable'; do
     # shellcheck disable=SC2086 # they are words
-    "$2" $words || [[ $refusal = *'already exists'* ]] || die "etcd refuses: etcdctl $words" "$refusal"
+    "$2" $words || [[ $refusal = *'already exists'* ]] || die "etcd rejected: etcdctl $words" "$refusal"
   done
-  say "   etcd lets the nodes use $1/, and nobody else in"
+  say "   etcd authentication is enabled: the nodes can access only $1/"
 }

@@ -20,11 +20,11 @@ require_ssd_node
 provide_namespace privileged
 lock experiment
 ask answer get pods -l $EXPERIMENT -o name
-[ -z "$answer" ] || die "another experiment is at work in namespace $NAMESPACE, or was killed there" \
-  "if it is gone, take away what it left: make k8s-destroy"
+[ -z "$answer" ] || die "another experiment is running in namespace $NAMESPACE, or was killed there" \
+  "if it is no longer running, clean up: make k8s-destroy"
 find_ours statefulset,pvc
-[ -z "$ours" ] || die "namespace $NAMESPACE has a Sand Store, which an experiment would wipe" \
-  "go beside it with NAMESPACE=<another>, or remove it: make k8s-destroy"
+[ -z "$ours" ] || die "namespace $NAMESPACE has a Sand Store deployment, which an experiment would delete" \
+  "use NAMESPACE=<another>, or remove it: make k8s-destroy"
 
 # /on-node runs a command among the mounts of the container's parent: the runtime, which gives pods their volumes.
 # One at a time, because a command outlives an interrupted 'kubectl exec', and tidying up must come after it.
@@ -58,7 +58,7 @@ doing="starting a privileged pod on the SSD's node"
 deadline=$(($(now) + PULL_TIMEOUT))
 # A namespace gets its account a moment after it was made, and takes no pod before.
 until call apply -f "$scratch/pod.yaml"; do
-  [[ $refusal = *serviceaccount* && $(now) -lt $deadline ]] || die "the cluster takes no privileged pod" "$refusal"
+  [[ $refusal = *serviceaccount* && $(now) -lt $deadline ]] || die "the cluster rejected the privileged pod" "$refusal"
   sleep 1
 done
 until ask answer get pod $SUBSTRATE_POD -o 'jsonpath={.status.containerStatuses[*].started}' && [ "$answer" = true ]; do

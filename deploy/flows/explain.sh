@@ -32,7 +32,7 @@ find_trouble() { # STATEFULSET REPLICAS
         ErrImagePull | ImagePullBackOff | InvalidImageName | ErrImageNeverPull)
           trouble_line "$pod: its image cannot be pulled ($waiting): $words" && hopeless=yes ;;
         CreateContainerConfigError | CreateContainerError)
-          trouble_line "$pod: its container cannot be made ($waiting): $words" ;;
+          trouble_line "$pod: its container cannot be created ($waiting): $words" ;;
         esac
       fi
     done <<<"$all"
@@ -64,16 +64,16 @@ claim_trouble() { # POD
   IFS='|' read -r phase uid <<<"$claim"
   find_events "data-$1" "${uid:-none}"
   words=$(printf '%s\n' "$events" | tail -1)
-  trouble_line "its claim data-$1 is ${phase:-not there}: ${words:-no event yet; is there a provisioner (rancher.io/local-path)?}"
+  trouble_line "its claim data-$1 is ${phase:-missing}: ${words:-no event yet; is there a provisioner (rancher.io/local-path)?}"
 }
 
 # What the user's document wants said of pods that stay Pending.
 ssd_hint() {
   local claims
-  ask claims get pvc -l "$OURS" -o 'jsonpath={range .items[*]}  {.metadata.name} {.status.phase} asks {.spec.resources.requests.storage}{"\n"}{end}'
+  ask claims get pvc -l "$OURS" -o 'jsonpath={range .items[*]}  {.metadata.name} {.status.phase} requests {.spec.resources.requests.storage}{"\n"}{end}'
   printf '       claims:\n' >&2
   printf '%s\n' "$claims" | sed 's/^/       /' >&2
-  printf '       check that the SSD has room for the claims (df -h on the node), and what a node asks for: NODE_MB, CPUS, CLAIM_GB\n' >&2
+  printf '       check that the SSD has free space for the claims (df -h on the node), and the resource requests: NODE_MB, CPUS, CLAIM_GB\n' >&2
 }
 
 # --- After a crash ---
@@ -83,18 +83,18 @@ explain() {
   local c='.status.containerStatuses[*]' seen
   local reason code signal finished message restarts waiting limit status_reason status_message
   ask seen get pod "$1" --ignore-not-found -o "jsonpath={$c.lastState.terminated.reason}|{$c.lastState.terminated.exitCode}|{$c.lastState.terminated.signal}|{$c.lastState.terminated.finishedAt}|{$c.lastState.terminated.message}|{$c.restartCount}|{$c.state.waiting.reason}|{.spec.containers[*].resources.limits.memory}|{.status.reason}|{.status.message}"
-  [ -n "$seen" ] || { say "$1: there is no such pod now" && return 0; }
+  [ -n "$seen" ] || { say "$1: the pod does not exist" && return 0; }
   IFS='|' read -r reason code signal finished message restarts waiting limit status_reason status_message <<<"${seen//$'\n'/ }"
   say "$1: ${restarts:-0} restarts, memory limit ${limit:-none}${waiting:+, now $waiting}${status_reason:+, $status_reason: $status_message}"
-  [ -n "$reason$code" ] || { say "no container of it has ended since it was created" && return 0; }
+  [ -n "$reason$code" ] || { say "none of its containers has exited since it was created" && return 0; }
   case ${code:-0} in
   129 | 13? | 14? | 15?) signal=$((code - 128)) ;;
   esac
-  say "its last container ended${finished:+ at $finished}: ${reason:-no reason given}, exit code ${code:-unknown}${signal:+, signal $signal ($(kill -l "$signal" 2>/dev/null || true))}${message:+: $message}"
+  say "its last container exited${finished:+ at $finished}: ${reason:-no reason given}, exit code ${code:-unknown}${signal:+, signal $signal ($(kill -l "$signal" 2>/dev/null || true))}${message:+: $message}"
   case $reason-$code in
-  OOMKilled-*) say "the kernel killed it at its memory limit of ${limit:-the node}: what it said last says nothing of that" ;;
-  *-137) say "it was killed from outside: by the kubelet (liveness, eviction, end of the grace period) or by somebody on the node" ;;
-  *-0) say "it ended by itself, with success" ;;
+  OOMKilled-*) say "the kernel killed it at its memory limit of ${limit:-the node}: its log does not show this" ;;
+  *-137) say "it was killed from outside: by the kubelet (liveness, eviction, end of the grace period) or by a process on the node" ;;
+  *-0) say "it exited normally" ;;
   esac
 }
 
@@ -121,16 +121,16 @@ find_last_words() {
 post_mortem() {
   local words='' found=0
   explain "$1"
-  step "its last words"
+  step "log of the previous container"
   find_last_words "$1" || found=$?
   case $found in
-  0) say "${words:-(it said nothing)}" ;;
-  1) say "the dead container's log is not there: $words" ;;
-  *) say "what it said is not known, because its log cannot be had: $words" ;;
+  0) say "${words:-(the log is empty)}" ;;
+  1) say "the previous container has no log: $words" ;;
+  *) say "cannot fetch the previous container's log: $words" ;;
   esac
   if [ "$found" != 0 ]; then
-    step "the words of the one that is there now"
-    kube logs "$1" --tail=50 2>&1 || say "(they cannot be had, see above)"
+    step "log of the current container"
+    kube logs "$1" --tail=50 2>&1 || say "(cannot fetch the log, see above)"
   fi
   find_events "$1"
   step "events"

@@ -4,18 +4,18 @@ own_keys=target/k8s/s3.keys
 : "${S3:=}" "${S3_PORT:=30900}" "${S3_KEYS:=$own_keys}"
 
 require_gateway() {
-  ! has_load_balancer || die "the gateway for S3 is reached by a NodePort, and environment '$ENVIRONMENT' by a load balancer" \
-    "deploy without S3=1, and run 'sandstore s3' beside your clients: see docs/guides/s3.md"
-  require_number S3_PORT 30000 32767 "the machines' port for S3"
-  [ "$S3_PORT" != "$NODE_PORT" ] || die "S3_PORT and NODE_PORT are both $S3_PORT: give each its own"
+  ! has_load_balancer || die "the S3 gateway needs a NodePort, but environment '$ENVIRONMENT' uses a load balancer" \
+    "deploy without S3=1, and run 'sandstore s3' on your clients' machines: see docs/guides/s3.md"
+  require_number S3_PORT 30000 32767 "the NodePort for S3"
+  [ "$S3_PORT" != "$NODE_PORT" ] || die "S3_PORT and NODE_PORT are both $S3_PORT: use different ports"
   require_s3_keys
 }
 
 # Lines of an access key and its secret: a file of the user's, or one that is made once.
 require_s3_keys() {
   [ ! -s "$S3_KEYS" ] || return 0
-  [ "$S3_KEYS" = "$own_keys" ] || die "S3_KEYS: $S3_KEYS is not there, or empty" \
-    "it should have lines of an access key and its secret; without S3_KEYS one is made in $own_keys"
+  [ "$S3_KEYS" = "$own_keys" ] || die "S3_KEYS: $S3_KEYS is missing or empty" \
+    "each line must have an access key and its secret; without S3_KEYS a key is generated in $own_keys"
   mkdir -p "$(dirname "$own_keys")"
   (umask 077 && printf 'sandstore %s\n' "$(head -c 30 /dev/urandom | base64 | tr -d '+/=\n')" >"$own_keys")
 }
@@ -27,21 +27,21 @@ create_secret() {
     "  keys: $(base64 <"$S3_KEYS" | tr -d '\n')" >"$scratch/secret.yaml"
   call create -f "$scratch/secret.yaml" || case $refusal in
   *AlreadyExists*) ;; # an answer was lost: the destroy left none
-  *) die "the cluster takes no Secret" "$refusal" ;;
+  *) die "the cluster rejected the Secret" "$refusal" ;;
   esac
 }
 
 deploy_gateway() {
   local at
-  step "gateway for S3"
+  step "S3 gateway"
   still_locked
   create_secret
   change apply -f "$rendered/gateway.yaml"
   await_gateway "$DEPLOY_TIMEOUT"
   at=http://${target%:*}:$S3_PORT
-  doing="trying the gateway from outside"
+  doing="checking the gateway's health"
   curl -fsS -m 20 --retry 5 --retry-connrefused -o /dev/null "$at/-/healthz" 2>"$scratch/words" ||
-    die "the gateway does not answer at $at" "$(cat "$scratch/words")" "is port $S3_PORT of the node open to this computer?"
+    die "the gateway is unreachable at $at" "$(cat "$scratch/words")" "is port $S3_PORT of the node open to this computer?"
   say "S3 at $at, for the keys in $S3_KEYS"
 }
 
@@ -53,7 +53,7 @@ await_gateway() {
     ask seen get deployment sandstore-s3 -o 'jsonpath={.metadata.generation}|{.status.observedGeneration}|{.spec.replicas}|{.status.replicas}|{.status.updatedReplicas}|{.status.readyReplicas}'
     IFS='|' read -r generation observed wanted there updated ready <<<"$seen"
     if [ "${observed:-0}" -ge "$generation" ] && [ "$there|$updated|$ready" = "$wanted|$wanted|$wanted" ]; then return 0; fi
-    [ "$(now)" -lt "$deadline" ] || die "of the gateway ${ready:-0} pods are ready and not $wanted after $1 s; the nodes are up" \
+    [ "$(now)" -lt "$deadline" ] || die "only ${ready:-0} of $wanted gateway pods are ready after $1 s; the nodes are up" \
       "see: $kube_words describe pods -l app=sandstore,component=s3"
     sleep 1
   done
@@ -67,5 +67,5 @@ update_gateway() {
   still_locked
   change set image deployment/sandstore-s3 "*=$1"
   await_gateway "$POD_TIMEOUT"
-  say "the gateway for S3 runs it, too"
+  say "the S3 gateway runs the same image"
 }

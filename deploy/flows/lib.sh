@@ -26,7 +26,7 @@ now() { date +%s; }
 state=            # empty until the flow knows how it ends
 names_its_end=    # not empty: this flow prints its state
 changed=          # not empty: something in the cluster was, or may have been, changed
-doing="checking what it needs"
+doing="checking prerequisites"
 where=            # what advice adds to a make command, so that it means this namespace
 exec 8>&1 9>&2   # a trap runs where it comes, redirections included: its words belong here
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/sandstore.XXXXXX")
@@ -54,7 +54,7 @@ ended() {
   set +e
   exec 1>&8 2>&9
   trap '' INT TERM HUP
-  [ "$code" = 0 ] || [ -n "$state" ] || { complain "it broke off while $doing (exit code $code)" && state=failed; }
+  [ "$code" = 0 ] || [ -n "$state" ] || { complain "the flow failed while $doing (exit code $code)" && state=failed; }
   release
   rm -rf "$scratch"
   [ -z "$names_its_end" ] || printf 'state: %s\n' "${state:-unknown}"
@@ -62,8 +62,8 @@ ended() {
 
 interrupted() {
   exec 1>&8 2>&9
-  printf '\ninterrupted while %s.%s The same command goes on from here.\n' "$doing" \
-    "${changed:+ What was begun stays as it is.}" >&2
+  printf '\ninterrupted while %s.%s Run the same command to continue.\n' "$doing" \
+    "${changed:+ Changes made so far remain in place.}" >&2
   state=interrupted
   exit 130
 }
@@ -80,7 +80,7 @@ require_profile() {
   */* | *.conf) if [ -f "$PROFILE" ] && [ "${PROFILE%.conf}" != "$PROFILE" ]; then return; fi ;;
   *) if [ -f "profiles/$PROFILE.conf" ] || has_extensions; then return; fi ;;
   esac
-  die "there is no profile '$PROFILE'" \
+  die "unknown profile '$PROFILE'" \
     "profiles: $(for f in profiles/*.conf; do basename "$f" .conf; done | tr '\n' ' ')" \
     "or the path of a file: PROFILE=../mine.conf (see docs/guides/custom-profile.md)"
 }
@@ -90,7 +90,7 @@ has_extensions() { ls extensions/*.jar >/dev/null 2>&1; }
 # Sets settings to what the profile has a node's environment say, as KEY=VALUE lines.
 read_profile() {
   settings=$(bin/sandstore profile env "$PROFILE" 2>"$scratch/profile") ||
-    die "the profile is refused" "$(cat "$scratch/profile")" "see: sandstore profile check $PROFILE"
+    die "the profile is invalid" "$(cat "$scratch/profile")" "see: sandstore profile check $PROFILE"
 }
 
 setting() { printf '%s\n' "$settings" | sed -n "s/^$1=//p"; }
@@ -98,16 +98,16 @@ setting() { printf '%s\n' "$settings" | sed -n "s/^$1=//p"; }
 require_number() { # VARIABLE LEAST MOST MEANING
   local value=${!1:-}
   [[ $value =~ ^[1-9][0-9]{0,8}$ && $value -ge $2 && $value -le $3 ]] ||
-    die "$1 must be a number from $2 to $3, not '$value'" "it is $4"
+    die "$1 must be a number from $2 to $3, not '$value'" "it sets $4"
 }
 
 refuse_insecure() {
-  [ "${INSECURE:-0}" = 0 ] || die "INSECURE is for 'make up' alone: these nodes can be reached from other computers" \
-    "leave it out: certificates are made for you"
+  [ "${INSECURE:-0}" = 0 ] || die "INSECURE is only for 'make up': these nodes are reachable from other computers" \
+    "remove it: certificates are created automatically"
 }
 
 require_registry() {
-  [ -n "${REGISTRY_URL:-}" ] || die "REGISTRY_URL is not set: where images are pushed to and the cluster pulls from" \
+  [ -n "${REGISTRY_URL:-}" ] || die "REGISTRY_URL is not set: it names the registry that stores the images" \
     "for example: make $1 PROFILE=$PROFILE REGISTRY_URL=<registry>/<you>"
 }
 
@@ -119,7 +119,7 @@ within() {
     my $child = fork // die "fork: $!\n";
     if (!$child) { setpgrp; exec @command or exit 127 }
     $SIG{$_} = sub { kill TERM => -$child; exit 130 } for qw(INT TERM HUP);
-    $SIG{ALRM} = sub { kill KILL => -$child; die "@command[0, 1] did not end in $seconds s; if it is only slow, raise $limit\n" };
+    $SIG{ALRM} = sub { kill KILL => -$child; die "@command[0, 1] timed out after $seconds s; if it is only slow, raise $limit\n" };
     alarm $seconds;
     waitpid $child, 0;
     exit($? ? $? >> 8 || 1 : 0)' "$1" "${!1}" "${@:2}" </dev/null
@@ -128,7 +128,7 @@ within() {
 require_docker() {
   command -v docker >/dev/null || die "docker is not installed"
   command -v perl >/dev/null || die "perl is not installed"
-  within QUERY_TIMEOUT docker info >/dev/null 2>&1 || die "the Docker daemon does not answer: start Docker (docker info says why)"
+  within QUERY_TIMEOUT docker info >/dev/null 2>&1 || die "the Docker daemon is unreachable: start Docker (see: docker info)"
 }
 
 # Sets tag. Each architecture has its own, so that a build for one box does not replace another's image.
@@ -149,7 +149,7 @@ find_pushed_image() {
   answer=$(within QUERY_TIMEOUT docker buildx imagetools inspect "$tag" 2>&1) || {
     case $answer in
     *'not found'* | *'manifest unknown'*) ;;
-    *) die "the registry does not say what $tag is" "$answer" \
+    *) die "cannot look up $tag in the registry" "$answer" \
       "if it was never pushed, run: make k8s-build PROFILE=$PROFILE ARCH=$ARCH REGISTRY_URL=$REGISTRY_URL" ;;
     esac
   }

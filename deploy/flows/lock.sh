@@ -19,17 +19,17 @@ metadata:
 spec: {holderIdentity: "$mine", acquireTime: "$time"}
 YAML
   until call create -f "$scratch/lease.yaml"; do
-    case $refusal in *AlreadyExists*) ;; *NotFound*namespaces*) not_running ;; *) die "the cluster refuses the lock" "$refusal" ;; esac
+    case $refusal in *AlreadyExists*) ;; *NotFound*namespaces*) not_running ;; *) die "cannot create the lock" "$refusal" ;; esac
     see_lock
     # The answer to our own creation may have been lost.
     if [ "$lock_holder" = "$mine" ]; then break; fi
     [ -n "$lock_name" ] || continue # released meanwhile
-    [ -n "$lock_holder" ] || die "the Lease $LEASE has no holder, so that no flow made it" \
-      "if nobody needs it: $kube_words delete lease $LEASE"
-    may_take_over || die "another flow is at work: $lock_flow, by $lock_holder, since $lock_since" \
-      "wait until it ends. If it is gone (its computer was switched off), take its place:" \
+    [ -n "$lock_holder" ] || die "the Lease $LEASE has no holder, so no flow created it" \
+      "if it is unused: $kube_words delete lease $LEASE"
+    may_take_over || die "another flow is running: $lock_flow, by $lock_holder, since $lock_since" \
+      "wait until it finishes. If it is no longer running (its computer was switched off), take over the lock:" \
       "TAKE_OVER=$lock_holder make $1"
-    say "taking the place of $lock_flow by $lock_holder, which began at $lock_since and is gone"
+    say "taking over the lock from $lock_flow by $lock_holder, which started at $lock_since and is no longer running"
     # Only if nobody else did so meanwhile.
     if call patch lease $LEASE --type=json -p "[{\"op\":\"test\",\"path\":\"/spec/holderIdentity\",\"value\":\"$lock_holder\"},{\"op\":\"replace\",\"path\":\"/spec/holderIdentity\",\"value\":\"$mine\"},{\"op\":\"replace\",\"path\":\"/spec/acquireTime\",\"value\":\"$time\"},{\"op\":\"replace\",\"path\":\"/metadata/annotations/sandstore.io~1flow\",\"value\":\"$1\"}]"; then break; fi
   done
@@ -63,7 +63,7 @@ still_locked() {
   [ "$lock_holder" = "$holder" ] || {
     local by=${lock_holder:-nobody}
     holder=''
-    die "this flow was replaced: the lock is held by $by now" "it goes no further; see: make k8s-status"
+    die "this flow lost the lock: it is now held by $by" "the flow stops here; see: make k8s-status"
   }
 }
 

@@ -3,7 +3,7 @@
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/explain.sh"
-[ -n "${POD:-}" ] || die "which pod? make k8s-logs-crash POD=sandstore-0"
+[ -n "${POD:-}" ] || die "POD is not set; for example: make k8s-logs-crash POD=sandstore-0"
 require_context
 ask uid get pod "$POD" --ignore-not-found -o 'jsonpath={.metadata.uid}'
 mkdir -p target/k8s
@@ -12,7 +12,7 @@ kept=$(find target/k8s -name "crash-$POD-*.log" | sort | tail -1)
 if [ -z "$uid" ]; then
   ask names get pods -l "$OURS,component=node" -o 'jsonpath={.items[*].metadata.name}'
   # shellcheck disable=SC2154
-  die "there is no pod '$POD'; there are: $names" ${kept:+"kept from an earlier crash: $kept"}
+  die "pod '$POD' does not exist; pods: $names" ${kept:+"log of an earlier crash: $kept"}
 fi
 post_mortem "$POD"
-[ -z "$kept" ] || say "kept from an earlier crash: $kept"
+[ -z "$kept" ] || say "log of an earlier crash: $kept"

@@ -21,7 +21,7 @@ if [ "$FOLLOW" = 0 ]; then
   ask names get pods -l "$OURS,component=node" -o 'jsonpath={.items[*].metadata.name}'
   # shellcheck disable=SC2154 # ask has set it
   for pod in $names; do
-    kube logs "$pod" --tail="$TAIL" 2>&1 | sed "s/^/[$pod] /" || say "[$pod] its log does not come (see above)"
+    kube logs "$pod" --tail="$TAIL" 2>&1 | sed "s/^/[$pod] /" || say "[$pod] cannot fetch the log (see above)"
   done
   exit 0
 fi
@@ -78,7 +78,7 @@ until reader_is_gone; do
       life=$uid-$restarts
       if [ -z "$started" ] || [ -e "$scratch/$life" ]; then continue; fi
       if [ -e "$scratch/$life.ended" ]; then
-        printf '[%s] -- the stream broke; it is taken up again\n' "$pod" || exit 0
+        printf '[%s] -- the log stream was interrupted; resuming\n' "$pod" || exit 0
         rm -f "$scratch/$life.ended"
       fi
       : >"$scratch/$life"
@@ -88,7 +88,7 @@ until reader_is_gone; do
     done <<<"$seen"
     tail=-1
   elif [ -z "$lost" ]; then
-    printf -- '-- the cluster does not answer: %s\n' "$(head -1 "$scratch/words")" || exit 0
+    printf -- '-- the cluster is unreachable: %s\n' "$(head -1 "$scratch/words")" || exit 0
     lost=yes
   fi
   sleep 1

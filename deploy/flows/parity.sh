@@ -51,7 +51,7 @@ primary_behind_published_port() {
     [ -z "$primary" ] || compose restart "$primary" >/dev/null 2>&1
     compose up --detach --wait >/dev/null 2>&1
   done
-  say "sandstore-0 would not become the primary: Compose has a hop more"
+  say "sandstore-0 did not become the primary: Compose has an extra hop"
 }
 
 require_profile
@@ -68,7 +68,7 @@ machine=${ENDPOINT:-}
 say "image: $image"
 for ((round = 1; round <= ROUNDS; round++)); do
   step "round $round of $ROUNDS: Docker Compose"
-  "$flows/compose-up.sh" >"$out/compose.log" 2>&1 || die "Compose did not come up" "see: $out/compose.log"
+  "$flows/compose-up.sh" >"$out/compose.log" 2>&1 || die "Compose did not start" "see: $out/compose.log"
   export SANDSTORE_IMAGE=$image
   fetch_compose_client
   primary_behind_published_port
@@ -97,13 +97,13 @@ for ((round = 1; round <= ROUNDS; round++)); do
 done
 
 if [ "$LAYERS" != none ]; then
-  step "what kube-proxy's NodePort costs"
+  step "overhead of kube-proxy's NodePort"
   bin/sandstore ratios "$csv" --of kubernetes --over pod-address 2>/dev/null | tee "$out/nodeport.txt" || say "the pod's address is not reachable from here"
-  step "what the pod network (CNI) costs"
+  step "overhead of the pod network (CNI)"
   bin/sandstore ratios "$csv" --of pod-address --over inside 2>/dev/null | tee "$out/cni.txt" || say "not measured: it needs root and pods that run on this computer"
 fi
-step "what the volumes do"
+step "volume performance"
 sort "$out/volumes.txt"
-step "Kubernetes against Compose (figures: $csv, plot: $out/parity.svg)"
+step "Kubernetes against Compose (results: $csv, plot: $out/parity.svg)"
 bin/sandstore ratios "$csv" --of kubernetes --over compose --at-least "$GOAL" --plot "$out/parity.svg" | tee "$out/parity.txt"
-[ "${PIPESTATUS[0]}" = 0 ] || die "Kubernetes is slower than Compose (all figures: $csv)"
+[ "${PIPESTATUS[0]}" = 0 ] || die "Kubernetes is slower than Compose (results: $csv)"

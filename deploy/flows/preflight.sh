@@ -4,7 +4,7 @@
 
 preflight() {
   local file
-  doing="checking what it would apply"
+  doing="validating the manifests"
   if wants_ssd_node; then require_ssd_node; fi
   refuse_foreign
   refuse_taken_port NODE_PORT
@@ -20,7 +20,7 @@ preflight() {
 prepare_secrets() {
   : >"$scratch/secrets.yaml"
   find_brought
-  [ -z "$brought" ] || { say "the certificates are yours:$brought" && return 0; }
+  [ -z "$brought" ] || { say "using your own certificates:$brought" && return 0; }
   make_authorities
   render_secrets "$instance"
   dry_run "$scratch/secrets.yaml"
@@ -40,15 +40,15 @@ require_storage_class() {
   ask policy get storageclass "$STORAGE_CLASS" --ignore-not-found -o 'jsonpath={.reclaimPolicy}'
   [ "$policy" != Delete ] || return 0
   ask names get storageclass -o 'jsonpath={.items[?(@.reclaimPolicy=="Delete")].metadata.name}'
-  names="STORAGE_CLASS can be: ${names:-none yet; make one with reclaimPolicy Delete}"
+  names="STORAGE_CLASS can be: ${names:-none yet; create one with reclaimPolicy Delete}"
   [ -n "$policy" ] || die "the cluster has no StorageClass '$STORAGE_CLASS'" "$names"
-  die "the StorageClass '$STORAGE_CLASS' keeps volumes ($policy): no destroy could remove the data" "$names"
+  die "the StorageClass '$STORAGE_CLASS' retains volumes ($policy), so k8s-destroy could not delete the data" "$names"
 }
 
 refuse_foreign() {
   find_foreign
-  [ -z "$foreign" ] || die "there are objects with the names of Sand Store that no deploy made (no label $MARK)" \
-    "$foreign" "they are in the way. If one is yours, mark it, and the next deploy or destroy removes it:" \
+  [ -z "$foreign" ] || die "objects with Sand Store's names exist, but no deploy created them (no label $MARK)" \
+    "$foreign" "they block the deploy. If one is yours, label it, and the next deploy or destroy removes it:" \
     "$kube_words label <kind>/<name> app=sandstore $MARK=adopted"
 }
 
@@ -58,7 +58,7 @@ refuse_taken_port() { # VARIABLE
   taken=$(printf '%s\n' "$services" | awk -F'|' -v port=" ${!1} " -v here="$NAMESPACE/" '
     index(" " $4 " ", port) && !(index($1, here) == 1 && $2 == "sandstore" && $3 != "") { print $1 }')
   [ -z "$taken" ] || die "port ${!1} of the nodes belongs to another Service: $taken" \
-    "give that one another nodePort, or choose another here: $1=<port>"
+    "change that Service's nodePort, or set $1=<port>"
 }
 
 # dry_run FILE: would the API server take it? Under other names, so that what is there now, and is
@@ -66,7 +66,7 @@ refuse_taken_port() { # VARIABLE
 dry_run() {
   sed -e 's/^  name: .*/&-dry-run/' -e "s/, nodePort: [0-9]*//" -e '/^ *nodePort:/d' "$1" >"$scratch/dry-run.yaml"
   call create --dry-run=server -f "$scratch/dry-run.yaml" -o name ||
-    excused || die "the cluster would not take $1; nothing was deleted" "$refusal"
+    excused || die "the cluster rejected $1 in a dry run; nothing was deleted" "$refusal"
 }
 
 # A quota that is full of what the destroy removes is no reason; require_quota has reckoned with that.
@@ -100,7 +100,7 @@ read_template() {
 try_taken() { # WHAT JSON
   printf '%s\n' "$2" >"$scratch/dry-run.json"
   call create --dry-run=server -f "$scratch/dry-run.json" -o name ||
-    excused || die "the cluster would not take $1; nothing was deleted" "$refusal"
+    excused || die "the cluster rejected $1 in a dry run; nothing was deleted" "$refusal"
 }
 
 # --- Quotas ---
@@ -161,10 +161,10 @@ require_quota() {
         if (key == "cpu" || key == "memory") key = "requests." key
         if (!(key in comes)) continue
         if (used[pair[1]] - goes[key] + comes[key] > quantity(pair[2]) + 1e-6)
-          printf "ResourceQuota %s: %s is at most %s; %g are used by others, Sand Store needs %g\n", q[2], pair[1], pair[2], used[pair[1]] - goes[key], comes[key]
+          printf "ResourceQuota %s: %s is limited to %s; others use %g, Sand Store needs %g\n", q[2], pair[1], pair[2], used[pair[1]] - goes[key], comes[key]
       }
     }')
-  [ -z "$short" ] || die "a quota leaves no room for what would be deployed; nothing was deleted" "$short" \
+  [ -z "$short" ] || die "the deployment would exceed a quota; nothing was deleted" "$short" \
     "see: $kube_words describe resourcequota"
 }
 
@@ -175,8 +175,8 @@ require_quota() {
 try_pull() {
   local deadline=$(($(now) + PULL_TIMEOUT)) seen reason words pulled
   find_etcd_image
-  doing="letting the cluster pull the images"
-  step "letting the cluster pull the images"
+  doing="pulling the images on the cluster"
+  step "pulling the images on the cluster"
   cat >"$scratch/pull.yaml" <<YAML
 apiVersion: v1
 kind: Pod
@@ -199,7 +199,7 @@ YAML
   if ! call create -f "$scratch/pull.yaml"; then
     case $refusal in
     *AlreadyExists*) ;; # its answer was lost
-    *) say "not tried, because the cluster takes no pod for it: $refusal" && return 0 ;;
+    *) say "skipped, because the cluster rejected the pod that pulls them: $refusal" && return 0 ;;
     esac
   fi
   while :; do
@@ -217,7 +217,7 @@ YAML
     done <<<"$seen"
     [ $pulled -lt 2 ] || break
     if [ "$(now)" -ge "$deadline" ]; then
-      say "not known after $PULL_TIMEOUT s: the deploy goes on" && break
+      say "the pull did not finish in $PULL_TIMEOUT s: continuing the deploy" && break
     fi
     sleep 1
   done
@@ -237,7 +237,7 @@ YAML
 end_pull() {
   local seen=pod
   call delete pods -l "$OURS,component=pull" --ignore-not-found --wait=false ||
-    die "the cluster refuses to delete pod/sandstore-pull" "$refusal"
+    die "cannot delete pod/sandstore-pull" "$refusal"
   while [ -n "$seen" ]; do
     ask seen get pods -l "$OURS,component=pull" -o name
     [ -z "$seen" ] || sleep 1

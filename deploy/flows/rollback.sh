@@ -10,7 +10,7 @@ names_its_end=yes
 
 broken() { # POD REASON
   hold
-  complain "$1 $2, with what ran before" "see: make k8s-logs-crash POD=$1, make k8s-status" "nothing further is replaced; run k8s-rollback again to go back to what the others run"
+  complain "$1 $2, with the previous version" "see: make k8s-logs-crash POD=$1, make k8s-status" "no more pods are replaced; run k8s-rollback again to return to the version of the other pods"
   state=halted
   exit 1
 }
@@ -24,7 +24,7 @@ if [ "$set_current" != "$set_update" ]; then
   # Half-way: all of the template that most pods have, not only its image.
   ask number get controllerrevision "$set_current" -o 'jsonpath={.revision}'
   hold
-  step "rolling back to what ran before this rollout (revision $number)"
+  step "rolling back to the version before this rollout (revision $number)"
   change rollout undo statefulset/sandstore "--to-revision=$number"
 elif [ -n "$set_previous" ] && [ "$set_previous $set_previous_config" != "$set_image $set_config" ]; then
   hold

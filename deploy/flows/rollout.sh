@@ -29,7 +29,7 @@ see_settled_set() {
   local deadline=$(($(now) + 30))
   see_set
   while [ "${set_observed:-0}" -lt "${set_generation:-0}" ]; do
-    [ "$(now)" -lt "$deadline" ] || die "the StatefulSet's controller does not look at it" "see: $kube_words describe statefulset sandstore"
+    [ "$(now)" -lt "$deadline" ] || die "the StatefulSet controller has not observed the change after 30 s" "see: $kube_words describe statefulset sandstore"
     sleep 1
     see_set
   done
@@ -38,23 +38,23 @@ see_settled_set() {
 require_running() {
   see_set
   [ -n "$set_name" ] || not_running
-  [ -n "$set_instance" ] || die "the StatefulSet sandstore has no label $MARK: it is not ours, or older than the mark" \
-    "if it is yours, say so: $kube_words label statefulset/sandstore $MARK=adopted, and its pods, services, claims alike; or deploy anew"
-  [ "$set_replicas" = "$node_count" ] || die "the StatefulSet has $set_replicas replicas, not $node_count: somebody scaled it" \
+  [ -n "$set_instance" ] || die "the StatefulSet sandstore has no label $MARK: no deploy created it, or it predates the label" \
+    "if it is yours, run: $kube_words label statefulset/sandstore $MARK=adopted, and label its pods, services and claims too; or deploy again"
+  [ "$set_replicas" = "$node_count" ] || die "the StatefulSet has $set_replicas replicas, not $node_count: it was scaled manually" \
     "run: $kube_words scale statefulset sandstore --replicas=$node_count"
 }
 
 require_certificates() {
   ask answer get configmap "$set_config" -o 'jsonpath={.data.SANDSTORE_CERTS}'
-  [ -n "$answer" ] || die "this cluster was deployed without certificates, and nodes with and without do not talk to each other" \
-    "so its pods cannot get them one at a time. Save its files (sandstore backup --help)," \
-    "push an image of this release (make k8s-build), run: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes), and restore them"
+  [ -n "$answer" ] || die "this cluster was deployed without certificates, and nodes with and without TLS cannot communicate" \
+    "so a rolling update cannot add them. Back up its files (sandstore backup --help)," \
+    "push an image of this release (make k8s-build), run: make k8s-deploy PROFILE=$PROFILE $set_choices (deletes all data), and restore the files"
 }
 
 require_spare_node() {
   [ "$node_count" -ge 3 ] || [ "${ALLOW_DOWNTIME:-}" = 1 ] ||
-    die "with REPLICAS=$node_count no node can be spared: clients may have to wait while one is replaced" \
-      "a single node that keeps files in memory loses them" "if you mean it, add ALLOW_DOWNTIME=1"
+    die "with REPLICAS=$node_count there is no spare node: clients may have to wait while one is replaced" \
+      "a single node that keeps files in memory loses them" "to accept this, add ALLOW_DOWNTIME=1"
 }
 
 # Of two nodes neither is in a quorum while one is broken: waiting for the other would never end.
@@ -113,7 +113,7 @@ roll_out() {
 await_current() {
   local deadline=$(($(now) + 60))
   while [ "$set_current" != "$set_update" ]; do
-    [ "$(now)" -lt "$deadline" ] || die "the rollout ended, but Kubernetes does not call it done" "see: $kube_words describe statefulset sandstore"
+    [ "$(now)" -lt "$deadline" ] || die "all pods are replaced, but Kubernetes does not report the rollout as complete" "see: $kube_words describe statefulset sandstore"
     sleep 1
     see_set
   done
@@ -122,19 +122,19 @@ await_current() {
 # replace POD: a living pod goes only while all others are in the quorum, steadily and by their own word.
 replace() {
   local pod=$1 deadline
-  doing="looking at the others before $pod is replaced"
+  doing="checking the other pods before $pod is replaced"
   look "$pod"
   if ! pod_is_dead; then
     # shellcheck disable=SC2046 # the names are words
     pod_holds_up_the_other || await_steady "$POD_TIMEOUT" $(others_of "$pod") ||
-      stop_here "$pod is not replaced, because $missing: another one less could cost the quorum"
+      stop_here "$pod is not replaced, because $missing: stopping another pod could lose the quorum"
   fi
   find_failed_create
   failed_before=$failed
   still_locked
   doing="replacing $pod"
   say "   $pod: replacing"
-  known="${rolled:+replaced and in the quorum: $rolled; }$pod was told to be replaced"
+  known="${rolled:+replaced and in the quorum: $rolled; }the replacement of $pod was requested"
   if [ "$set_update" != "$set_current" ]; then
     partition "${pod##*-}" # the controller does it
   elif [ -n "$pod_uid" ] && [ -z "$pod_deleted" ]; then
@@ -178,7 +178,7 @@ await_new() {
 # stop_here WHY: nothing is replaced by itself from now on.
 stop_here() {
   hold
-  complain "$1" "nothing further is replaced; see: make k8s-status" "run it again when they are back"
+  complain "$1" "no more pods are replaced; see: make k8s-status" "run it again when the other pods are ready"
   state=halted
   exit 1
 }

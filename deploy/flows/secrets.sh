@@ -22,7 +22,7 @@ find_brought() {
     each=${each%=*}
     if [[ " $names " = *" $each "* ]]; then brought="$brought $each"; else lacking="$lacking $each"; fi
   done
-  [ -z "$brought" ] || [ -z "$lacking" ] || die "there are Secrets with the names of Sand Store that no deploy made:$brought" \
+  [ -z "$brought" ] || [ -z "$lacking" ] || die "Secrets with Sand Store's names exist, but no deploy created them:$brought" \
     "remove them; or, if they are your own certificates, add:$lacking" "see docs/operations/kubernetes.md, Certificates"
 }
 

@@ -5,6 +5,6 @@ source "$flows/cluster.sh"
 require_context
 find_endpoint
 fetch_client
-step "smoke test from here through $target"
+step "smoke test through $target"
 bin/sandstore smoke --target "$target" || die "the smoke test failed at $target" \
-  "if the address is wrong from here, set ENDPOINT=host:port" "see also: make k8s-status, make k8s-logs"
+  "if this computer cannot reach that address, set ENDPOINT=host:port" "see also: make k8s-status, make k8s-logs"

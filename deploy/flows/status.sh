@@ -15,7 +15,7 @@ fi
 see_lock
 step "Kubernetes"
 if [ -n "$set_name" ]; then
-  say "instance   ${set_instance:-none: not made by a deploy of today}"
+  say "instance   ${set_instance:-none: not created by a current deploy}"
   say "deployed   NAMESPACE=$NAMESPACE $set_choices"
   say "image      $set_image"
   say "ConfigMap  $set_config"
@@ -23,20 +23,20 @@ if [ -n "$set_name" ]; then
   if call get namespace "$NAMESPACE" -o 'jsonpath={.metadata.labels.pod-security\.kubernetes\.io/enforce}'; then
     say "security   Pod Security of the namespace: ${answer:-no label; the pods would pass restricted}"
   fi
-  say "before     ${set_previous:-none to roll back to}"
-  say "revisions  current $set_current, update $set_update$([ "$set_current" = "$set_update" ] || printf ': a rollout is half-way')"
+  say "previous   ${set_previous:-none to roll back to}"
+  say "revisions  current $set_current, update $set_update$([ "$set_current" = "$set_update" ] || printf ': a rollout is incomplete')"
   say "partition  $set_partition$([ "$set_partition" = 0 ] || printf ': no pod below it is replaced')"
   see_pods
   for pod in $(all_pods); do
     look "$pod"
-    say "$pod  ${pod_revision:-not there}  ready: ${pod_ready:-no}  restarts: ${pod_restarts:-0}${pod_waiting:+  $pod_waiting}  $pod_image"
+    say "$pod  ${pod_revision:-missing}  ready: ${pod_ready:-no}  restarts: ${pod_restarts:-0}${pod_waiting:+  $pod_waiting}  $pod_image"
   done
 else
   say "there is no StatefulSet sandstore in namespace $NAMESPACE"
 fi
 find_elsewhere
 [ -z "$elsewhere" ] || say "$elsewhere"
-[ -z "$lock_holder" ] || say "at work    $lock_flow, by $lock_holder, since $lock_since"
+[ -z "$lock_holder" ] || say "running    $lock_flow, by $lock_holder, since $lock_since"
 say ''
 ask wide get pods,pvc -l app=sandstore -o wide
 # shellcheck disable=SC2154 # ask has set it

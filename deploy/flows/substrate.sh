@@ -47,7 +47,7 @@ remove_left_substrate() {
   [ -n "$seen" ] || return 0
   doing="removing the substrate of an experiment" home=${seen#home=}
   [ -z "$home" ] || call exec $SUBSTRATE_POD -- /on-node sh -c "$(cat substrates/remove.sh)" sh "$home" ||
-    die "the substrate in $home of the node is still there" "$refusal" "when nothing uses it any more: make k8s-destroy"
+    die "cannot remove the substrate in $home on the node" "$refusal" "when it is no longer in use: make k8s-destroy"
   [ -z "$home" ] || say "$answer"
   change delete pods -l $EXPERIMENT --ignore-not-found --timeout="${DESTROY_TIMEOUT}s"
   before=$before$'\n'"pod/$SUBSTRATE_POD and its substrate"

@@ -33,10 +33,10 @@ find_left() { # pods, claims, volumes, services or other objects: sets left
 count() { if [ -z "$1" ]; then printf 0; else printf '%s\n' "$1" | wc -l | tr -d ' '; fi; }
 
 stuck() {
-  complain "nothing more went for $DESTROY_TIMEOUT s. What is left:" "$left" \
-    "See why:    $kube_words describe pods,pvc -l $OURS" \
+  complain "deletion made no progress for $DESTROY_TIMEOUT s. Remaining:" "$left" \
+    "Inspect:    $kube_words describe pods,pvc -l $OURS" \
     "Force pods: $kube_words delete pods -l $OURS --force --grace-period=0" \
-    "Force one of these claims or volumes that is held by a finalizer (its bytes may stay on the disk):" \
+    "Force one of these claims or volumes that is held by a finalizer (its data may remain on the disk):" \
     "            $kube_words patch <pvc or pv>/<name> --type=merge -p '{\"metadata\":{\"finalizers\":null}}'" \
     "Then run 'make k8s-destroy' again."
   state=failed
@@ -51,7 +51,7 @@ await_gone() {
     [ -n "$left" ] || { known="$known, no $1" && return 0; }
     number=$(count "$left")
     if [ "$number" != "$before" ]; then
-      printf '   waiting for %s %s to go\n' "$number" "$1"
+      printf '   waiting for %s %s to be deleted\n' "$number" "$1"
       before=$number deadline=$(($(now) + DESTROY_TIMEOUT))
     fi
     [ "$(now)" -lt "$deadline" ] || stuck
@@ -66,7 +66,7 @@ destroy_storage_class() {
   [ -n "$ours" ] || return 0
   ask users get pvc --all-namespaces -o "jsonpath={range .items[?(@.spec.storageClassName==\"$OWN_CLASS\")]}{.metadata.namespace}/{.metadata.name}{\"\\n\"}{end}"
   if [ -n "$users" ]; then
-    class_stays="the StorageClass $OWN_CLASS stays, because others use it: $(printf '%s' "$users" | tr '\n' ' ')"
+    class_stays="the StorageClass $OWN_CLASS is kept, because other claims use it: $(printf '%s' "$users" | tr '\n' ' ')"
   else
     change delete storageclass -l "$OURS" --ignore-not-found --wait=false
   fi
@@ -75,8 +75,8 @@ destroy_storage_class() {
 # Removes every trace of Sand Store, data included, and proves it.
 destroy() {
   local before kind what there pods_left services_left claims_left volumes_left
-  doing="looking at what there is"
-  before='' class_stays='' known="at the beginning"
+  doing="listing the existing objects"
+  before='' class_stays='' known="nothing was deleted yet"
   for kind in statefulset deployment poddisruptionbudget networkpolicy service configmap secret serviceaccount role rolebinding storageclass pvc pods; do
     find_ours $kind
     before=$before$ours${ours:+$'\n'}
@@ -85,7 +85,7 @@ destroy() {
   before=$before$volumes
   find_foreign sandstore
   if [ -n "$foreign" ]; then
-    say "left alone, because it has no label $MARK and so is not ours:"
+    say "not deleted, because they have no label $MARK:"
     printf '%s\n' "$foreign" | sed 's/^/   /'
   fi
 
@@ -93,7 +93,7 @@ destroy() {
   still_locked
   change delete "$kinds" -l "$OURS" --ignore-not-found --wait=false
   change delete pods -l "$OURS" --ignore-not-found --wait=false
-  known="everything was told to go"
+  known="deletion was requested"
   await_gone pods
   # A StatefulSet leaves its claims: deleting them is what wipes the disk.
   still_locked
@@ -104,8 +104,8 @@ destroy() {
   destroy_storage_class
   remove_left_substrate
 
-  step "receipt"
-  doing="counting what is left"
+  step "summary"
+  doing="counting the remaining objects"
   find_left pods && pods_left=$(count "$left") there=$left
   find_left claims && claims_left=$(count "$left") there=$there${left:+$'\n'}$left
   find_left volumes && volumes_left=$(count "$left") there=$there${left:+$'\n'}$left
@@ -115,14 +115,14 @@ destroy() {
     say "deleted:"
     printf '%s\n' "$before" | awk -v stays="$class_stays" '$0 != "" && !(stays != "" && /^storageclass/) { print "   " $0 }'
   else
-    say "deleted: nothing, there was nothing"
+    say "deleted: nothing, no objects were found"
   fi
   [ -z "$class_stays" ] || say "$class_stays"
   [ -z "$retained" ] || say "NOT wiped, because their reclaim policy is Retain:$retained"
   # Seen to be gone one after the other: somebody may have made one again meanwhile.
   there=${there#$'\n'}
-  [ -z "$there" ] || die "something of Sand Store is there again:" "$there" \
-    "somebody made it while this flow was at work. Then run 'make k8s-destroy' again."
+  [ -z "$there" ] || die "Sand Store objects were recreated:" "$there" \
+    "they were created while this flow was running. Run 'make k8s-destroy' again."
   say "left: $pods_left pods, $services_left services, $claims_left claims, $volumes_left volumes of Sand Store"
-  known="nothing of Sand Store is there"
+  known="no Sand Store objects remain"
 }

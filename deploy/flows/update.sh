@@ -14,13 +14,13 @@ names_its_end=yes
 # part of what data remembers (docs/concepts/profiles.md).
 why_fixed() {
   case ${1#SANDSTORE_} in
-  PROFILE_PARTS) say "the data was written by these parts" ;;
-  DATA_DIR) say "the data lies there" ;;
-  NODES | MEMBERS | DISCOVERY | SERVICE | ADDRESS) say "the members were counted and named by it" ;;
-  ETCD | ETCD_PREFIX) say "what etcd knows of this cluster lies there" ;;
+  PROFILE_PARTS) say "the data was written by these components" ;;
+  DATA_DIR) say "the data is stored there" ;;
+  NODES | MEMBERS | DISCOVERY | SERVICE | ADDRESS) say "it defines the cluster's members" ;;
+  ETCD | ETCD_PREFIX) say "it locates this cluster's records in etcd" ;;
   CERTS | ETCD_CERTS) say "the Secrets are mounted there" ;;
   LISTEN | HTTP | POD_LABEL) say "the Services and probes rely on it" ;;
-  MEMORY_MB | BUFFERS) say "the pods' memory was laid out for it" ;;
+  MEMORY_MB | BUFFERS) say "the pods' memory was sized for it" ;;
   esac
 }
 
@@ -38,9 +38,9 @@ compare_configuration() {
     { from = substr($0, 1, 4); key = substr($0, 6); value = key; sub(/=.*/, "", key); sub(/^[^=]*=/, "", value) }
     from == "live" { live[key] = value; next }
     { here[key] = value }
-    !(key in live) { if (value != "") printf "%s: runs without it, here it is \"%s\"\n", key, value; next }
-    live[key] != value { printf "%s: runs with \"%s\", here it is \"%s\"\n", key, live[key], value }
-    END { for (key in live) if (!(key in here)) printf "%s: runs with \"%s\", here there is no such key\n", key, live[key] }')
+    !(key in live) { if (value != "") printf "%s: not set in the cluster, the new value is \"%s\"\n", key, value; next }
+    live[key] != value { printf "%s: the cluster has \"%s\", the new value is \"%s\"\n", key, live[key], value }
+    END { for (key in live) if (!(key in here)) printf "%s: the cluster has \"%s\", the new configuration omits it\n", key, live[key] }')
   new_config=$set_config
   [ -n "$differs" ] || return 0
   while read -r line; do
@@ -48,10 +48,10 @@ compare_configuration() {
     [ -z "$reason" ] || fixed=$fixed${fixed:+$'\n'}"$line; but $reason"
   done <<<"$differs"
   [ -z "$fixed" ] || die "this configuration cannot change while the cluster runs" "$fixed" \
-    "take it back; or apply it: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes)"
+    "revert the change, or apply it with: make k8s-deploy PROFILE=$PROFILE $set_choices (deletes all data)"
   new_config=sandstore-config-$(config_of "$rendered/configmap.yaml" | cksum | cut -d' ' -f1)
   { sed "s/^  name: sandstore-config/  name: $new_config/" "$rendered/configmap.yaml" && say 'immutable: true'; } >"$scratch/config.yaml"
-  call apply --dry-run=server -f "$scratch/config.yaml" || die "the cluster would not take the new ConfigMap" "$refusal"
+  call apply --dry-run=server -f "$scratch/config.yaml" || die "the cluster rejected the new ConfigMap in a dry run" "$refusal"
 }
 
 # All but the one that runs and the one that a rollback needs.
@@ -70,9 +70,9 @@ require_same_manifests() {
   find_manifests_sum
   case $set_manifests in
   '' | by-hand | "$manifests_sum") ;;
-  v2-*) die "the manifests in deploy/k8s and $overlay are others than those that were deployed, and an update changes code and configuration only" \
-    "apply them: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes); or take the change back" ;;
-  *) say "the manifests are not compared: an earlier release noted of them what cannot be compared" ;;
+  v2-*) die "the manifests in deploy/k8s and $overlay differ from the deployed ones, and an update changes code and configuration only" \
+    "apply them: make k8s-deploy PROFILE=$PROFILE $set_choices (deletes all data); or revert the change" ;;
+  *) say "the manifests are not compared: an earlier release recorded their checksum in another format" ;;
   esac
 }
 
@@ -86,9 +86,9 @@ broken() { # POD REASON
     if pod_is_ready; then serving=$((serving + 1)); fi
   done
   complain "the rollout is halted: $1 $2. $serving of the $((node_count - 1)) other pods are Ready." \
-    "its last words: $crash_file" \
-    "look:           make k8s-logs-crash POD=$1" \
-    "bring back what ran before: make k8s-rollback"
+    "crash log: $crash_file" \
+    "inspect:   make k8s-logs-crash POD=$1" \
+    "roll back: make k8s-rollback"
   state=halted
   exit 1
 }
@@ -96,7 +96,7 @@ broken() { # POD REASON
 require_all_steady() {
   # shellcheck disable=SC2046 # the names are words
   await_steady "$1" $(all_pods) ||
-    die "$missing: replacing another pod could cost the quorum" "see: make k8s-status; after a halted rollout: make k8s-rollback"
+    die "$missing: replacing another pod could lose the quorum" "see: make k8s-status; after a halted rollout: make k8s-rollback"
 }
 
 # That nobody could be asked says nothing of a primary.
@@ -106,10 +106,10 @@ require_primary() {
   [ "$code" != 0 ] || return 0
   case $code-$words in
   *'sandstore: '*) ;;
-  69-*) die "the nodes know no primary" "asked at $target; see: make k8s-status" ;;
+  69-*) die "the cluster has no primary" "queried $target; see: make k8s-status" ;;
   esac
-  die "the nodes cannot be asked at $target" "$words" \
-    "if the address is wrong from here, set ENDPOINT=host:port; see also: make k8s-status"
+  die "cannot query the nodes at $target" "$words" \
+    "if this computer cannot reach that address, set ENDPOINT=host:port; see also: make k8s-status"
 }
 
 require_profile
@@ -121,8 +121,8 @@ lock k8s-update
 require_running
 ask running get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
 # shellcheck disable=SC2154 # ask has set it
-[ "$running" = "$profile" ] || die "profile '$running' runs, not '$profile': data of one is nothing to the other" \
-  "update what runs: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE $set_choices (it wipes)"
+[ "$running" = "$profile" ] || die "the cluster runs profile '$running', not '$profile': their data is incompatible" \
+  "update the running profile: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE $set_choices (deletes all data)"
 require_certificates
 recall_environment
 require_spare_node
@@ -138,7 +138,7 @@ ARCH=$ARCH "$flows/build.sh" "$scratch/image" || { state=refused && exit 1; }
 new=$(cat "$scratch/image")
 
 # The build took minutes: what was true before it is looked at again.
-doing="looking at the cluster again"
+doing="checking the cluster again"
 still_locked
 require_running
 require_all_steady "$POD_TIMEOUT"
@@ -149,7 +149,7 @@ choose_next
 if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set_update" ] && [ -z "$next" ]; then
   partition 0
   update_gateway "$new"
-  say "the pods run this very image and configuration: nothing to do"
+  say "the pods already run this image and configuration: nothing to do"
   state=updated
   exit 0
 fi
@@ -169,7 +169,7 @@ fi
 set_template "$new" "$new_config"
 roll_out
 see_set
-[ "$set_image" = "$new" ] || die "somebody changed the image to $set_image meanwhile"
+[ "$set_image" = "$new" ] || die "the image was changed to $set_image during the update"
 remove_old_configuration
 update_gateway "$new"
 say "all pods run $new"

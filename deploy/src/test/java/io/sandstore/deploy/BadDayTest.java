@@ -150,7 +150,7 @@ class BadDayTest {
     long began = cluster.now();
     Result result = in(here.flow("destroy"), "unknown");
     assertThat(result.output())
-        .contains("does not answer", "known: ", "was refused")
+        .contains("is unreachable", "known: ", "was refused")
         .doesNotContain("left:");
     assertThat(cluster.now() - began).isBetween(60_000L, 90_000L);
   }
@@ -160,8 +160,8 @@ class BadDayTest {
     deployed();
     here.broken.add("sandstore");
     assertThat(in(here.flow("update"), "refused").output())
-        .contains("cannot be asked at 192.0.2.7:30080", "Connect timed out", "ENDPOINT=")
-        .doesNotContain("know no primary");
+        .contains("cannot query the nodes at 192.0.2.7:30080", "Connect timed out", "ENDPOINT=")
+        .doesNotContain("has no primary");
   }
 
   @Test
@@ -171,7 +171,8 @@ class BadDayTest {
     outage("\"partition\":1", Long.MAX_VALUE);
     Result result = in(here.flow("update"), "unknown");
     assertThat(result.output())
-        .contains("known: replaced and in the quorum: sandstore-2; sandstore-1 was told to be");
+        .contains(
+            "known: replaced and in the quorum: sandstore-2; the replacement of sandstore-1 was");
   }
 
   /** What calls kubectl itself must have said why, here, that a call that fails is no answer. */
@@ -213,7 +214,7 @@ class BadDayTest {
         };
     Result result = in(here.flow("destroy"), "failed");
     assertThat(result.output())
-        .contains("there again", "persistentvolumeclaim/data-sandstore-0")
+        .contains("were recreated", "persistentvolumeclaim/data-sandstore-0")
         .doesNotContain("left: ");
   }
 
@@ -229,8 +230,8 @@ class BadDayTest {
 
   @ParameterizedTest
   @CsvSource({
-    "info, QUERY_TIMEOUT=1, the Docker daemon does not answer",
-    "build, BUILD_TIMEOUT=1, 'docker build did not end in 1 s; if it is only slow, raise BUILD_TIMEOUT'"
+    "info, QUERY_TIMEOUT=1, the Docker daemon is unreachable",
+    "build, BUILD_TIMEOUT=1, 'docker build timed out after 1 s; if it is only slow, raise BUILD_TIMEOUT'"
   })
   void aDockerThatHangsIsNotWaitedForForever(String verb, String limit, String words)
       throws Exception {
@@ -258,7 +259,7 @@ class BadDayTest {
         };
     here.pushed = 2;
     Result result = in(here.flow("update", "POD_TIMEOUT=20"), "refused");
-    assertThat(result.output()).contains("sandstore-0").contains("could cost the quorum");
+    assertThat(result.output()).contains("sandstore-0").contains("could lose the quorum");
     assertThat(replaced()).isEmpty();
   }
 
@@ -366,7 +367,7 @@ class BadDayTest {
     interruptedUpdate(1);
     Result status = here.flow("status");
     assertThat(status.output())
-        .contains("a rollout is half-way", "partition  2", StandIns.image(1), StandIns.image(2));
+        .contains("a rollout is incomplete", "partition  2", StandIns.image(1), StandIns.image(2));
     Result again = in(here.flow("update"), "updated");
     assertThat(again.output()).contains("all pods run " + StandIns.image(2));
     assertThat(replaced())
@@ -452,7 +453,7 @@ class BadDayTest {
     assertThat(halted.output())
         .contains(
             "sandstore-2 does not start",
-            "run k8s-rollback again to go back to what the others run");
+            "run k8s-rollback again to return to the version of the other pods");
     assertThat(here.images()).containsExactlyInAnyOrder(StandIns.image(1), StandIns.image(2));
     assertThat(cluster.quorum()).isTrue();
     in(here.flow("rollback"), "rolled-back");
@@ -525,7 +526,7 @@ class BadDayTest {
     for (String flow : List.of("deploy", "update")) {
       Result result = in(here.flow(flow, profile(line)), "refused");
       assertThat(result.output())
-          .contains("the profile is refused", "see: sandstore profile check ../elsewhere/mine.conf")
+          .contains("the profile is invalid", "see: sandstore profile check ../elsewhere/mine.conf")
           .containsAnyOf("mine.conf, line 3", "mine.conf: ", "SANDSTORE_SLOW_MS must be");
     }
     assertThat(here.kubectlCalls()).noneMatch(call -> call.contains(" delete "));
@@ -535,7 +536,7 @@ class BadDayTest {
   void aProfileThatIsNotThereIsRefused() throws Exception {
     for (String profile : List.of("no-such", "../no-such.conf", "deploy/flows/lib.sh", "..")) {
       assertThat(in(here.flow("deploy", "PROFILE=" + profile), "refused").output())
-          .contains("there is no profile '" + profile + "'", "profiles: ", "raft");
+          .contains("unknown profile '" + profile + "'", "profiles: ", "raft");
     }
     assertThat(here.kubectlCalls()).isEmpty();
   }
@@ -569,7 +570,7 @@ class BadDayTest {
     here.pushed = 2;
     in(here.flow("update", mine), "updated");
     assertThat(in(here.flow("update"), "refused").output())
-        .contains("profile 'mine' runs, not 'raft'");
+        .contains("runs profile 'mine', not 'raft'");
   }
 
   /** Else the kernel would kill a pod whose cache is full. */
@@ -627,7 +628,7 @@ class BadDayTest {
     // Four of the five pods are ours, and go first.
     in(here.flow("deploy"), "deployed");
     map(map(quota, "status"), "hard").put("requests.memory", "2Gi");
-    refusedBeforeAnythingIsDeleted("quota leaves no room", "requests.memory is at most 2Gi");
+    refusedBeforeAnythingIsDeleted("would exceed a quota", "requests.memory is limited to 2Gi");
   }
 
   /** Ours are there, so that the API server's own words say nothing of what comes after them. */
@@ -652,21 +653,20 @@ class BadDayTest {
         "resourcequota", "default", "few", object("status", object("hard", hard, "used", used)));
     in(here.flow("deploy"), "deployed");
     hard.put("services", "3");
-    refusedBeforeAnythingIsDeleted(
-        "services is at most 3; 1 are used by others, Sand Store needs 3");
+    refusedBeforeAnythingIsDeleted("services is limited to 3; others use 1, Sand Store needs 3");
     hard.put("services", "4");
     hard.put("count/statefulsets.apps", "1");
-    refusedBeforeAnythingIsDeleted("statefulsets.apps is at most 1; 0 are used by others");
+    refusedBeforeAnythingIsDeleted("statefulsets.apps is limited to 1; others use 0");
     hard.put("secrets", "7");
     used.put("secrets", "8");
-    refusedBeforeAnythingIsDeleted("secrets is at most 7; 1 are used by others");
+    refusedBeforeAnythingIsDeleted("secrets is limited to 7; others use 1");
   }
 
   @Test
   void whatAdmissionSaysOfPodsIsFoundBeforeAnythingIsDeleted() throws Exception {
     deployed();
     cluster.refused.put("pod", "maximum memory usage per Container is 500Mi, but limit is 640Mi");
-    refusedBeforeAnythingIsDeleted("would not take a pod", "maximum memory usage");
+    refusedBeforeAnythingIsDeleted("rejected a pod", "maximum memory usage");
   }
 
   @ParameterizedTest
@@ -684,14 +684,14 @@ class BadDayTest {
   void whatTheApiServerWouldNotTakeIsFoundBeforeAnythingIsDeleted(String kind) throws Exception {
     deployed();
     cluster.refused.put(kind, "a policy of this cluster");
-    refusedBeforeAnythingIsDeleted("the cluster would not take", "a policy of this cluster");
+    refusedBeforeAnythingIsDeleted("in a dry run", "a policy of this cluster");
   }
 
   @Test
   void composeIsGivenTheProfileAsKubernetesIs() throws Exception {
     Result result = compose(profile("SANDSTORE_SLOW_MS = soon"));
     assertThat(result.code()).isNotZero();
-    assertThat(result.output()).contains("the profile is refused", "SANDSTORE_SLOW_MS must be");
+    assertThat(result.output()).contains("the profile is invalid", "SANDSTORE_SLOW_MS must be");
     assertThat(here.calls).noneMatch(call -> call.contains(" up "));
     compose(profile("SANDSTORE_SLOW_MS = 7", "SANDSTORE_ELECTION_MS = 1500"));
     assertThat(here.calls).anyMatch(call -> call.contains(" up "));
@@ -730,8 +730,8 @@ class BadDayTest {
     foreign.assertUntouched();
     assertThat(result.output())
         .contains("left: 0 pods, 0 services, 0 claims, 0 volumes")
-        .contains("StorageClass sandstore-local-ssd stays", "shop/data-shop-0")
-        .contains("left alone", "pvc/only-labelled");
+        .contains("StorageClass sandstore-local-ssd is kept", "shop/data-shop-0")
+        .contains("not deleted, because", "pvc/only-labelled");
     assertThat(cluster.get("statefulset", "sandstore")).isEmpty();
   }
 
@@ -742,7 +742,7 @@ class BadDayTest {
     cluster.volumesGo = false;
     Result result = in(here.flow("destroy", "DESTROY_TIMEOUT=20"), "failed");
     assertThat(result.output())
-        .contains("nothing more went for 20 s", "persistentvolume/pvc-uid-")
+        .contains("deletion made no progress for 20 s", "persistentvolume/pvc-uid-")
         .doesNotContain("persistentvolume/shop-volume");
   }
 
@@ -752,7 +752,7 @@ class BadDayTest {
         cluster.put(
             "statefulset", "default", "etcd-cluster", object("spec", object("replicas", 5)));
     Map<String, Object> before = SimulatedCluster.copy(other);
-    refusedBeforeAnythingIsDeleted("statefulset/etcd-cluster", "no deploy made");
+    refusedBeforeAnythingIsDeleted("statefulset/etcd-cluster", "no deploy created");
     in(here.flow("destroy"), "destroyed");
     assertThat(cluster.get("statefulset", "etcd-cluster")).contains(before);
   }
@@ -792,8 +792,7 @@ class BadDayTest {
     }
     cluster.advance(5_000);
     cluster.objects.forEach((key, object) -> theirs.put(key, SimulatedCluster.copy(object)));
-    String refused =
-        refusedBeforeAnythingIsDeleted("objects with the names of Sand Store").output();
+    String refused = refusedBeforeAnythingIsDeleted("objects with Sand Store's names").output();
     theirs.keySet().stream()
         .filter(key -> !List.of("node", "persistentvolume").contains(key.kind()))
         .map(key -> key.kind().replace("persistentvolumeclaim", "pvc") + "/" + key.name())
@@ -832,7 +831,7 @@ class BadDayTest {
       write(
           "sandstore-1",
           "2026-11-25T03:00:00.1Z before the break\n2026-11-25T03:00:00.15Z after the break");
-      assertThat(lineWith(lines, "[sandstore-1]")).contains("the stream broke");
+      assertThat(lineWith(lines, "[sandstore-1]")).contains("the log stream was interrupted");
       assertThat(lineWith(lines, "[sandstore-1]")).isEqualTo("[sandstore-1] after the break");
       assertThat(here.kubectlCalls())
           .anyMatch(call -> call.contains("--since-time=2026-11-25T03:00:00.1Z"));
@@ -940,7 +939,7 @@ class BadDayTest {
             "memory limit 640Mi",
             "OOMKilled, exit code 137, signal 9 (KILL)",
             "at its memory limit of 640Mi",
-            "(it said nothing)",
+            "(the log is empty)",
             "BackOff: Back-off restarting");
   }
 
@@ -957,7 +956,7 @@ class BadDayTest {
               .filter(f -> f.getFileName().toString().startsWith("crash-"))
               .findAny()
               .orElseThrow();
-      assertThat(Files.readString(saved)).contains("Error, exit code 1", "(it said nothing)");
+      assertThat(Files.readString(saved)).contains("Error, exit code 1", "(the log is empty)");
     }
   }
 
@@ -984,8 +983,12 @@ class BadDayTest {
     here.fates = (number, call) -> call.contains("--previous") ? Fate.LOST : Fate.ANSWERED;
     Result result = here.flow("logs-crash");
     assertThat(result.output())
-        .contains("exit code 1", "what it said is not known", "was refused", "a line of a log")
-        .doesNotContain("is not there");
+        .contains(
+            "exit code 1",
+            "cannot fetch the previous container's log",
+            "was refused",
+            "a line of a log")
+        .doesNotContain("has no log");
   }
 
   // --- 8. Pending, not created ---
@@ -1054,7 +1057,7 @@ class BadDayTest {
         .containsSubsequence(
             "sandstore-0 is Pending: 0/1 nodes are available: 1 Insufficient memory",
             "only 0 of 3 nodes are ready after 20 s",
-            "SSD has room");
+            "SSD has free space");
   }
 
   @Test
@@ -1130,7 +1133,7 @@ class BadDayTest {
     in(here.flow("update"), "updated");
     in(second[0], "refused");
     assertThat(second[0].output())
-        .contains("another flow is at work: k8s-update, by ", "since 20", "TAKE_OVER=");
+        .contains("another flow is running: k8s-update, by ", "since 20", "TAKE_OVER=");
     assertThat(cluster.get("lease", "sandstore-flow")).isEmpty();
   }
 
@@ -1151,7 +1154,7 @@ class BadDayTest {
     here.pushed = 2;
     updateBy("ann@mac:7");
     assertThat(in(here.flow(flow), "refused").output())
-        .contains("another flow is at work: k8s-update, by ann@mac:7");
+        .contains("another flow is running: k8s-update, by ann@mac:7");
     assertThat(cluster.history).isEmpty();
   }
 
@@ -1170,7 +1173,7 @@ class BadDayTest {
     assertThat(in(here.flow("destroy"), "refused").output())
         .contains("k8s-update, by ann@mac:7, since 2026-11-25T03:00", "TAKE_OVER=ann@mac:7");
     assertThat(here.flow("status").output())
-        .contains("at work    k8s-update, by ann@mac:7, since 2026-11-25T03:00");
+        .contains("running    k8s-update, by ann@mac:7, since 2026-11-25T03:00");
     Process taken =
         here.start(List.of("bash", "deploy/flows/destroy.sh"), Map.of("TAKE_OVER", "ann@mac:7"));
     in(StandIns.finish(taken), "destroyed");
@@ -1187,7 +1190,7 @@ class BadDayTest {
                 .put("holderIdentity", "ann@mac:7");
           }
         };
-    assertThat(here.flow("update").output()).contains("this flow was replaced", "ann@mac:7");
+    assertThat(here.flow("update").output()).contains("this flow lost the lock", "ann@mac:7");
     assertThat(replaced()).isEmpty();
     assertThat(cluster.get("lease", "sandstore-flow")).isPresent();
   }
@@ -1206,7 +1209,7 @@ class BadDayTest {
     assertThat(StandIns.finish(update).code()).isNotZero();
     here.before = call -> {};
     assertThat(cluster.get("lease", "sandstore-flow")).isPresent();
-    assertThat(in(here.flow("update"), "updated").output()).contains("taking the place of");
+    assertThat(in(here.flow("update"), "updated").output()).contains("taking over the lock from");
   }
 
   /** Killed, and nobody has noticed yet: its process is a zombie. */
@@ -1219,7 +1222,7 @@ class BadDayTest {
       ProcessHandle ended = zombieOf(parent);
       updateBy("%s@%s:%d".formatted(said("id", "-un"), said("hostname"), ended.pid()));
       here.pushed = 2;
-      assertThat(in(here.flow("update"), "updated").output()).contains("taking the place of");
+      assertThat(in(here.flow("update"), "updated").output()).contains("taking over the lock from");
     } finally {
       parent.destroyForcibly().waitFor();
     }
@@ -1260,8 +1263,8 @@ class BadDayTest {
     edit("deploy/k8s/configmap.yaml", "SANDSTORE_ADDRESS: \"\"", "SANDSTORE_ADDRESS: here:1");
     assertThat(in(here.flow("update"), "refused").output())
         .contains(
-            "SANDSTORE_ADDRESS: runs with \"\", here it is \"here:1\"",
-            "here it is \"/data/other\"; but the data lies there",
+            "SANDSTORE_ADDRESS: the cluster has \"\", the new value is \"here:1\"",
+            "the new value is \"/data/other\"; but the data is stored there",
             "k8s-deploy");
     assertThat(here.calls).noneMatch(call -> call.startsWith("docker build "));
   }
@@ -1270,7 +1273,7 @@ class BadDayTest {
   void otherConfigurationAloneIsRolledOutAndBack() throws Exception {
     in(here.flow("deploy", profile()), "deployed");
     assertThat(in(here.flow("update", profile("SANDSTORE_SLOW_MS = 77")), "updated").output())
-        .contains("SANDSTORE_SLOW_MS: runs with \"1000\", here it is \"77\"");
+        .contains("SANDSTORE_SLOW_MS: the cluster has \"1000\", the new value is \"77\"");
     in(here.flow("update", profile("SANDSTORE_SLOW_MS = 88")), "updated");
     assertThat(valuesOf("SANDSTORE_SLOW_MS")).containsOnly("88");
     assertThat(cluster.all("configmap")).as("this one and the one before").hasSize(2);
@@ -1307,7 +1310,7 @@ class BadDayTest {
     here.pushed = 2;
     cluster.images.put(StandIns.image(2), Image.CRASHES);
     assertThat(in(here.flow("update"), "halted").output())
-        .contains("SANDSTORE_ANOTHER: runs without it", "here there is no such key");
+        .contains("SANDSTORE_ANOTHER: not set in the cluster", "the new configuration omits it");
     assertThat(valuesOf("SANDSTORE_ANOTHER")).containsExactly("", "", "new");
     assertThat(valuesOf("SANDSTORE_SQUASH")).containsExactly("none", "none", "");
     in(here.flow("rollback"), "rolled-back");
@@ -1362,7 +1365,7 @@ class BadDayTest {
               Map.of("COMPOSE_PORT", String.valueOf(taken.getLocalPort())));
       Result result = StandIns.finish(up);
       assertThat(result.code()).isNotZero();
-      assertThat(result.output()).contains("port " + taken.getLocalPort(), "is taken");
+      assertThat(result.output()).contains("port " + taken.getLocalPort(), "is in use");
       assertThat(here.calls).noneMatch(call -> call.contains(" up "));
     }
   }

@@ -80,7 +80,7 @@ class EnvironmentsTest {
         for (String environment : List.of("ENVIRONMENT=laptop", "ENVIRONMENT=edge", CLOUD)) {
           String variables = environment + " PROFILE=" + profile;
           assertThat(run("deploy", variables, "refused"))
-              .containsAnyOf("no deploy made", "label it");
+              .containsAnyOf("no deploy created", "label it");
           List<Map<String, Object>> manifests =
               SimulatedKubectl.manifests(here.repository.resolve("target/k8s/rendered/default"));
           assertThat(manifests).hasSize(environment.equals(CLOUD) ? 13 : 12);
@@ -229,10 +229,10 @@ class EnvironmentsTest {
         "ARCH=riscv | ARCH must be amd64 or arm64",
         "ARCH=arm64 | build and deploy with ARCH=amd64",
         "STORAGE_CLASS=slow | STORAGE_CLASS can be: fast",
-        "STORAGE_CLASS=keeping | no destroy could remove the data",
-        "CLIENTS=10.0.0.0/8 | CLIENTS would keep nobody out",
+        "STORAGE_CLASS=keeping | k8s-destroy could not delete the data",
+        "CLIENTS=10.0.0.0/8 | CLIENTS has no effect",
         "ENVIRONMENT=cloud | STORAGE_CLASS must name",
-        "ENVIRONMENT=cloud STORAGE_CLASS=fast | CLIENTS must say",
+        "ENVIRONMENT=cloud STORAGE_CLASS=fast | CLIENTS must list",
         CLOUD + " S3=1 | deploy without S3=1"
       })
   void whatCannotWorkIsRefusedBeforeAnythingChanges(String variables, String words)
@@ -255,6 +255,7 @@ class EnvironmentsTest {
   void aChoiceIsNotLostInAManifestThatWasEdited() throws Exception {
     Path set = here.repository.resolve("deploy/k8s/statefulset-sandstore.yaml");
     Files.writeString(set, Files.readString(set).replace("20Gi", "30Gi"));
-    assertThat(run("deploy", "CLAIM_GB=50", "refused")).contains("cannot be made 'storage: 50Gi'");
+    assertThat(run("deploy", "CLAIM_GB=50", "refused"))
+        .contains("cannot be changed to 'storage: 50Gi'");
   }
 }

@@ -193,7 +193,7 @@ class FlowsSimulationTest {
         case "deployed" -> assertThat(here.images()).as(this::told).hasSize(1);
         case "updated", "rolled-back" -> {
           String image =
-              output.replaceFirst("(?s).*(all pods|the pods) run (this very image)?", "");
+              output.replaceFirst("(?s).*(all pods|the pods already) run (this image)?", "");
           assertThat(here.images()).as(this::told).hasSize(1);
           if (image.startsWith("registry")) {
             assertThat(image.lines().findFirst().orElse("")).isIn(here.images());

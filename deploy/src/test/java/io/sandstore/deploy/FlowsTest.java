@@ -69,7 +69,7 @@ class FlowsTest {
     for (String flow :
         List.of("build", "deploy", "update", "compose-up", "compose-down", "parity")) {
       Result result = run(flow, Map.of("PROFILE", "no-such"));
-      assertThat(result.output()).as(flow).startsWith("error: there is no profile 'no-such'");
+      assertThat(result.output()).as(flow).startsWith("error: unknown profile 'no-such'");
       assertThat(result.code()).as(flow).isEqualTo(1);
     }
   }
@@ -129,7 +129,7 @@ class FlowsTest {
       Result unknown = here.make("k8s-build", "PROFILE=" + profile);
       assertThat(unknown.code()).isNotZero();
       assertThat(unknown.output())
-          .contains("no profile 'nope'")
+          .contains("unknown profile 'nope'")
           .contains("profiles: chain flash raft");
     }
     assertThat(here.calls).isEmpty();
@@ -139,7 +139,7 @@ class FlowsTest {
     for (Map.Entry<String, String> fault :
         Map.of(
                 "docker login", "not logged in",
-                "docker info", "Docker daemon does not answer",
+                "docker info", "Docker daemon is unreachable",
                 "docker build", "was not touched",
                 "docker push", "not pushed")
             .entrySet()) {
@@ -215,7 +215,7 @@ class FlowsTest {
     here.broken.add("docker buildx");
     Result denied = run("deploy", Map.of());
     refused(denied, "run: make k8s-build");
-    assertThat(denied.output()).contains("does not say what", "denied").doesNotContain("no image");
+    assertThat(denied.output()).contains("cannot look up", "denied").doesNotContain("no image");
     here.broken.clear();
     SimulatedCluster.map(
             SimulatedCluster.map(here.cluster.all("node").findAny().orElseThrow(), "metadata"),
@@ -267,16 +267,16 @@ class FlowsTest {
 
   @Test
   void updateNeedsAHealthyClusterOfThisProfile() throws Exception {
-    refused(run("update", Map.of()), "does not run");
+    refused(run("update", Map.of()), "is not deployed");
     here.deployed();
     here.broken.add("sandstore status");
-    refused(run("update", Map.of()), "know no primary");
+    refused(run("update", Map.of()), "has no primary");
     here.broken.clear();
     here.cluster.away("sandstore-1", 3_600_000);
     refused(run("update", Map.of()), "sandstore-1");
     SimulatedCluster.map(here.cluster.get("configmap", "sandstore-config").orElseThrow(), "data")
         .put("SANDSTORE_PROFILE", "other");
-    refused(run("update", Map.of()), "profile 'other' runs, not 'raft'");
+    refused(run("update", Map.of()), "runs profile 'other', not 'raft'");
     here.byHand(
         "patch", "statefulset", "sandstore", "--type=merge", "-p", "{\"spec\":{\"replicas\":0}}");
     refused(run("update", Map.of()), "has 0 replicas");
@@ -286,7 +286,7 @@ class FlowsTest {
   void thereIsNoWayWithoutCertificates() throws Exception {
     here.deployed();
     for (String flow : List.of("deploy", "update")) {
-      refused(run(flow, Map.of("INSECURE", "1")), "INSECURE is for 'make up' alone");
+      refused(run(flow, Map.of("INSECURE", "1")), "INSECURE is only for 'make up'");
     }
     SimulatedCluster.map(here.cluster.get("configmap", "sandstore-config").orElseThrow(), "data")
         .put("SANDSTORE_CERTS", "");
@@ -336,7 +336,7 @@ class FlowsTest {
     Result stuck = run("destroy", Map.of("DESTROY_TIMEOUT", "4"));
     assertThat(stuck.state()).isEqualTo("failed");
     assertThat(stuck.output())
-        .contains("nothing more went for 4 s")
+        .contains("deletion made no progress for 4 s")
         .contains("persistentvolume/pvc-")
         .contains("delete pods -l app=sandstore,sandstore.io/instance --force --grace-period=0");
     here.cluster.volumesGo = true;

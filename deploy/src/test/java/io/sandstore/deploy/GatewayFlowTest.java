@@ -77,7 +77,7 @@ class GatewayFlowTest {
     here.deployed();
     Result result = here.flow("deploy", "S3=1", "S3_KEYS=nowhere");
     assertThat(result.state()).isEqualTo("refused");
-    assertThat(result.output()).contains("nowhere is not there");
+    assertThat(result.output()).contains("nowhere is missing");
     assertThat(here.cluster.history).isEmpty();
   }
 
@@ -89,7 +89,7 @@ class GatewayFlowTest {
     here.pushed = 2;
     Result result = here.flow("update", "POD_TIMEOUT=20");
     assertThat(result.state()).as(result.output()).isEqualTo("failed");
-    assertThat(result.output()).contains("of the gateway 1 pods are ready and not 2");
+    assertThat(result.output()).contains("only 1 of 2 gateway pods are ready");
     assertThat(here.images()).containsExactly(StandIns.image(2));
     here.cluster.deploymentsRun = true;
     assertThat(here.flow("update").state()).isEqualTo("updated");

@@ -145,7 +145,8 @@ class KubernetesTest {
   @Test
   @Order(3)
   void anUnknownProfileIsRefused() throws Exception {
-    untouched(() -> here.make("k8s-deploy", "PROFILE=nope").fails("no profile 'nope'", "raft"));
+    untouched(
+        () -> here.make("k8s-deploy", "PROFILE=nope").fails("unknown profile 'nope'", "raft"));
   }
 
   @Test
@@ -190,7 +191,7 @@ class KubernetesTest {
   void aWrongContextIsRefused() throws Exception {
     untouched(
         () -> {
-          here.make("k8s-destroy", "KUBE_CONTEXT=no-such").fails("knows no context 'no-such'");
+          here.make("k8s-destroy", "KUBE_CONTEXT=no-such").fails("has no context 'no-such'");
           Shell copy = here.with("KUBECONFIG", dockerDesktop());
           copy.make("k8s-destroy", "KUBE_CONTEXT=docker-desktop", "ALLOW_LOCAL_CLUSTER=")
               .fails("not the remote one");
@@ -579,7 +580,7 @@ class KubernetesTest {
   /** The older build ends itself, and the rollback halts there; another brings the newer back. */
   private void thereIsNoWayBackOverALevel(Shell newer, Load load) throws Exception {
     String image = here.field("pod/sandstore-0", "{.spec.containers[0].image}");
-    newer.make("k8s-rollback").fails("sandstore-2 does not start", "nothing further is replaced");
+    newer.make("k8s-rollback").fails("sandstore-2 does not start", "no more pods are replaced");
     for (String pod : PODS.subList(0, 2)) {
       assertThat(here.ready(pod)).as(pod).isTrue();
       assertThat(here.field("pod/" + pod, "{.spec.containers[0].image}")).isEqualTo(image);
@@ -661,7 +662,8 @@ class KubernetesTest {
     greedy.edit(CheckoutEdit.UNSCHEDULABLE_REQUESTS);
     greedy
         .make("k8s-deploy")
-        .fails("only 0 of 3 nodes", "Insufficient cpu", "Insufficient memory", "SSD has room");
+        .fails(
+            "only 0 of 3 nodes", "Insufficient cpu", "Insufficient memory", "SSD has free space");
     assertThat(here.ready("etcd-cluster-0")).isTrue();
   }
 

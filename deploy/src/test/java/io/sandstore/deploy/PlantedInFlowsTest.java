@@ -65,12 +65,12 @@ class PlantedInFlowsTest {
         "could not find:\n  [\"known: \"]",
         edit(
             "cluster",
-            "    \"known: ${known:-nothing yet}${changed:+; what was begun may be half done}\" \\\n",
+            "    \"known: ${known:-nothing yet}${changed:+; changes may be incomplete}\" \\\n",
             "")),
     A_LOCK_WHOSE_ANSWER_WAS_LOST_IS_ANOTHERS(
         1,
         "aLostAnswerIsNoFailure",
-        "another flow is at work: k8s-deploy",
+        "another flow is running: k8s-deploy",
         edit("lock", "    if [ \"$lock_holder\" = \"$mine\" ]; then break; fi\n", "")),
     A_DEPLOY_GOES_ON_FROM_AN_UNWIPED_DISK(
         1,
@@ -112,7 +112,7 @@ class PlantedInFlowsTest {
     NODES_THAT_NOBODY_REACHED_HAVE_NO_PRIMARY(
         1,
         "nodesThatCouldNotBeAskedAreNotSaidToHaveNoPrimary",
-        "error: the nodes know no primary",
+        "error: the cluster has no primary",
         edit("update", "  *'sandstore: '*) ;;\n", "")),
     THE_OTHERS_ARE_NOT_LOOKED_AT_BEFORE_A_STEP(
         2,
@@ -223,7 +223,7 @@ class PlantedInFlowsTest {
             "status",
             "${pod_waiting:+  $pod_waiting}  $pod_image\"",
             "${pod_waiting:+  $pod_waiting}\""),
-        edit("status", "  say \"before     ${set_previous:-none to roll back to}\"\n", "")),
+        edit("status", "  say \"previous   ${set_previous:-none to roll back to}\"\n", "")),
     AN_INTERRUPTED_ROLLBACK_IS_A_DONE_UPDATE(
         3,
         "anInterruptedRollbackIsNotTakenForADoneUpdate",
@@ -248,7 +248,7 @@ class PlantedInFlowsTest {
         "was: \"deployed\"",
         edit(
             "lib",
-            "die \"the profile is refused\" \"$(cat \"$scratch/profile\")\" \"see: sandstore profile check $PROFILE\"",
+            "die \"the profile is invalid\" \"$(cat \"$scratch/profile\")\" \"see: sandstore profile check $PROFILE\"",
             "true")),
     AN_IMAGE_IS_NOT_TOLD_OF_ITS_PROFILE(
         4,
@@ -306,7 +306,7 @@ class PlantedInFlowsTest {
     COMPOSE_READS_PROFILES_BY_ITSELF(
         4,
         "composeIsGivenTheProfileAsKubernetesIs",
-        "to contain:\n  [\"the profile is refused\"",
+        "to contain:\n  [\"the profile is invalid\"",
         edit("compose-up", "read_profile\n", "settings=$(grep ^SANDSTORE_ \"$PROFILE\")\n")),
     A_QUOTA_OF_OBJECTS_IS_FOUND_AFTER_THE_DESTROY(
         4,
@@ -340,7 +340,7 @@ class PlantedInFlowsTest {
     A_STORAGE_CLASS_IS_TAKEN_FROM_OTHERS(
         5,
         "whatBelongsToOthersIsNotTouchedAndNotWaitedFor",
-        "others use it",
+        "other claims use it",
         edit("teardown", "  if [ -n \"$users\" ]; then\n    class", "  if false; then\n    class")),
     A_STORAGE_CLASS_STAYS_WITHOUT_A_WORD(
         5,
@@ -387,10 +387,10 @@ class PlantedInFlowsTest {
     A_STREAM_BREAKS_WITHOUT_A_WORD(
         6,
         "aStreamThatBreaksIsSaidAndTakenUpAgain",
-        "to contain:\n  \"the stream broke\"",
+        "to contain:\n  \"the log stream was interrupted\"",
         edit(
             "logs",
-            "        printf '[%s] -- the stream broke; it is taken up again\\n' \"$pod\" || exit 0\n",
+            "        printf '[%s] -- the log stream was interrupted; resuming\\n' \"$pod\" || exit 0\n",
             "")),
     A_BROKEN_STREAM_IS_LOST(
         6,
@@ -407,10 +407,7 @@ class PlantedInFlowsTest {
         "logsEndWhenNobodyReadsAnyMore",
         "the flow ends",
         edit("logs", "until reader_is_gone; do", "while :; do"),
-        edit(
-            "logs",
-            "it is taken up again\\n' \"$pod\" || exit 0",
-            "it is taken up again\\n' \"$pod\" || true")),
+        edit("logs", "resuming\\n' \"$pod\" || exit 0", "resuming\\n' \"$pod\" || true")),
     LOGS_END_WITH_THE_NEXT_LINE(
         6,
         "logsEndAtOnceWhenTheReaderIsGone",
@@ -437,7 +434,7 @@ class PlantedInFlowsTest {
     THE_CAUSE_COMES_AFTER_THE_WORDS(
         7,
         "anOutOfMemoryKillIsExplained",
-        "\"(it said nothing)\" was found before",
+        "\"(the log is empty)\" was found before",
         edit(
             "explain",
             "  local words='' found=0\n  explain \"$1\"\n",
@@ -462,7 +459,7 @@ class PlantedInFlowsTest {
     WORDS_THAT_NOBODY_WAS_ASKED_FOR_ARE_GONE(
         7,
         "lastWordsThatNobodyCouldBeAskedForAreNotCalledGone",
-        "is not there",
+        "has no log",
         edit("explain", "      ! definite || return 1\n", "      return 1\n")),
     LAST_WORDS_ARE_ASKED_FOR_ONCE(
         7,
@@ -478,7 +475,7 @@ class PlantedInFlowsTest {
     A_QUOTA_IS_A_FULL_DISK(
         8,
         "aQuotaThatAppearsLateIsCalledByItsNameAndAtOnce",
-        "SSD has room",
+        "SSD has free space",
         edit("explain", "      words=$(last_event FailedCreate)\n", "      words=''\n"),
         edit("deploy", "      case $trouble in *Pending*) ssd_hint ;; esac", "      ssd_hint")),
     TROUBLE_IS_TOLD_AT_THE_DEADLINE(
@@ -528,7 +525,7 @@ class PlantedInFlowsTest {
     A_FLOW_WHOSE_PLACE_WAS_TAKEN_GOES_ON(
         9,
         "aFlowWhosePlaceWasTakenGoesNoFurther",
-        "could not find:\n  [\"this flow was replaced\"",
+        "could not find:\n  [\"this flow lost the lock\"",
         edit("lock", "  [ \"$lock_holder\" = \"$holder\" ] || {", "  true || {")),
     NOBODY_LOCKS(
         9,
@@ -543,7 +540,7 @@ class PlantedInFlowsTest {
     A_LOCK_WITHOUT_A_PURPOSE(
         9,
         "ofTwoFlowsAtOnceOneIsToldWhoIsAtWork",
-        "another flow is at work: k8s-update, by ",
+        "another flow is running: k8s-update, by ",
         edit("lock", "  annotations: {sandstore.io/flow: \"$1\"}\n", "")),
     A_LOCK_IS_KEPT_AFTER_THE_END(
         9,
@@ -558,7 +555,7 @@ class PlantedInFlowsTest {
     A_LOCK_IS_TAKEN_OVER_UNASKED(
         9,
         "aLockOfAnotherComputerIsTakenOverOnlyWhenSomebodySaysSo",
-        "taking the place",
+        "taking over the lock",
         edit(
             "lock",
             "  *) return 1 ;;\n  esac\n}\n\n# One",
@@ -566,12 +563,12 @@ class PlantedInFlowsTest {
     THE_LOCK_OF_A_KILLED_FLOW_STAYS(
         9,
         "aLockOfAFlowThatWasKilledHereIsFree",
-        "another flow is at work",
+        "another flow is running",
         edit("lock", "if runs \"${lock_holder##*:}\"; then return 1; fi ;;", "return 1 ;;")),
     THE_LOCK_OF_A_ZOMBIE_STAYS(
         9,
         "aLockOfAFlowWhoseEndNobodyNoticedIsFree",
-        "another flow is at work",
+        "another flow is running",
         edit("lock", "in Z*) return 1 ;; esac", "in no) return 1 ;; esac")),
     A_DEPLOY_DOES_NOT_LOCK(
         9,
@@ -594,12 +591,12 @@ class PlantedInFlowsTest {
         "has no holder",
         edit(
             "lock",
-            "    [ -n \"$lock_holder\" ] || die \"the Lease $LEASE has no holder, so that no flow made it\" \\\n",
+            "    [ -n \"$lock_holder\" ] || die \"the Lease $LEASE has no holder, so no flow created it\" \\\n",
             "    [ -n \"$lock_holder\" ] || die \"waited too long\" \\\n")),
     STATUS_HIDES_WHO_IS_AT_WORK(
         9,
         "aLockOfAnotherComputerIsTakenOverOnlyWhenSomebodySaysSo",
-        "to contain:\n  \"at work",
+        "to contain:\n  \"running    ",
         edit("status", "[ -z \"$lock_holder\" ] || say", "[ -z \"$lock_holder\" ] || :")),
     WHAT_DATA_DEPENDS_ON_IS_ROLLED_OUT(
         10,
@@ -637,7 +634,7 @@ class PlantedInFlowsTest {
     A_KEY_THAT_IS_NO_MORE_IS_OVERLOOKED(
         10,
         "eachReleaseGetsItsOwnKeys",
-        "could not find:\n  [\"here there is no such key",
+        "could not find:\n  [\"the new configuration omits it",
         edit("update", "if (!(key in here)) printf", "if (0) printf")),
     A_COMMENT_NEEDS_A_WIPE(
         10,

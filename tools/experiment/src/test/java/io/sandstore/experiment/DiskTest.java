@@ -32,7 +32,7 @@ class DiskTest {
     Path home = Files.createDirectory(directory.resolve("sandstore-experiment-default"));
     Path neighbour = Files.createDirectory(directory.resolve("pvc-1"));
     assertThatThrownBy(() -> remove.run(directory.toString()))
-        .hasMessageContaining("not the directory of a substrate");
+        .hasMessageContaining("not a substrate directory");
     remove.run(home.toString());
     assertThat(home).doesNotExist();
     assertThat(neighbour).exists();
