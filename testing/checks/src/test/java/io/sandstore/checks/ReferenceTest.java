@@ -2,22 +2,19 @@ package io.sandstore.checks;
 
 import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
-import io.sandstore.cli.Reference;
-import io.sandstore.cli.SampleCluster;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Checks the generated pages of the manual against the code. */
+@ExtendWith(SharedCluster.Resolver.class)
 class ReferenceTest {
 
   @Test
-  void theGeneratedPagesAreCurrent() throws Exception {
-    Map<String, String> pages;
-    try (SampleCluster cluster = SampleCluster.start()) {
-      pages = Reference.pages(cluster);
-    }
+  void theGeneratedPagesAreCurrent(SharedCluster shared) {
+    Map<String, String> pages = shared.referencePages();
     assertSoftly(
         softly ->
             pages.forEach(

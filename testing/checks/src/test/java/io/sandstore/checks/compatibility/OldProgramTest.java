@@ -2,22 +2,25 @@ package io.sandstore.checks.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sandstore.cli.SampleCluster;
+import io.sandstore.checks.SharedCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs a program that was compiled against 0.1.0 on today's classes and today's cluster. */
+@ExtendWith(SharedCluster.Resolver.class)
 class OldProgramTest {
 
   private static final Path SOURCE = Path.of("src/test/resources/compatibility/OldProgram.java");
 
   @Test
-  void aProgramCompiledAgainstTheFirstReleaseRunsUnchanged(@TempDir Path work) throws Exception {
+  void aProgramCompiledAgainstTheFirstReleaseRunsUnchanged(SharedCluster shared, @TempDir Path work)
+      throws Exception {
     List<Path> old = new ArrayList<>(ClassPath.libraries());
     old.add(Release.V0_1_0.jar());
     List<Path> today = new ArrayList<>(ClassPath.libraries());
@@ -29,14 +32,12 @@ class OldProgramTest {
                 java, "-XX:TieredStopAtLevel=1", "-cp", ClassPath.join(today), "OldProgram")
             .redirectOutput(work.resolve("out").toFile())
             .redirectError(work.resolve("err").toFile());
-    try (SampleCluster cluster = SampleCluster.start()) {
-      builder.environment().putAll(cluster.clientEnvironment());
-      Process program = builder.start();
-      program.waitFor(2, TimeUnit.MINUTES);
-      assertThat(program.destroyForcibly().waitFor())
-          .as(Files.readString(work.resolve("err")))
-          .isZero();
-    }
+    builder.environment().putAll(shared.cluster().clientEnvironment());
+    Process program = builder.start();
+    program.waitFor(2, TimeUnit.MINUTES);
+    assertThat(program.destroyForcibly().waitFor())
+        .as(Files.readString(work.resolve("err")))
+        .isZero();
     assertThat(Files.readAllLines(work.resolve("out")))
         .containsExactly(
             "config: PT1M 65536 2 1024",

@@ -2,7 +2,7 @@ package io.sandstore.checks.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sandstore.cli.SampleCluster;
+import io.sandstore.checks.SharedCluster;
 import io.sandstore.cli.Surface;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,8 +10,10 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Compares what scripts can depend on with the record of the earlier releases. */
+@ExtendWith(SharedCluster.Resolver.class)
 class SurfaceTest {
 
   private static final Path ROOT = Path.of("../..");
@@ -19,10 +21,8 @@ class SurfaceTest {
   private static Surface today;
 
   @BeforeAll
-  static void queryTheProduct() throws Exception {
-    try (SampleCluster cluster = SampleCluster.start()) {
-      today = Surface.of(ROOT, cluster);
-    }
+  static void queryTheProduct(SharedCluster shared) throws Exception {
+    today = Surface.of(ROOT, shared.cluster());
   }
 
   @Test
