@@ -79,7 +79,7 @@ final class LogStore implements Closeable {
    * What is written next: whole blocks, the first of which begins with the {@link #tail} bytes of
    * the newest segment that it holds already.
    */
-  private ByteBuffer blocks = DiskFile.wholeBlocks(256 << 10);
+  private ByteBuffer blocks;
 
   private int tail;
 
@@ -111,6 +111,7 @@ final class LogStore implements Closeable {
     this.random = random;
     this.segmentBytes = segmentBytes;
     this.frameBytesMax = Math.min(FRAME_BYTES_MAX, segmentBytes / 4);
+    this.blocks = DiskFile.wholeBlocks(Math.clamp(segmentBytes, DiskFile.BLOCK_BYTES, 256 << 10));
   }
 
   /**

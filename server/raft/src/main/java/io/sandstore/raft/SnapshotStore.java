@@ -297,10 +297,9 @@ final class SnapshotStore {
 
     /** Reads to the end, which checks every byte; the CRC32C of the whole file. */
     int verify() throws IOException {
-      byte[] sink = new byte[CHUNK_BYTES];
-      while (read(sink, 0, sink.length) >= 0) {
-        // Reading is checking.
-      }
+      do {
+        chunk.position(chunk.limit());
+      } while (advance());
       return (int) crc.getValue();
     }
 
