@@ -19,7 +19,8 @@ import org.junit.jupiter.api.io.TempDir;
  * The flows on a good day, as make runs them: which calls are made, in which order, and above all
  * which are not. Bad days are {@link BadDayTest}'s, a real cluster is {@link KubernetesTest}'s.
  */
-@Tag("slow")
+@Tag("long")
+@Tag("flows")
 class FlowsTest {
 
   private static final List<String> FLOWS =

@@ -43,6 +43,8 @@ class RaftSimulationTest {
 
   /** What the bound of 10 % is for: beyond it reads can be old. */
   @Test
+  @Tag("long")
+  @Tag("seeds")
   void clocksThatRunFarApartBreakTheLease() {
     assertThatThrownBy(
             () -> {

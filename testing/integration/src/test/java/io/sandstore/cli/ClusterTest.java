@@ -486,6 +486,8 @@ class ClusterTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void benchWritesTheColumnsOfTheOriginalAndRemovesItsFiles(@TempDir Path local) throws Exception {
     Path csv = local.resolve("bench.csv");
     List<String> phases =

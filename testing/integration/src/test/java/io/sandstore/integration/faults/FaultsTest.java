@@ -174,6 +174,8 @@ class FaultsTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aTornLogTailIsDroppedAndTheNodeGoesOn() throws Exception {
     String follower = otherThan(cluster.awaitAll());
     try (TestCluster.Writer writer = cluster.new Writer("/torn");
@@ -199,6 +201,8 @@ class FaultsTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aWeekOfLoadDoesNotFillTheDisk() throws Exception {
     try (SandstoreClient client = cluster.client()) {
       byte[] small = new byte[30_000];

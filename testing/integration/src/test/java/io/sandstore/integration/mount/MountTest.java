@@ -260,6 +260,8 @@ class MountTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("programs")
   void gitKeepsARepositoryThere() throws Exception {
     needs("git");
     Path sources = Path.of("../../tools/cli/src/main").toAbsolutePath();
