@@ -60,7 +60,10 @@ class AdmissionTest {
     admission.enter("a", "x");
     assertThat(admission.admitClient("a", "ann")).isEmpty();
     admission.enter("b", "y");
-    assertThat(admission.admitClient("b", "ann")).get().asString().startsWith("'ann' has all");
+    assertThat(admission.admitClient("b", "ann"))
+        .get()
+        .asString()
+        .startsWith("'ann' has reached the limit");
     admission.enter("c", "y");
     assertThat(admission.admitClient("c", "bob")).isEmpty();
     admission.leave("a");
