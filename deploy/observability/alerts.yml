@@ -7,14 +7,14 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: No node leads; nothing can be written.
-          action: "Fewer than a majority of nodes reach each other: see make k8s-status and the dashboard."
+          summary: The cluster has no primary; writes fail.
+          action: "No majority of the nodes can reach each other: check make k8s-status and the dashboard."
       - alert: SandstoreNodeDown
         expr: up{job=~"sandstore.*"} == 0
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer."
+          summary: "{{ $labels.instance }} is unreachable."
           action: "make k8s-logs-crash POD={{ $labels.instance }}"
       - alert: SandstoreNotReady
         expr: sandstore_ready == 0
@@ -22,37 +22,37 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not been ready for two minutes."
-          action: "Its /readyz says why."
+          action: "Check its /readyz for the reason."
       - alert: SandstoreMemberLags
         expr: sandstore_log_member_lag_entries > 5000
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.member }} is {{ $value }} entries behind the primary."
-          action: "Its disk or network is too slow, or it is being refilled."
+          action: "Its disk or network is too slow, or it is catching up after a restart or disk loss."
       - alert: SandstoreDiskFillsUp
         expr: sandstore_disk_free_bytes / sandstore_disk_size_bytes < 0.1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has less than 10 % of its disk free."
-          action: "Remove files, or give it a larger volume. At the reserve, writes are refused (ENOSPC)."
+          action: "Delete files or enlarge its volume. Writes fail with ENOSPC once only the reserve is left."
       - alert: SandstoreCorruption
         expr: increase(sandstore_blocks_corrupt_found_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} found damaged blocks on its disk."
-          action: "They are replaced from other nodes; a disk that does this again should go."
+          summary: "{{ $labels.instance }} found corrupt blocks on its disk."
+          action: "They are repaired from other replicas. Replace the disk if this recurs."
       - alert: SandstoreUnderReplicated
         expr: max(sandstore_blocks_under_replicated) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} blocks have too few copies for ten minutes."
-          action: "A node is away or full: see its /readyz."
+          summary: "{{ $value }} blocks have been under-replicated for ten minutes."
+          action: "A node is down or full: check its /readyz."
       - alert: SandstoreCrashLoop
         expr: changes(process_start_time_seconds{job=~"sandstore.*"}[10m]) > 2
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} started {{ $value }} times in ten minutes."
-          action: "make k8s-logs-crash POD={{ $labels.instance }}; make k8s-rollback if it came with an update."
+          action: "make k8s-logs-crash POD={{ $labels.instance }}; make k8s-rollback if this began with an update."

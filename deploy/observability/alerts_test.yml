@@ -13,8 +13,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: No node leads; nothing can be written.
-              action: "Fewer than a majority of nodes reach each other: see make k8s-status and the dashboard."
+              summary: The cluster has no primary; writes fail.
+              action: "No majority of the nodes can reach each other: check make k8s-status and the dashboard."
   - name: a primary that moves is no alarm
     interval: 5s
     input_series:
@@ -32,7 +32,7 @@ tests:
         alertname: SandstoreNodeDown
         exp_alerts:
           - exp_labels: {severity: warning, job: sandstore, instance: sandstore-2}
-            exp_annotations: {summary: sandstore-2 does not answer., action: make k8s-logs-crash POD=sandstore-2}
+            exp_annotations: {summary: sandstore-2 is unreachable., action: make k8s-logs-crash POD=sandstore-2}
   - name: a node is not ready
     interval: 5s
     input_series:
@@ -43,7 +43,7 @@ tests:
         alertname: SandstoreNotReady
         exp_alerts:
           - exp_labels: {severity: warning, instance: sandstore-1}
-            exp_annotations: {summary: sandstore-1 has not been ready for two minutes., action: Its /readyz says why.}
+            exp_annotations: {summary: sandstore-1 has not been ready for two minutes., action: Check its /readyz for the reason.}
   - name: a member lags
     interval: 5s
     input_series:
@@ -56,7 +56,7 @@ tests:
           - exp_labels: {severity: warning, member: sandstore-2}
             exp_annotations:
               summary: sandstore-2 is 6000 entries behind the primary.
-              action: Its disk or network is too slow, or it is being refilled.
+              action: Its disk or network is too slow, or it is catching up after a restart or disk loss.
   - name: a disk fills up
     interval: 5s
     input_series:
@@ -71,7 +71,7 @@ tests:
           - exp_labels: {severity: warning, instance: sandstore-0}
             exp_annotations:
               summary: sandstore-0 has less than 10 % of its disk free.
-              action: Remove files, or give it a larger volume. At the reserve, writes are refused (ENOSPC).
+              action: Delete files or enlarge its volume. Writes fail with ENOSPC once only the reserve is left.
   - name: damage is found
     interval: 5s
     input_series:
@@ -83,8 +83,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: sandstore-0}
             exp_annotations:
-              summary: sandstore-0 found damaged blocks on its disk.
-              action: They are replaced from other nodes; a disk that does this again should go.
+              summary: sandstore-0 found corrupt blocks on its disk.
+              action: They are repaired from other replicas. Replace the disk if this recurs.
   - name: copies are missing for long
     interval: 30s
     input_series:
@@ -96,8 +96,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: 12 blocks have too few copies for ten minutes.
-              action: "A node is away or full: see its /readyz."
+              summary: 12 blocks have been under-replicated for ten minutes.
+              action: "A node is down or full: check its /readyz."
   - name: a node starts again and again
     interval: 30s
     input_series:
@@ -110,4 +110,4 @@ tests:
           - exp_labels: {severity: critical, job: sandstore, instance: sandstore-2}
             exp_annotations:
               summary: sandstore-2 started 3 times in ten minutes.
-              action: make k8s-logs-crash POD=sandstore-2; make k8s-rollback if it came with an update.
+              action: make k8s-logs-crash POD=sandstore-2; make k8s-rollback if this began with an update.

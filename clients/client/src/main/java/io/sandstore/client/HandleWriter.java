@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
@@ -324,7 +325,8 @@ final class HandleWriter {
       if (e.getCause() instanceof PosixException rejected) {
         throw PosixException.of(rejected.fault());
       }
-      throw new IOException("cannot upload a block of inode " + inode + ": " + e.getCause(), e);
+      throw new IOException(
+          "cannot upload a block of inode " + inode + ": " + Failures.describe(e), e);
     } catch (TimeoutException e) {
       throw new PosixException(
           Errno.ETIMEDOUT,

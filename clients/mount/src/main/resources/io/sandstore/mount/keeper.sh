@@ -23,7 +23,7 @@ while :; do
   [ "$status" != 143 ] || exit 0
   [ $(($(date +%s) - began)) -lt 10 ] || deaths=0
   deaths=$((deaths + 1))
-  echo "the process that served the mount was ended ($status)"
+  echo "the mount process died with exit status $status"
   [ "$deaths" -le 30 ] || exit 1
   [ "$deaths" -le 3 ] || sleep 1
 done

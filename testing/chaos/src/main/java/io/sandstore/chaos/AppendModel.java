@@ -45,10 +45,11 @@ final class AppendModel implements Model<String> {
         String after = state + operation.value() + " ";
         boolean answered = operation.result().isPresent();
         boolean possible = longest.startsWith(after) || (answered && after.startsWith(longest));
-        yield new Step<>(possible ? Operation.OK : "another order was seen", after);
+        yield new Step<>(possible ? Operation.OK : "a different order was observed", after);
       }
       case GET -> new Step<>(Operation.saw(state), state);
-      default -> throw new IllegalArgumentException("not for a list: " + operation);
+      default ->
+          throw new IllegalArgumentException("unsupported operation on a list: " + operation);
     };
   }
 }

@@ -66,7 +66,7 @@ final class Cable implements Network {
 
   private void requirePlugged() throws IOException {
     if (pulled) {
-      throw new IOException("the cable is pulled out");
+      throw new IOException("the connection is cut");
     }
   }
 }

@@ -412,7 +412,7 @@ enum Fault {
   private static Path newest(Path directory, String prefix) throws IOException {
     List<Path> files = files(directory, prefix);
     if (files.isEmpty()) {
-      throw new IOException("nothing in " + directory + " begins with " + prefix);
+      throw new IOException("no file in " + directory + " starts with " + prefix);
     }
     return files.getLast();
   }

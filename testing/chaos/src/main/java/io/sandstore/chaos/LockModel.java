@@ -24,8 +24,9 @@ final class LockModel implements Model<Integer> {
       case UNLOCK ->
           holder == operation.value()
               ? new Step<>(Operation.OK, NOBODY)
-              : new Step<>("it had no lock", holder);
-      default -> throw new IllegalArgumentException("not for a lock: " + operation);
+              : new Step<>("the client held no lock", holder);
+      default ->
+          throw new IllegalArgumentException("unsupported operation on a lock: " + operation);
     };
   }
 }

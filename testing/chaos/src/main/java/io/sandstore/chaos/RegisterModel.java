@@ -19,7 +19,8 @@ final class RegisterModel implements Model<Integer> {
       case SET -> new Step<>(Operation.OK, operation.value());
       case PUNCH -> new Step<>(Operation.OK, HOLE);
       case GET -> new Step<>(Operation.saw(state), state);
-      default -> throw new IllegalArgumentException("not for a register: " + operation);
+      default ->
+          throw new IllegalArgumentException("unsupported operation on a register: " + operation);
     };
   }
 }

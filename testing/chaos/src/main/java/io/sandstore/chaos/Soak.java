@@ -5,6 +5,7 @@ import ch.qos.logback.classic.Logger;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.replication.Profile;
+import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -225,7 +226,7 @@ public final class Soak implements Callable<Integer> {
       try {
         attempt.run();
       } catch (IOException | RuntimeException e) {
-        errors.add(when + ": " + e);
+        errors.add(when + ": " + (e instanceof IOException ? ErrorText.of(e) : e.toString()));
       }
     }
   }

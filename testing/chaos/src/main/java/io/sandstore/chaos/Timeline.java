@@ -55,9 +55,7 @@ final class Timeline {
     add(out, "<text x='%d' y='20' font-size='14'>%s</text>", LEFT, title);
     add(
         out,
-        "<text x='%d' y='38' fill='#555'>bars: faults, pale until all nodes are ready again (point "
-            + "at one for its name); below: operations answered a second, red: without an "
-            + "answer</text>",
+        "<text x='%d' y='38' fill='#555'>bars: faults, pale until all nodes are ready again (hover for the name); below: operations per second, red: unknown outcome</text>",
         LEFT);
     for (int node = 0; node < Lab.NODES; node++) {
       add(out, "<text x='6' y='%d'>sandstore-%d</text>", TOP + node * LANE + 15, node);

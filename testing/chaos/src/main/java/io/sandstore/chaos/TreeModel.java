@@ -108,7 +108,7 @@ final class TreeModel implements Model<Map<String, TreeModel.Node>> {
         return Operation.saw(names);
       }
       case SET, PUNCH, APPEND, GET, LOCK, UNLOCK ->
-          throw new IllegalArgumentException("not for a tree: " + op);
+          throw new IllegalArgumentException("unsupported operation on a tree: " + op);
     }
     return Operation.OK;
   }

@@ -164,7 +164,7 @@ final class NamedAttributes {
 
   private static Object given(@Nullable Object value) {
     if (value == null) {
-      throw new NullPointerException("a value");
+      throw new NullPointerException("the attribute value is null");
     }
     return value;
   }

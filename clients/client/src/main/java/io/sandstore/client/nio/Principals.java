@@ -59,8 +59,8 @@ final class Principals {
   static int number(UserPrincipal user) {
     return switch (user) {
       case User known -> known.number;
-      case null -> throw new NullPointerException("a user");
-      default -> throw new ProviderMismatchException("not a user of Sand Store: " + user);
+      case null -> throw new NullPointerException("the user is null");
+      default -> throw new ProviderMismatchException("not a Sand Store user principal: " + user);
     };
   }
 
@@ -70,8 +70,8 @@ final class Principals {
   static int number(GroupPrincipal group) {
     return switch (group) {
       case Group known -> known.number;
-      case null -> throw new NullPointerException("a group");
-      default -> throw new ProviderMismatchException("not a group of Sand Store: " + group);
+      case null -> throw new NullPointerException("the group is null");
+      default -> throw new ProviderMismatchException("not a Sand Store group principal: " + group);
     };
   }
 

@@ -108,10 +108,11 @@ public final class ProviderOperations {
   private static String authority(URI uri) {
     String authority = uri.getAuthority();
     if (!SCHEME.equals(uri.getScheme()) || authority == null) {
-      throw new IllegalArgumentException("not sand://host:port/path: " + uri);
+      throw new IllegalArgumentException("invalid URI " + uri + ": expected sand://host:port/path");
     }
     if (uri.getRawQuery() != null || uri.getRawFragment() != null) {
-      throw new IllegalArgumentException("neither a query nor a fragment: " + uri);
+      throw new IllegalArgumentException(
+          "invalid URI " + uri + ": it must not have a query or a fragment");
     }
     return authority;
   }
@@ -132,7 +133,9 @@ public final class ProviderOperations {
       case null -> null;
       case Identity identity -> identity;
       case String text -> Identity.parse(text);
-      default -> throw new IllegalArgumentException("\"as\" is an Identity or its text, not " + as);
+      default ->
+          throw new IllegalArgumentException(
+              "option \"as\" must be an Identity or a string like UID:GID, not " + as);
     };
   }
 
@@ -165,7 +168,7 @@ public final class ProviderOperations {
     if (path instanceof SandPath sand) {
       return sand;
     }
-    throw new ProviderMismatchException("not a path in Sand Store: " + path);
+    throw new ProviderMismatchException("not a Sand Store path: " + path);
   }
 
   private static SandstoreClient client(SandPath path) {
@@ -311,7 +314,7 @@ public final class ProviderOperations {
     for (OpenOption option : options) {
       if (!(option instanceof StandardOpenOption) && option != LinkOption.NOFOLLOW_LINKS) {
         throw new UnsupportedOperationException(
-            "option " + Objects.requireNonNull(option, "an option"));
+            "unsupported option " + Objects.requireNonNull(option, "option"));
       }
     }
     if (options.contains(StandardOpenOption.APPEND)) {
@@ -368,7 +371,8 @@ public final class ProviderOperations {
     SandPath name = cast(link);
     SandPath sand = cast(existing);
     if (!sand.sand().sameCluster(name.sand())) {
-      throw new FileSystemException(link.toString(), existing.toString(), "EXDEV: two clusters");
+      throw new FileSystemException(
+          link.toString(), existing.toString(), "EXDEV: cannot link across clusters");
     }
     try {
       client(sand).link(sand.inCluster(), name.inCluster());
@@ -401,7 +405,8 @@ public final class ProviderOperations {
 
   static void delete(SandPath path) throws IOException {
     if (path.endsInDots()) {
-      throw new FileSystemException(path.toString(), null, "dots cannot be removed");
+      throw new FileSystemException(
+          path.toString(), null, "cannot delete a path that ends in '.' or '..'");
     }
     translated(
         path,
@@ -531,7 +536,7 @@ public final class ProviderOperations {
   public <A extends BasicFileAttributes> A readAttributes(
       Path path, Class<A> type, LinkOption... options) throws IOException {
     if (type != BasicFileAttributes.class && type != PosixFileAttributes.class) {
-      throw new UnsupportedOperationException("no attributes of type " + type);
+      throw new UnsupportedOperationException("unsupported attribute type " + type);
     }
     return type.cast(attributes(cast(path), follow(options)));
   }

@@ -75,7 +75,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
   }
 
   private void checkWrite(ByteBuffer from, long position) {
-    Objects.requireNonNull(from, "a buffer");
+    Objects.requireNonNull(from, "buffer");
     if (position < 0) {
       throw new IllegalArgumentException("Negative position");
     }
@@ -90,7 +90,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
       long position,
       @Nullable A attachment,
       CompletionHandler<Integer, ? super A> handler) {
-    Objects.requireNonNull(handler, "a handler");
+    Objects.requireNonNull(handler, "handler");
     checkRead(into, position);
     begin(() -> channel.read(into, position), attachment, handler);
   }
@@ -107,7 +107,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
       long position,
       @Nullable A attachment,
       CompletionHandler<Integer, ? super A> handler) {
-    Objects.requireNonNull(handler, "a handler");
+    Objects.requireNonNull(handler, "handler");
     checkWrite(from, position);
     begin(() -> channel.write(from, position), attachment, handler);
   }
@@ -141,7 +141,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
       boolean shared,
       @Nullable A attachment,
       CompletionHandler<FileLock, ? super A> handler) {
-    Objects.requireNonNull(handler, "a handler");
+    Objects.requireNonNull(handler, "handler");
     begin(locking(position, size, shared), attachment, handler);
   }
 

@@ -170,7 +170,8 @@ record SandAttributes(FileStat stat) implements PosixFileAttributes {
      */
     void setMode(int mode) throws IOException {
       if (!follow && readAttributes().isSymbolicLink()) {
-        throw new FileSystemException(called.toString(), null, "a link has no permissions");
+        throw new FileSystemException(
+            called.toString(), null, "cannot change the permissions of a symbolic link");
       }
       change(AttributeChange.NONE.withMode(mode & 07777));
     }

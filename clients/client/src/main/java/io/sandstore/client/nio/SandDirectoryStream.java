@@ -56,7 +56,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
   @Override
   public Iterator<Path> iterator() {
     if (taken || closed) {
-      throw new IllegalStateException("the stream was used already");
+      throw new IllegalStateException("the directory stream's iterator was already obtained");
     }
     taken = true;
     return this;
@@ -179,13 +179,13 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
   public void move(Path source, SecureDirectoryStream<Path> targetDirectory, Path target)
       throws IOException {
     if (!(targetDirectory instanceof SandDirectoryStream other)) {
-      throw new ProviderMismatchException("not a directory in Sand Store");
+      throw new ProviderMismatchException("not a Sand Store directory stream");
     }
     Place from = place(source);
     Place to = other.place(target);
     if (!path.sand().sameCluster(other.path.sand())) {
       throw new FileSystemException(
-          source.toString(), target.toString(), "EXDEV: between two clusters");
+          source.toString(), target.toString(), "EXDEV: cannot move across clusters");
     }
     NioErrors.translated(
         called(source),

@@ -164,7 +164,7 @@ final class SandFileChannel extends FileChannel {
 
   @Override
   public int read(ByteBuffer into) throws IOException {
-    Objects.requireNonNull(into, "a buffer");
+    Objects.requireNonNull(into, "buffer");
     checkReadable();
     checkTakes(into);
     return call(() -> file.read(into));
@@ -172,7 +172,7 @@ final class SandFileChannel extends FileChannel {
 
   @Override
   public int read(ByteBuffer into, long position) throws IOException {
-    Objects.requireNonNull(into, "a buffer");
+    Objects.requireNonNull(into, "buffer");
     checkNotNegative(position, "position");
     checkReadable();
     checkTakes(into);
@@ -200,7 +200,7 @@ final class SandFileChannel extends FileChannel {
 
   @Override
   public int write(ByteBuffer from) throws IOException {
-    Objects.requireNonNull(from, "a buffer");
+    Objects.requireNonNull(from, "buffer");
     checkWritable();
     return call(() -> synced(file.write(from)));
   }
@@ -214,7 +214,7 @@ final class SandFileChannel extends FileChannel {
 
   @Override
   public int write(ByteBuffer from, long position) throws IOException {
-    Objects.requireNonNull(from, "a buffer");
+    Objects.requireNonNull(from, "buffer");
     checkNotNegative(position, "position");
     checkWritable();
     return call(() -> synced(file.write(from, position)));
@@ -390,7 +390,7 @@ final class SandFileChannel extends FileChannel {
   /** The same in a segment, of any size, until the arena is closed. */
   @Override
   public MemorySegment map(MapMode mode, long offset, long size, Arena arena) throws IOException {
-    Objects.requireNonNull(arena, "an arena");
+    Objects.requireNonNull(arena, "arena");
     prepareMap(mode, offset, size);
     try (FileChannel copy = copied(offset, size)) {
       return copy.map(mode, 0, size, arena);
@@ -421,7 +421,7 @@ final class SandFileChannel extends FileChannel {
 
   private void prepareMap(MapMode mode, long position, long size) throws IOException {
     checkOpen();
-    Objects.requireNonNull(mode, "a mode");
+    Objects.requireNonNull(mode, "mode");
     if (mode != MapMode.READ_ONLY) {
       checkWritable();
     }
@@ -433,7 +433,9 @@ final class SandFileChannel extends FileChannel {
     }
     if (mode != MapMode.READ_ONLY && mode != MapMode.PRIVATE) {
       throw new UnsupportedOperationException(
-          mode + ": a map is a copy here, which others would not see changes of");
+          "cannot map in mode "
+              + mode
+              + ": a mapping is a private copy, so its changes would not reach the file");
     }
     if (size() < position + size) {
       if (!writable) {

@@ -53,7 +53,7 @@ final class SandPath implements Path {
           && Character.isLowSurrogate(text.charAt(i + 1))) {
         i++;
       } else if (Character.isSurrogate(c)) {
-        throw new InvalidPathException(text, "half of a letter", i);
+        throw new InvalidPathException(text, "unpaired UTF-16 surrogate", i);
       }
     }
     return text;
@@ -87,7 +87,7 @@ final class SandPath implements Path {
     if (path instanceof SandPath sand) {
       return sand;
     }
-    throw new ProviderMismatchException("not a path in Sand Store: " + path);
+    throw new ProviderMismatchException("not a Sand Store path: " + path);
   }
 
   /**
@@ -216,7 +216,8 @@ final class SandPath implements Path {
   @Override
   public Path subpath(int begin, int end) {
     if (begin < 0 || end > names.size() || begin >= end) {
-      throw new IllegalArgumentException("no names %d to %d in %s".formatted(begin, end, this));
+      throw new IllegalArgumentException(
+          "invalid subpath range %d to %d for %s".formatted(begin, end, this));
     }
     return with(false, names.subList(begin, end));
   }
@@ -277,7 +278,7 @@ final class SandPath implements Path {
   public Path relativize(Path other) {
     SandPath p = cast(other);
     if (p.absolute != absolute) {
-      throw new IllegalArgumentException("one path is absolute, the other is not");
+      throw new IllegalArgumentException("cannot relativize an absolute path and a relative path");
     }
     if (equals(p)) {
       return with(false, List.of());
@@ -295,7 +296,8 @@ final class SandPath implements Path {
     }
     List<String> back = mine.subList(common, mine.size());
     if (back.contains("..")) {
-      throw new IllegalArgumentException("no way is known from " + this + " to " + other);
+      throw new IllegalArgumentException(
+          "cannot compute a relative path from " + this + " to " + other);
     }
     List<String> way = new ArrayList<>(Collections.nCopies(back.size(), ".."));
     way.addAll(theirs.subList(common, theirs.size()));
@@ -325,7 +327,7 @@ final class SandPath implements Path {
     try {
       return new URI(null, null, path, null).getRawPath();
     } catch (java.net.URISyntaxException e) {
-      throw new IllegalStateException("not a path: " + path, e);
+      throw new IllegalStateException("cannot encode path as a URI: " + path, e);
     }
   }
 
@@ -370,7 +372,7 @@ final class SandPath implements Path {
       throws IOException {
     if (!(Objects.requireNonNull(watcher) instanceof SandWatchService service)
         || !service.watches(sand())) {
-      throw new ProviderMismatchException("not a watch service of this file system");
+      throw new ProviderMismatchException("the watch service belongs to another file system");
     }
     return service.register(this, events, modifiers);
   }

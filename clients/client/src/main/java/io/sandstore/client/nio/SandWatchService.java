@@ -57,7 +57,7 @@ final class SandWatchService implements WatchService {
   WatchKey register(SandPath directory, WatchEvent.Kind<?>[] kinds, WatchEvent.Modifier[] modifiers)
       throws IOException {
     if (modifiers.length > 0) {
-      throw new UnsupportedOperationException("modifier " + modifiers[0]);
+      throw new UnsupportedOperationException("unsupported watch modifier " + modifiers[0]);
     }
     Set<WatchEvent.Kind<?>> wanted = new HashSet<>();
     for (WatchEvent.Kind<?> kind : kinds) {
@@ -66,11 +66,11 @@ final class SandWatchService implements WatchService {
           || kind == StandardWatchEventKinds.ENTRY_MODIFY) {
         wanted.add(kind);
       } else if (kind != StandardWatchEventKinds.OVERFLOW) {
-        throw new UnsupportedOperationException("events of kind " + kind.name());
+        throw new UnsupportedOperationException("unsupported watch event kind " + kind.name());
       }
     }
     if (wanted.isEmpty()) {
-      throw new IllegalArgumentException("no events to register for");
+      throw new IllegalArgumentException("no event kinds to register");
     }
     SandstoreClient client = system.client();
     Host host = system.host();

@@ -44,7 +44,7 @@ final class Transfer {
     static Wishes ofCopy(CopyOption[] options) {
       Wishes wishes = of(options);
       if (wishes.atomic) {
-        throw new UnsupportedOperationException("a copy cannot be " + ATOMIC_MOVE);
+        throw new UnsupportedOperationException("copy does not support " + ATOMIC_MOVE);
       }
       return wishes;
     }
@@ -52,7 +52,7 @@ final class Transfer {
     static Wishes ofMove(CopyOption[] options) {
       Wishes wishes = of(options);
       if (wishes.keepAttributes) {
-        throw new UnsupportedOperationException("a move takes no " + COPY_ATTRIBUTES);
+        throw new UnsupportedOperationException("move does not support " + COPY_ATTRIBUTES);
       }
       return wishes;
     }
@@ -63,7 +63,7 @@ final class Transfer {
         boolean known = option instanceof StandardCopyOption || option == LinkOption.NOFOLLOW_LINKS;
         if (!known) {
           throw new UnsupportedOperationException(
-              "option " + Objects.requireNonNull(option, "an option"));
+              "unsupported option " + Objects.requireNonNull(option, "option"));
         }
         all.add(option);
       }
@@ -110,7 +110,7 @@ final class Transfer {
       existing(to);
       if (!from.sand().sameCluster(to.sand())) {
         throw new AtomicMoveNotSupportedException(
-            from.toString(), to.toString(), "EXDEV: between two clusters");
+            from.toString(), to.toString(), "EXDEV: cannot move across clusters");
       }
       rename(from, to, false);
       return;
@@ -168,7 +168,8 @@ final class Transfer {
 
   private static void checkHasName(SandPath path) throws FileSystemException {
     if (path.getFileName() == null || path.endsInDots()) {
-      throw new FileSystemException(path.toString(), null, "the name of the root, or dots");
+      throw new FileSystemException(
+          path.toString(), null, "the path must not be the root or end in '.' or '..'");
     }
   }
 

@@ -48,7 +48,9 @@ record UserAttributes(SandAttributes.View view) implements UserDefinedFileAttrib
     byte[] value = get(name);
     if (value.length > into.remaining()) {
       throw new FileSystemException(
-          view.called().toString(), null, "a value of " + value.length + " bytes has no room");
+          view.called().toString(),
+          null,
+          "the buffer is too small for the attribute's " + value.length + " bytes");
     }
     into.put(value);
     return value.length;
