@@ -46,7 +46,9 @@ final class MountTakeover {
     requests.answeredAllBut(requestIds);
   }
 
-  /** Reopens the predecessor's files with their IDs, access modes and locks. Sends no request. */
+  /**
+   * Reopens the predecessor's files with their IDs, access modes and locks. Waits for no request.
+   */
   List<SandFile> reopenFiles(MetadataClient metadata) {
     List<SandFile> files = new ArrayList<>();
     for (Handover.Open record : handover == null ? List.<Handover.Open>of() : handover.files()) {
@@ -56,6 +58,8 @@ final class MountTakeover {
     }
     if (!files.isEmpty()) {
       openFiles.keeper().start();
+      // The predecessor's last report may be old, and this process may not live to its first one.
+      openFiles.keeper().report();
     }
     return files;
   }

@@ -68,6 +68,13 @@ final class OpenFileKeeper {
     }
   }
 
+  /** Reports the inodes in use in the background, unless a report is in flight. */
+  void report() {
+    if (retaining.compareAndSet(false, true)) {
+      context.host().threads().start("retain open files", this::retainAll);
+    }
+  }
+
   private boolean isNeeded() {
     return !context.isClosed() && (!files.isEmpty() || !pinnedInodes.isEmpty());
   }
@@ -85,8 +92,8 @@ final class OpenFileKeeper {
                 .start("settle", () -> file.commitBlocksSentBefore(cutoffNanos));
           }
         }
-        if (round % 2 == 0 && retaining.compareAndSet(false, true)) {
-          context.host().threads().start("retain open files", this::retainAll);
+        if (round % 2 == 0) {
+          report();
         }
       }
     } catch (InterruptedException e) {

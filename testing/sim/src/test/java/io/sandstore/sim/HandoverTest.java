@@ -88,6 +88,30 @@ class HandoverTest {
   }
 
   @Test
+  void anUnlinkedOpenFileSurvivesASeriesOfShortLivedSuccessors() throws Exception {
+    new CalmCluster(Map.of())
+        .run(
+            host -> {
+              ByteBuffer left;
+              try (SandstoreClient first = client(host, memory)) {
+                SandFile file = first.open("/unlinked", CREATE, 0644);
+                file.write(bytes("content"));
+                file.fsync();
+                first.unlink("/unlinked");
+                left = copy(memory);
+              }
+              // Each successor exits before a periodic report is due.
+              for (int i = 0; i < 15; i++) {
+                try (SandstoreClient next = client(host, copy(left))) {
+                  SandFile file = next.inherited().getFirst();
+                  host.clock().sleep(Duration.ofSeconds(8));
+                  assertThat(file.read(ByteBuffer.allocate(16), 0)).isEqualTo(7);
+                }
+              }
+            });
+  }
+
+  @Test
   void aRecordThatIsAppendedAgainIsThereOnce() throws Exception {
     new CalmCluster(Map.of())
         .run(
