@@ -10,9 +10,11 @@ import io.sandstore.wire.GetAccounts;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAccount;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 
 /** Users, groups, tokens and keys (decision 50). */
 final class Accounts {
@@ -29,11 +31,17 @@ final class Accounts {
   /** Numbers that the cluster chooses lie above it, and above those that machines give. */
   private static final int CHOSEN_ABOVE = 1_000_000;
 
+  /** The sequence skips at most this many IDs to pass one that an account has given up. */
+  private static final int SKIPPED_MAX = 100_000;
+
   /** By kind and name. */
   final FrozenMap<String, Account> all = new FrozenMap<>(Weights::account);
 
   /** How many numbers were chosen. None is twice: files of one who went are not the next one's. */
   int chosen;
+
+  /** An upper bound of all uids and gids, which only saves a scan. Not part of the state. */
+  private int highestId;
 
   /** Refuses what no state can take. */
   static void check(SetAccount op) {
@@ -114,18 +122,26 @@ final class Accounts {
 
   void keep(Account account) {
     all.put(key(account), account);
+    for (int id : ids(account)) {
+      highestId = Math.max(highestId, id);
+    }
   }
 
-  Outcome set(SetAccount op) {
+  Outcome set(SetAccount op, FeatureLevel level) {
+    boolean skipUsed = level.includes(FeatureLevel.RELEASE_0_3);
+    Optional<Account> former = find(op.getAccount().getKindCase(), op.getAccount().getName());
     if (op.getRevoke()) {
       revoke(known(op.getAccount().getKindCase(), op.getAccount().getName()));
     } else {
-      add(op.getAccount());
+      add(op.getAccount(), skipUsed);
+    }
+    if (skipUsed) {
+      former.ifPresent(this::advancePast);
     }
     return Outcome.getDefaultInstance();
   }
 
-  private void add(Account account) {
+  private void add(Account account, boolean skipUsed) {
     Optional<Account> former = find(account.getKindCase(), account.getName());
     if (former.isEmpty() && all.live.size() >= ACCOUNTS_MAX) {
       throw new Refused(
@@ -140,22 +156,54 @@ final class Accounts {
     if (account.hasGroup()) {
       whole
           .getGroupBuilder()
-          .setGid(number(account.getGroup().getGid(), before.getGroup().getGid()));
+          .setGid(number(account.getGroup().getGid(), before.getGroup().getGid(), skipUsed));
     } else if (account.hasUser()) {
       Account.User was = before.getUser();
       Account.User.Builder user = whole.getUserBuilder();
-      user.setUid(number(user.getUid(), was.getUid()));
-      user.setGid(number(user.getGid(), was.getGid() == 0 ? user.getUid() : was.getGid()));
+      user.setUid(number(user.getUid(), was.getUid(), skipUsed));
+      user.setGid(
+          number(user.getGid(), was.getGid() == 0 ? user.getUid() : was.getGid(), skipUsed));
       user.setCapabilityKey(was.getCapabilityKey()); // what it is writing now goes on
     }
     keep(whole.build());
   }
 
-  private int number(int given, int otherwise) {
-    if (given != 0) {
-      return given;
+  private int number(int given, int otherwise, boolean skipUsed) {
+    if (given != 0 || otherwise != 0) {
+      return given != 0 ? given : otherwise;
     }
-    return otherwise != 0 ? otherwise : CHOSEN_ABOVE + ++chosen;
+    Set<Integer> used = skipUsed && highestId > CHOSEN_ABOVE + chosen ? usedIdsAhead() : Set.of();
+    do {
+      chosen++;
+    } while (used.contains(CHOSEN_ABOVE + chosen));
+    return CHOSEN_ABOVE + chosen;
+  }
+
+  /** Returns the explicitly given IDs that the sequence has not reached yet. */
+  private Set<Integer> usedIdsAhead() {
+    Set<Integer> used = new HashSet<>();
+    for (Account account : all.live.values()) {
+      for (int id : ids(account)) {
+        if (id > CHOSEN_ABOVE + chosen) {
+          used.add(id);
+        }
+      }
+    }
+    return used;
+  }
+
+  /** Keeps the IDs of a revoked or replaced account, which may still own files, from reuse. */
+  private void advancePast(Account former) {
+    for (int id : ids(former)) {
+      if (id > CHOSEN_ABOVE + chosen && id - CHOSEN_ABOVE - chosen <= SKIPPED_MAX) {
+        chosen = id - CHOSEN_ABOVE;
+      }
+    }
+  }
+
+  private static int[] ids(Account account) {
+    Account.User user = account.getUser();
+    return new int[] {user.getUid(), user.getGid(), account.getGroup().getGid()};
   }
 
   private void revoke(Account gone) {

@@ -161,7 +161,7 @@ final class CommandExecutor {
       case WRITE -> contents.write(command.getWrite());
       case COPY_RANGE -> contents.copyRange(command.getCopyRange());
       case COPY_TREE -> treeCopies.copy(command.getCopyTree());
-      case SET_ACCOUNT -> state.accounts.set(command.getSetAccount());
+      case SET_ACCOUNT -> state.accounts.set(command.getSetAccount(), state.level);
       case RETAIN_ORPHANS -> {
         for (long inode : command.getRetainOrphans().getInodesList()) {
           if (state.isKeptOrphan(inode)) {

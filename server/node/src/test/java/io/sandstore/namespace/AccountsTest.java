@@ -234,6 +234,42 @@ class AccountsTest {
         .isEqualTo(store.namespace.state.sessions.sessions.live);
   }
 
+  /** Returns the uid of a new user after other accounts were given the next three IDs. */
+  private static int assignedAfterExplicitIds(FeatureLevel level) throws IOException {
+    Namespace namespace = TestNamespace.empty(FeatureLevel.newest(), level);
+    Account.Builder revoked = user("revoked", "user");
+    revoked.getUserBuilder().setUid(1_000_001);
+    Account.Builder explicit = user("explicit", "user");
+    explicit.getUserBuilder().setUid(1_000_002).setGid(1_500_000_000);
+    Account.Builder group = Account.newBuilder().setName("group");
+    group.getGroupBuilder().setGid(1_000_003);
+    Batch batch =
+        Batch.newBuilder()
+            .setTimeMs(1)
+            .addCommands(add(revoked))
+            .addCommands(add(explicit))
+            .addCommands(add(group))
+            .addCommands(
+                Command.newBuilder()
+                    .setSetAccount(SetAccount.newBuilder().setAccount(revoked).setRevoke(true)))
+            .addCommands(add(user("new", "user")))
+            .build();
+    assertThat(namespace.apply(1, batch)).noneMatch(Outcome::hasFault);
+    return namespace
+        .state
+        .accounts
+        .find(Account.KindCase.USER, "new")
+        .orElseThrow()
+        .getUser()
+        .getUid();
+  }
+
+  @Test
+  void assignedIdSkipsExplicitIdsButOldLogsReplayUnchanged() throws IOException {
+    assertThat(assignedAfterExplicitIds(FeatureLevel.RELEASE_0_3)).isEqualTo(1_000_004);
+    assertThat(assignedAfterExplicitIds(FeatureLevel.ACCOUNTS)).isEqualTo(1_000_001);
+  }
+
   @Test
   void aFileIsWhereItsNamesAreNotWhereItWasMade() throws IOException {
     directory("/private", 0700);
