@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a point-in-time copy of a directory tree to a repository. Data that the repository already
- * has, from an earlier or an interrupted backup, is compared with the cluster's and reused.
+ * has, from an earlier or an interrupted backup, is reused if it has the cluster's checksum.
  */
 public final class Backup {
 
@@ -54,8 +54,8 @@ public final class Backup {
   public enum Option {
     /** Include the cluster's users, groups and S3 keys. */
     ACCOUNTS,
-    /** Reuse stored data by block ID, without verifying it or comparing it with the cluster. */
-    QUICK
+    /** Read all reused data and compare it with the cluster's, not only that of suspect packs. */
+    VERIFY
   }
 
   /**
@@ -108,7 +108,7 @@ public final class Backup {
     AccountBackup accounts =
         options.contains(Option.ACCOUNTS) ? new AccountBackup(client, source) : null;
     try (FrozenTree tree = freeze(source)) {
-      return new Run(tree, source, progress).run(options.contains(Option.QUICK), accounts);
+      return new Run(tree, source, progress).run(options.contains(Option.VERIFY), accounts);
     } catch (PosixException e) {
       if (e.errno() != Errno.ESTALE) {
         throw e;
@@ -127,14 +127,12 @@ public final class Backup {
       if (e.errno() != Errno.E2BIG && e.errno() != Errno.ENOSPC) {
         throw e;
       }
-      String remedy =
-          e.errno() == Errno.E2BIG && !settings.large
-              ? "use --large"
-              : "give the nodes more memory";
+      // ENOSPC names the node and what it lacks. E2BIG is a fixed limit that no heap size raises.
+      String orLarge = e.errno() == Errno.E2BIG && !settings.large ? ", or use --large" : "";
       throw explain(
           e,
-          "cannot take a snapshot of %s: %s; back up its subdirectories separately, or %s"
-              .formatted(source, e.getMessage(), remedy));
+          "cannot take a snapshot of %s: %s; you can back up its subdirectories separately%s"
+              .formatted(source, e.getMessage(), orLarge));
     }
   }
 
@@ -176,7 +174,7 @@ public final class Backup {
               () -> BackupFiles.name(BackupFiles.PACKS, settings.clock.instant(), settings.random));
     }
 
-    Report run(boolean quick, @Nullable AccountBackup accounts)
+    Report run(boolean verify, @Nullable AccountBackup accounts)
         throws IOException, InterruptedException {
       tree.setClusterId(source.clusterId())
           .setSource(path)
@@ -201,9 +199,13 @@ public final class Backup {
       for (long i = 0; i < filesWithoutOwnBlocks; i++) {
         progress.file();
       }
-      BlockSource data = new BlockSource(source, place, reusable, quick);
+      SuspectPacks suspects = new SuspectPacks(place);
+      Set<String> marked = suspects.marked();
+      BlockSource data =
+          new BlockSource(source, suspects, reusable, pack -> !verify && !marked.contains(pack));
       Parallel.inOrder(settings.parallel, blocks.values(), data::decide, this::store);
       packs.flush();
+      suspects.markFound(warnings::add);
       blocks.clear();
 
       // Named after the time of the snapshot, so that the latest backup has the latest data.

@@ -58,7 +58,8 @@ public final class BackupDirectory implements BackupPlace {
   @Override
   public void put(String name, byte[] bytes, int length) throws IOException {
     Path file = directory.resolve(name);
-    Path folder = Files.createDirectories(file.resolveSibling("."));
+    Path folder = file.resolveSibling(".");
+    createDurably(folder.toAbsolutePath());
     removeLeft(folder);
     Path beside = file.resolveSibling(file.getFileName() + UNFINISHED);
     try {
@@ -77,6 +78,20 @@ public final class BackupDirectory implements BackupPlace {
     } finally {
       Files.deleteIfExists(beside); // there is no room, for instance
     }
+    fsync(folder);
+  }
+
+  /** Creates a directory and its missing parents, and fsyncs the directory entry of each. */
+  private static void createDurably(Path folder) throws IOException {
+    Path parent = folder.getParent();
+    if (parent != null && !Files.isDirectory(folder)) {
+      createDurably(parent);
+      Files.createDirectories(folder);
+      fsync(parent);
+    }
+  }
+
+  private static void fsync(Path folder) throws IOException {
     try (FileChannel names = FileChannel.open(folder, StandardOpenOption.READ)) {
       names.force(true);
     }

@@ -33,6 +33,7 @@ final class BackupFiles {
   static final String TREES = "trees";
   static final String SPARE_TREES = "spare-trees";
   static final String PACKS = "packs";
+  static final String SUSPECT_PACKS = "suspect-packs";
 
   static final int END_BYTES = 16;
   private static final long FORMAT =

@@ -57,7 +57,8 @@ public final class Backups {
   }
 
   /**
-   * Reads the whole repository and verifies every checksum.
+   * Reads the whole repository and verifies every checksum. Marks corrupt packs in the repository,
+   * so that the next backup copies their data again.
    *
    * @throws NoSuchFileException if it has no backups, for example because its disk is not mounted
    */

@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Decides for each live range whether a backup reuses it or copies it. Thread-safe. */
@@ -38,28 +39,40 @@ final class BlockSource {
   record Lost() implements Decision {}
 
   private final FrozenTree tree;
-  private final BackupPlace place;
+  private final SuspectPacks repository;
   private final ReusableRanges reusable;
-  private final boolean quick;
+  private final Predicate<String> trusted;
 
   /**
-   * @param quick reuse a stored range without reading it from the cluster or the repository
+   * @param trusted selects the packs whose ranges are reused, without being read, if their recorded
+   *     checksum equals the cluster's
    */
-  BlockSource(FrozenTree tree, BackupPlace place, ReusableRanges reusable, boolean quick) {
+  BlockSource(
+      FrozenTree tree,
+      SuspectPacks repository,
+      ReusableRanges reusable,
+      Predicate<String> trusted) {
     this.tree = tree;
-    this.place = place;
+    this.repository = repository;
     this.reusable = reusable;
-    this.quick = quick;
+    this.trusted = trusted;
   }
 
   List<Decision> decide(LiveBlock block) throws IOException {
     long id = block.sample().getBlock();
     List<Decision> decisions = new ArrayList<>();
     List<LiveBlock.Range> toRead = new ArrayList<>();
+    boolean lost = false;
     for (LiveBlock.Range range : block.ranges()) {
-      List<StoredRange> candidates = quick ? reusable.covering(id, range) : List.of();
-      if (!candidates.isEmpty() && candidates.getFirst().length() == range.length()) {
-        decisions.add(new Reuse(range, candidates.getFirst(), false));
+      StoredRange match = null;
+      try {
+        match = lost ? null : findByChecksum(block, range);
+      } catch (PosixException e) {
+        requireLostBlock(e);
+        lost = true;
+      }
+      if (match != null) {
+        decisions.add(new Reuse(range, match, false));
       } else {
         toRead.add(range);
       }
@@ -68,13 +81,26 @@ final class BlockSource {
       return decisions;
     }
     int start = toRead.getFirst().start();
-    byte @Nullable [] span = readCluster(block, start, toRead.getLast().end());
+    byte @Nullable [] span = lost ? null : readCluster(block, start, toRead.getLast().end());
     Map<StoredRange, Optional<byte[]>> cache = new HashMap<>();
     for (LiveBlock.Range range : toRead) {
       byte @Nullable [] current = span == null ? null : slice(span, range.start() - start, range);
       decisions.add(decide(id, range, current, cache));
     }
     return decisions;
+  }
+
+  private @Nullable StoredRange findByChecksum(LiveBlock block, LiveBlock.Range range)
+      throws IOException {
+    List<StoredRange> candidates =
+        reusable.covering(block.sample().getBlock(), range).stream()
+            .filter(stored -> stored.length() == range.length() && trusted.test(stored.pack()))
+            .toList();
+    if (candidates.isEmpty()) {
+      return null;
+    }
+    int crc = tree.checksum(block.sample(), range.start(), range.length());
+    return candidates.stream().filter(stored -> stored.crc() == crc).findFirst().orElse(null);
   }
 
   private Decision decide(
@@ -121,16 +147,20 @@ final class BlockSource {
     try {
       return tree.read(block.sample(), start, end - start);
     } catch (PosixException e) {
-      if (e.errno() != Errno.EIO) {
-        throw e;
-      }
+      requireLostBlock(e);
       return null;
+    }
+  }
+
+  private static void requireLostBlock(PosixException e) throws PosixException {
+    if (e.errno() != Errno.EIO) {
+      throw e;
     }
   }
 
   private Optional<byte[]> readRepository(StoredRange range) throws IOException {
     try {
-      return Optional.of(range.read(place));
+      return Optional.of(repository.read(range));
     } catch (DamagedBackupException e) {
       return Optional.empty();
     }

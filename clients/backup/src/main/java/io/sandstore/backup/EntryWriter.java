@@ -44,16 +44,24 @@ final class EntryWriter {
 
   private final SandstoreClient client;
   private final boolean emptyTarget;
+  private final boolean keepExisting;
   private final long resumedSinceMs;
   private final RestoreLog log;
 
   /**
    * @param emptyTarget no entry can have a conflict
+   * @param keepExisting a conflict is an error, and the existing entry stays
    * @param resumedSinceMs when the restore that is being resumed started, or {@code Long.MAX_VALUE}
    */
-  EntryWriter(SandstoreClient client, boolean emptyTarget, long resumedSinceMs, RestoreLog log) {
+  EntryWriter(
+      SandstoreClient client,
+      boolean emptyTarget,
+      boolean keepExisting,
+      long resumedSinceMs,
+      RestoreLog log) {
     this.client = client;
     this.emptyTarget = emptyTarget;
+    this.keepExisting = keepExisting;
     this.resumedSinceMs = resumedSinceMs;
     this.log = log;
   }
@@ -63,6 +71,7 @@ final class EntryWriter {
     FileStat old = existing(at);
     if (old == null || !old.isDirectory()) {
       if (old != null) {
+        requireReplaceable();
         at.directory.unlink(at.name);
       }
       return client.directory(at.directory.mkdir(at.name, OWNER_ACCESS).inode());
@@ -108,7 +117,11 @@ final class EntryWriter {
   }
 
   private FileStat createFile(Location at, DirectoryEntry entry, FileData data) throws IOException {
-    WholeFiles.Condition condition = emptyTarget ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
+    if (keepExisting && existing(at) != null) {
+      requireReplaceable();
+    }
+    WholeFiles.Condition condition =
+        emptyTarget || keepExisting ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
     byte[] small = data.readIfSmall(entry);
     if (small != null) {
       displaceIfDirectory(at, existing(at));
@@ -134,6 +147,7 @@ final class EntryWriter {
     if (old == null) {
       return creator.create(at.name);
     }
+    requireReplaceable();
     // The same name in every run, so that a resumed restore removes what an interrupted one left.
     String temporary = ".sandstore-restore-%x-%x".formatted(old.inode(), at.name.hashCode());
     unlinkIfExists(at.directory, temporary);
@@ -146,6 +160,13 @@ final class EntryWriter {
       throw e;
     }
     return created;
+  }
+
+  private void requireReplaceable() throws PosixException {
+    if (keepExisting) {
+      throw new PosixException(
+          Errno.EEXIST, "exists and differs from the backup; use --overwrite to replace it");
+    }
   }
 
   private static void unlinkIfExists(SandDirectory directory, String name) throws IOException {

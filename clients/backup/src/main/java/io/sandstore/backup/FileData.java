@@ -70,16 +70,16 @@ final class FileData implements Closeable {
   private record Staged(int start, int end, long offset) {}
 
   private final SandstoreClient client;
-  private final BackupPlace place;
+  private final SuspectPacks repository;
   private final Manifest manifest;
   private final Progress progress;
   private final Map<Long, NavigableMap<Integer, Staged>> staged = new HashMap<>();
   private @Nullable SandFile staging;
   private long stagedBytes;
 
-  FileData(SandstoreClient client, BackupPlace place, Manifest manifest, Progress progress) {
+  FileData(SandstoreClient client, SuspectPacks repository, Manifest manifest, Progress progress) {
     this.client = client;
-    this.place = place;
+    this.repository = repository;
     this.manifest = manifest;
     this.progress = progress;
   }
@@ -255,7 +255,7 @@ final class FileData implements Closeable {
       throw new DamagedBackupException(
           "not in the backup", "the cluster could not read it at that time");
     }
-    return range.read(place);
+    return repository.read(range);
   }
 
   @Override

@@ -51,7 +51,8 @@ final class LiveBlock {
   }
 
   /**
-   * Merges ranges that touch. Call this once, after the last {@link #add}.
+   * Merges ranges that overlap. Adjacent ones stay apart: compaction packs many files into one
+   * block, and each needs its own checksum. Call this once, after the last {@link #add}.
    *
    * @param ids supplies the IDs for ranges that are less than the whole block
    */
@@ -59,7 +60,7 @@ final class LiveBlock {
     ranges.sort(BY_START);
     List<Range> merged = new ArrayList<>(1);
     for (Range range : ranges) {
-      if (!merged.isEmpty() && range.start <= merged.getLast().end) {
+      if (!merged.isEmpty() && range.start < merged.getLast().end) {
         Range last = merged.removeLast();
         merged.add(new Range(last.id, last.start, Math.max(last.end, range.end)));
       } else {

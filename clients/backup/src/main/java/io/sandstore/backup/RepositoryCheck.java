@@ -20,12 +20,14 @@ final class RepositoryCheck {
   private static final int NAMES_MAX = 20;
 
   private final BackupPlace place;
+  private final SuspectPacks suspects;
   private final Set<String> problems = new LinkedHashSet<>();
   private final Map<String, Set<StoredRange>> referenced = new TreeMap<>();
   private final Set<StoredRange> corrupt = new HashSet<>();
 
   RepositoryCheck(BackupPlace place) {
     this.place = place;
+    this.suspects = new SuspectPacks(place);
   }
 
   Backups.Verification run(Progress progress) throws IOException {
@@ -54,6 +56,7 @@ final class RepositoryCheck {
       progress.bytes(pack.getValue());
       progress.file();
     }
+    suspects.markFound(problems::add);
     referenced.forEach(
         (pack, ranges) -> {
           if (!packs.containsKey(pack)) {
@@ -96,7 +99,7 @@ final class RepositoryCheck {
     for (StoredRange range :
         ranges.stream().sorted(Comparator.comparingLong(StoredRange::offset)).toList()) {
       try {
-        range.read(place);
+        suspects.read(range);
       } catch (DamagedBackupException e) {
         failed++;
         corrupt.add(range);

@@ -144,10 +144,13 @@ public final class Restore {
     }
     ExtendedAttributes xattrs = client.xattrs(target);
     long startMs = resumed.isPresent() ? resumed.get().startMs() : clusterTime(target);
-    new RestoreMarker(name, startMs, false).write(xattrs);
+    // After a restore that ran to its end, the target may have been in use for a long time.
+    boolean keepExisting = !overwrite && resumed.filter(RestoreMarker::finished).isPresent();
+    new RestoreMarker(name, startMs, keepExisting).write(xattrs);
 
     EntryWriter writer =
-        new EntryWriter(client, empty, resumed.isPresent() ? startMs : Long.MAX_VALUE, log);
+        new EntryWriter(
+            client, empty, keepExisting, resumed.isPresent() ? startMs : Long.MAX_VALUE, log);
     TreeRestore tree = new TreeRestore(client, manifest, target, writer, log, parallel, progress);
     tree.run(place);
     int restoredAccounts = accounts == null ? 0 : accounts.run(tree::restoredInode);

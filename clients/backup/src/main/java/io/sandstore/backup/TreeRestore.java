@@ -56,13 +56,16 @@ final class TreeRestore {
     progress.begins(
         inodes.stream().mapToLong(names -> FileData.bytes(names.getFirst().getEntry())).sum(),
         inodes.stream().mapToLong(List::size).sum());
-    try (FileData data = new FileData(client, place, manifest, progress)) {
+    SuspectPacks suspects = new SuspectPacks(place);
+    try (FileData data = new FileData(client, suspects, manifest, progress)) {
       data.stageSharedRanges(
           root,
           inodes.stream().map(List::getFirst).toList(),
           entry -> writer.findRestored(location(entry), entry.getEntry()),
           parallel);
       forEach(inodes, names -> restoreInode(names, data));
+    } finally {
+      suspects.markFound(log::warn);
     }
     forEach(created.reversed(), entry -> setAttributes(Manifest.inode(entry), entry.getEntry()));
     setAttributes(manifest.root(), manifest.tree().getRoot());

@@ -1,6 +1,7 @@
 package io.sandstore.client;
 
 import io.sandstore.host.Clock;
+import io.sandstore.host.Crc32c;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
@@ -16,6 +17,7 @@ import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.ReadBlockReply;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -159,6 +161,18 @@ final class ClusterClient implements Closeable {
       throw new PosixException(Errno.EIO, "short read of block " + part.getBlock());
     }
     return answer;
+  }
+
+  /** Returns the CRC32C of a range. A node that returns the bytes instead is understood too. */
+  int checksum(ReadBlock range, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    try (Frame answer =
+        fromAny(range.toBuilder().setChecksumOnly(true).build(), holders, deadline)) {
+      ReadBlockReply reply = answer.header().getReadBlockReply();
+      return reply.hasRangeCrc()
+          ? reply.getRangeCrc()
+          : Crc32c.of(asked(answer, range), host.telemetry());
+    }
   }
 
   private Frame fetched(ReadBlock part, List<String> holders, Deadline deadline)

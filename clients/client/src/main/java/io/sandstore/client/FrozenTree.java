@@ -67,7 +67,7 @@ public final class FrozenTree implements Closeable {
       MetadataClient metadata, OpenFileKeeper keeper, Location directory, boolean large)
       throws IOException {
     CopyTree.Builder op = CopyTree.newBuilder().setLocation(directory);
-    // The cluster must have the whole limit free, so start small and raise it on demand.
+    // The primary reserves the whole limit while it copies, so start small and raise it on demand.
     for (long bytes = HEAP_BYTES_MIN; ; bytes *= 8) {
       try {
         op.setBytesMax(bytes);
@@ -154,12 +154,31 @@ public final class FrozenTree implements Closeable {
    * @throws PosixException EIO if the cluster responds but cannot supply the block
    */
   public byte[] read(Extent extent, int offset, int length) throws IOException {
+    return retrying(extent, deadline -> fetch(extent, offset, length, deadline));
+  }
+
+  /**
+   * Returns the CRC32C of the bytes that {@link #read} would return, and fails like it. Nodes since
+   * release 0.3.0 compute it without sending the bytes.
+   */
+  public int checksum(Extent extent, int offset, int length) throws IOException {
+    ReadBlock range = range(extent, offset, length).build();
+    return retrying(
+        extent,
+        deadline -> context.clusterClient().checksum(range, extent.getHoldersList(), deadline));
+  }
+
+  private interface BlockRequest<T> {
+    T send(Deadline deadline) throws IOException, InterruptedException;
+  }
+
+  private <T> T retrying(Extent extent, BlockRequest<T> request) throws IOException {
     Deadline deadline = context.deadline();
     Deadline retries = blockWasLost ? context.clock().deadline(RETRIES_AFTER_LOSS) : deadline;
     try {
       while (true) {
         try {
-          return fetch(extent, offset, length, deadline);
+          return request.send(deadline);
         } catch (PosixException e) {
           if (e.errno() != Errno.ENOENT && e.errno() != Errno.ETIMEDOUT) {
             throw e;
@@ -181,13 +200,14 @@ public final class FrozenTree implements Closeable {
     }
   }
 
+  private static ReadBlock.Builder range(Extent extent, int offset, int length) {
+    return ReadBlock.newBuilder().setBlock(extent.getBlock()).setOffset(offset).setLength(length);
+  }
+
   private byte[] fetch(Extent extent, int offset, int length, Deadline deadline)
       throws IOException, InterruptedException {
     ReadBlock range =
-        ReadBlock.newBuilder()
-            .setBlock(extent.getBlock())
-            .setOffset(offset)
-            .setLength(length)
+        range(extent, offset, length)
             .setUnchecked(length >= HandleReader.CLIENT_VERIFIED_BYTES)
             .build();
     try (Frame answer = context.clusterClient().fetch(range, extent.getHoldersList(), deadline)) {

@@ -1,7 +1,9 @@
 package io.sandstore.block;
 
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
+import io.sandstore.host.Crc32c;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
@@ -88,6 +90,10 @@ public final class BlockReader {
         throw new PosixException(
             Errno.ENOENT, "the local copy of block " + request.getBlock() + " may be stale");
       }
+      if (request.getChecksumOnly()) {
+        ReadBlockReply.Builder reply = ReadBlockReply.newBuilder().setRangeCrc(checksum(request));
+        return Reply.of(Header.newBuilder().setReadBlockReply(reply));
+      }
       if (request.getUnchecked() && !store.isStaged(request.getBlock())) {
         return find(request, begin);
       }
@@ -116,6 +122,23 @@ public final class BlockReader {
     Reply answer = Reply.of(fetch(request, deadline));
     telemetry.blockRead("node", clock.nanos() - begin);
     return answer;
+  }
+
+  /**
+   * Combines the stored checksums if the range consists of whole chunks, and reads it otherwise.
+   */
+  private int checksum(ReadBlock range) throws IOException {
+    int length = range.getLength();
+    if (length > 0 && !store.isStaged(range.getBlock())) {
+      try (BlockStore.Chunks chunks = store.find(range.getBlock(), range.getOffset(), length)) {
+        if (chunks.length() == length) {
+          return new ChunkSums(BlockStore.CHUNK_BYTES, chunks.crcs()).whole(length);
+        }
+      }
+    }
+    try (BufferPool.Lease bytes = store.read(range.getBlock(), range.getOffset(), length)) {
+      return Crc32c.of(bytes.buffer(), telemetry);
+    }
   }
 
   /** True if the namespace counts on this member for a block. */
@@ -165,7 +188,7 @@ public final class BlockReader {
   private Frame fetch(ReadBlock asked, Deadline deadline) throws IOException, InterruptedException {
     long block = asked.getBlock();
     PosixException refusal = new PosixException(Errno.ENOENT, "no node has block " + block);
-    ReadBlock request = asked.toBuilder().setLocal(true).build();
+    ReadBlock request = asked.toBuilder().clearChecksumOnly().setLocal(true).build();
     for (String name : others(block)) {
       if (deadline.passed()) {
         throw new PosixException(

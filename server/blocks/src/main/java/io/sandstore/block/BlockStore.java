@@ -123,6 +123,10 @@ public interface BlockStore extends BlockSink {
       return new Chunks(null, bytes, crcs);
     }
 
+    int length() {
+      return region == null ? bytes.buffer().remaining() : region.length();
+    }
+
     @Override
     public void close() throws IOException {
       bytes.close();

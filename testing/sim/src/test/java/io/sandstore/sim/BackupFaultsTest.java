@@ -23,12 +23,14 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -41,6 +43,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Backup and restore with a corrupt repository, lost blocks and conflicts in the target. */
 class BackupFaultsTest {
@@ -117,9 +121,10 @@ class BackupFaultsTest {
         });
   }
 
-  /** No check runs between the corruption and the next backup. */
-  @Test
-  void backupAfterAnyCorruptionOfTheRepositoryIsComplete() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void backupThatVerifiesOrFollowsACheckIsCompleteAfterAnyCorruption(boolean verify)
+      throws Exception {
     Simulated.cluster(
         (host, client) -> {
           client.mkdir("/data", 0755);
@@ -142,12 +147,156 @@ class BackupFaultsTest {
                 place.files.put(file.getKey(), file.getValue().clone());
                 place.files.get(file.getKey())[at] ^= 4;
               }
-              backup(client);
+              if (verify) {
+                backups(client).run("/data", Set.of(Backup.Option.VERIFY), Progress.NONE);
+              } else {
+                Backups.check(place, Progress.NONE);
+                backup(client);
+              }
               String target = "/back" + round++;
               restore(client, target, false);
               assertThat(all(client, target)).as("%s at %d", file.getKey(), at).isEqualTo(expected);
             }
           }
+        });
+  }
+
+  @Test
+  void checkOfAReadOnlyRepositoryReportsThatTheNextBackupMustVerify() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdir("/data", 0755);
+          write(client, "/data/a", "THE-VICTIM");
+          backup(client);
+          corrupt("THE-VICTIM");
+          place.failsAtPut = 0;
+          assertThat(Backups.check(place, Progress.NONE).toString())
+              .contains("1 of 1 blocks are corrupt", "--verify");
+        });
+  }
+
+  @Test
+  void unchangedDataIsReadNeitherFromTheClusterNorFromTheRepository() throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of());
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          SandstoreClient client = new SandstoreClient(host, ClientConfig.of(CalmCluster.seeds()));
+          client.mkdir("/data", 0755);
+          write(client, "/data/inline", "text");
+          write(client, "/data/chunks", bytes(1, 200_000));
+          write(client, "/data/punched", bytes(2, 200_000));
+          try (SandFile file = open(client, "/data/punched")) {
+            file.punchHole(64 << 10, 100); // leaves one aligned and one unaligned range
+          }
+          host.clock().sleep(Duration.ofSeconds(1));
+          backup(client);
+          List<Boolean> withoutData = new ArrayList<>();
+          cluster.observe(
+              sent -> {
+                if (sent.header().hasReadBlockReply()) {
+                  withoutData.add(sent.header().getReadBlockReply().hasRangeCrc());
+                }
+              });
+          int reads = place.reads;
+          assertThat(backup(client).bytes()).isZero();
+          assertThat(withoutData).containsExactly(true, true, true, true);
+          assertThat(place.reads - reads).as("only the manifest and its footer").isEqualTo(2);
+        });
+  }
+
+  @Test
+  void compactionChangesNoRunningBackupAndItsBlocksAreBackedUpFileByFile() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdir("/data", 0755);
+          for (int i = 0; i < 4; i++) {
+            write(client, "/data/" + i, ("FILE-" + i).repeat(5000));
+          }
+          for (int i = 0; i < 4; i++) {
+            client.truncate("/data/" + i, 6);
+          }
+          NavigableMap<String, String> expected = all(client, "/data");
+          place.meanwhile = // after the snapshot
+              () -> {
+                try {
+                  host.clock().sleep(Duration.ofSeconds(20));
+                } catch (InterruptedException e) {
+                  throw new IllegalStateException(e);
+                }
+              };
+          backup(client);
+          restore(client, "/during", false);
+          assertThat(all(client, "/during")).isEqualTo(expected);
+
+          host.clock().sleep(Duration.ofMinutes(1));
+          assertThat(extents(client, "/data")).extracting(Extent::getBlockLength).containsOnly(24);
+          backup(client);
+          corrupt("FILE-2");
+          assertThat(
+                  new Restore(client, place, 1)
+                      .run("", "/after", Set.of(), Progress.NONE)
+                      .failures())
+              .extracting(Restore.Failure::what)
+              .containsExactly("/after/2");
+        });
+  }
+
+  @Test
+  void repeatingAnIncompleteRestoreKeepsLaterChangesUnlessItOverwrites() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdirs("/data/directory");
+          write(client, "/data/edited", "old");
+          client.link("/data/edited", "/data/link");
+          write(client, "/data/victim", "THE-VICTIM");
+          backup(client);
+          corrupt("THE-VICTIM");
+          assertThatThrownBy(() -> restore(client, "/back", false))
+              .isInstanceOf(DamagedBackupException.class);
+          client.rmdir("/back/directory");
+          client.unlink("/back/link");
+          List<String> changed = List.of("/back/directory", "/back/edited", "/back/link");
+          for (String path : changed) {
+            write(client, path, "new work");
+          }
+          corrupt("UHE-VICTIM"); // repairs it
+          for (int run = 0; run < 2; run++) {
+            assertThatThrownBy(() -> restore(client, "/back", false))
+                .hasMessageContainingAll("all but 3", "--overwrite");
+          }
+          for (String path : changed) {
+            assertThat(client.readAll(path)).asString().isEqualTo("new work");
+          }
+          assertThat(client.readAll("/back/victim")).asString().isEqualTo("THE-VICTIM");
+          restore(client, "/back", true);
+          assertThat(all(client, "/back")).isEqualTo(all(client, "/data"));
+        });
+  }
+
+  @Test
+  void largeBackupThatDoesNotFitTheHeapFailsWithARemedyAndWritesNothing() {
+    SimCluster cluster = new SimCluster(1, SimCluster.NAMES, name -> "raft");
+    cluster.awaitWhole();
+    cluster.limitStates(96 << 10);
+    Backup.Settings large =
+        new Backup.Settings(
+            1, 1000, true, false, InstantSource.fixed(Instant.EPOCH), new Random(1));
+    cluster.inClient(
+        () -> {
+          cluster.client.mkdir("/small", 0755);
+          for (int i = 0; i < 50; i++) {
+            cluster.client.symlink("t".repeat(1000), "/" + i);
+          }
+          Backup backup = new Backup(cluster.client, place, large);
+          assertThatThrownBy(() -> backup.run("/", Progress.NONE))
+              .isInstanceOfSatisfying(
+                  PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC))
+              .hasMessageContainingAll("larger heap", "subdirectories")
+              .hasMessageNotContaining("--large");
+          assertThat(place.files).isEmpty();
+          backup.run("/small", Progress.NONE);
+          assertThat(Backups.list(place)).hasSize(1);
         });
   }
 

@@ -91,7 +91,7 @@ class BackupFormatTest {
           assertThat(backup(client).bytes()).isZero();
 
           int reads = place.reads;
-          assertThat(backup(client, Backup.Option.QUICK).bytes()).isZero();
+          assertThat(backup(client).bytes()).isZero();
           assertThat(place.reads - reads).as("only the manifest and its footer").isEqualTo(2);
           new Restore(client, place, 1).run("", "/back", false, Progress.NONE);
           assertThat(all(client, "/back")).isEqualTo(all(client, "/data"));

@@ -7,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.text.Escapes;
 import java.io.IOException;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -23,7 +24,7 @@ import picocli.CommandLine.Parameters;
     description =
         "Write a point-in-time copy of the cluster directory SOURCE (/ for everything) to "
             + "PLACE, a local directory or s3://BUCKET/PREFIX. Clients can keep writing. Later "
-            + "backups to the same PLACE verify its data and add only what is new or corrupt. "
+            + "backups to the same PLACE add only what is new, or what --check found corrupt. "
             + "An interrupted backup resumes. "
             + "Taking the snapshot pauses the cluster for about 4 ms per 1,000 files.",
     mixinStandardHelpOptions = true)
@@ -35,7 +36,9 @@ final class BackupCommand extends BackupPlaces {
       description = "SOURCE and PLACE; only PLACE with --check or --list")
   List<String> paths = List.of();
 
-  @Option(names = "--check", description = "read everything in PLACE and verify its checksums")
+  @Option(
+      names = "--check",
+      description = "read everything in PLACE, verify its checksums and mark corrupt packs there")
   boolean check;
 
   @Option(
@@ -54,11 +57,11 @@ final class BackupCommand extends BackupPlaces {
   boolean anew;
 
   @Option(
-      names = "--quick",
+      names = "--verify",
       description =
-          "reuse the data in PLACE without verifying it or comparing it with the cluster; the "
-              + "new backup inherits any corruption")
-  boolean quick;
+          "read the data that is reused from PLACE and compare it with the cluster's, instead of "
+              + "comparing their recorded checksums")
+  boolean verify;
 
   @Option(
       names = "--accounts",
@@ -73,8 +76,9 @@ final class BackupCommand extends BackupPlaces {
     }
     requirePaths(1);
     BackupPlace place = place(paths.getFirst());
+    List<String> unreadable = new ArrayList<>();
     if (list) {
-      for (Backups.Summary backup : Backups.list(place, BackupPlaces::warn)) {
+      for (Backups.Summary backup : Backups.list(place, unreadable::add)) {
         System.out.printf(
             "%s  %s  %d entries  %s%n",
             Escapes.value(backup.name()),
@@ -85,6 +89,10 @@ final class BackupCommand extends BackupPlaces {
     }
     if (check) {
       check(place);
+    } else if (!unreadable.isEmpty()) {
+      unreadable.forEach(BackupPlaces::fail);
+      throw new NotCopiedException(
+          paths.getFirst(), "has corrupt or missing manifests; run 'sandstore backup --check'");
     }
     return 0;
   }
@@ -129,7 +137,7 @@ final class BackupCommand extends BackupPlaces {
       throw new NotCopiedException(
           paths.getFirst(),
           "backup is corrupt or incomplete; see the problems listed on standard output. A new "
-              + "backup without --quick copies corrupt data again");
+              + "backup copies corrupt data again");
     }
   }
 
@@ -144,8 +152,8 @@ final class BackupCommand extends BackupPlaces {
             InstantSource.system(),
             ThreadLocalRandom.current());
     Set<Backup.Option> options = EnumSet.noneOf(Backup.Option.class);
-    if (quick) {
-      options.add(Backup.Option.QUICK);
+    if (verify) {
+      options.add(Backup.Option.VERIFY);
     }
     if (accounts) {
       options.add(Backup.Option.ACCOUNTS);
@@ -163,7 +171,7 @@ final class BackupCommand extends BackupPlaces {
     report.requireComplete();
   }
 
-  private void summarize(String source, Backup.Report report) throws IOException {
+  void summarize(String source, Backup.Report report) throws IOException {
     Backup.Done done = report.done();
     if (json) {
       Map<String, Object> fields = new LinkedHashMap<>();

@@ -70,7 +70,7 @@ final class RestoreCommand extends BackupPlaces {
     report.requireComplete();
   }
 
-  private void summarize(String directory, Restore.Report report) throws IOException {
+  void summarize(String directory, Restore.Report report) throws IOException {
     if (json) {
       Map<String, Object> fields = new LinkedHashMap<>();
       fields.put("name", report.name());
