@@ -21,6 +21,11 @@ public interface Catalog {
   /** Ids of the next blocks that something refers to, in order. */
   List<Long> blocksAfter(long block, int atMost);
 
+  /** Returns an id that is at least as high as that of every referenced block. */
+  default long lastBlock() {
+    return Long.MAX_VALUE;
+  }
+
   /** Ids of the next blocks that fewer members have than should, in order. */
   List<Long> underReplicatedAfter(long block, int atMost);
 

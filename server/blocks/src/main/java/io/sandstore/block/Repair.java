@@ -83,6 +83,7 @@ public final class Repair {
   private final BlockReader reader;
   private final Scrubber scrubber;
   private final StoreBackoff backoff;
+  private final FetchFailures failures;
   private final Pace pace;
   private final boolean lostItsLog;
   private final Mailbox<Long> damaged;
@@ -148,6 +149,7 @@ public final class Repair {
         new BlockReader(host, cluster, self, catalog, store, this::damaged, this::isInDoubt);
     this.scrubber = new Scrubber(clock, catalog, disk, reader::isHolder, this::replace);
     this.backoff = new StoreBackoff(clock);
+    this.failures = new FetchFailures(clock);
     host.telemetry().queue("damaged blocks", damaged::size);
     host.telemetry().queue("released blocks", released::size);
     store.listen(
@@ -444,8 +446,13 @@ public final class Repair {
 
   private boolean fetched(long block) throws InterruptedException {
     try {
-      return fetch(block);
+      return !failures.isPaused(block) && fetch(block);
     } catch (IOException e) {
+      // An unresponsive node is no reason to pause: all blocks are fetched as soon as it is back.
+      if (e instanceof PosixException posix
+          && (posix.errno() == Errno.ENOENT || posix.errno() == Errno.EIO)) {
+        failures.failed(block);
+      }
       log.debug("cannot fetch block {}: {}", block, e.toString());
       return false;
     }
@@ -466,6 +473,7 @@ public final class Repair {
     }
     try (Frame whole = reader.fetchWhole(block, length)) {
       keep(block, whole);
+      failures.succeeded(block);
       return true;
     }
   }
@@ -508,6 +516,9 @@ public final class Repair {
    * is tried again later, and all else goes on meanwhile.
    */
   private void replace(long block) throws InterruptedException {
+    if (lost.contains(block) && failures.isPaused(block)) {
+      return;
+    }
     try {
       // The catalog is read last: the block may be released and deleted during the check.
       if (hasWhole(block) || catalog.blockLength(block) == 0) {
@@ -527,6 +538,7 @@ public final class Repair {
         log.info("block {} was repaired", block);
       }
     } catch (IOException | RuntimeException | Error e) {
+      failures.failed(block);
       log.debug("cannot repair block {} yet: {}", block, e.toString());
     }
   }

@@ -50,6 +50,9 @@ final class Scrubber {
   private long passSteps;
   private long restSteps;
 
+  /** The highest block id when the pass started or resumed. */
+  private long passEnd;
+
   /**
    * @param disk stores the position; empty if the blocks do not survive a restart
    */
@@ -77,9 +80,11 @@ final class Scrubber {
     if (position.block() == 0) {
       position = new ScrubPosition(0, clock.millis(), position.verifiedSinceMs());
     }
-    passSteps++;
+    if (passSteps++ == 0) {
+      passEnd = catalog.lastBlock();
+    }
     List<Long> page = catalog.blocksAfter(position.block(), PAGE);
-    if (checkSome(page) && page.size() < PAGE) {
+    if ((checkSome(page) && page.size() < PAGE) || isChasingNewBlocks()) {
       position = new ScrubPosition(0, position.passStartedMs(), position.passStartedMs());
       restSteps = Math.min(passBlocks, PASS_STEPS_MIN) - passSteps;
       passBlocks = 0;
@@ -89,6 +94,11 @@ final class Scrubber {
       nextSave = clock.deadline(SAVE_EVERY);
       save();
     }
+  }
+
+  /** Blocks may be written faster than they are checked, and then the pass would never end. */
+  private boolean isChasingNewBlocks() {
+    return passSteps >= PASS_STEPS_MIN && position.block() >= passEnd;
   }
 
   /** Returns true if all of the blocks fit into one step. */

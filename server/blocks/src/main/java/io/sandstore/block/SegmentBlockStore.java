@@ -42,14 +42,17 @@ public final class SegmentBlockStore extends DiskBlockStore {
   /** In a second; what there is no room for does not wait for it. */
   private static final long CLEANED_BYTES = 64 << 20;
 
-  /** While more than this is written between two calls of {@link #tidy}, the store is busy. */
+  /** While more than this is written within {@link #WINDOW}, the store is busy. */
   private static final long BUSY_BYTES = 4 << 20;
+
+  private static final Duration WINDOW = Duration.ofSeconds(1);
 
   /** The store shrinks once it has not been busy for this long. */
   private static final Duration QUIET = Duration.ofSeconds(10);
 
   private final int segmentBytes;
-  private final AtomicLong writtenSinceTidy = new AtomicLong();
+  private final AtomicLong writtenInWindow = new AtomicLong();
+  private volatile Deadline windowEnd;
   private volatile Deadline quietAt;
   private final SegmentSpace space = new SegmentSpace();
   private final SegmentWriter writer;
@@ -72,6 +75,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     this.segmentBytes = (int) Math.max(SEGMENT_BYTES_MIN, Math.min(segmentBytes, share));
     this.writer = new SegmentWriter(host, disk, reserve, space, this.segmentBytes);
     this.cleaner = new SegmentCleaner(space, writer);
+    this.windowEnd = host.clock().deadline(WINDOW);
     this.quietAt = host.clock().deadline(QUIET);
     new SegmentRecovery(disk, space, writer).run();
   }
@@ -119,8 +123,11 @@ public final class SegmentBlockStore extends DiskBlockStore {
    */
   @Override
   public void tidy() throws IOException {
-    if (writtenSinceTidy.getAndSet(0) > BUSY_BYTES) {
-      quietAt = host.clock().deadline(QUIET);
+    if (windowEnd.passed()) {
+      windowEnd = host.clock().deadline(WINDOW);
+      if (writtenInWindow.getAndSet(0) > BUSY_BYTES) {
+        quietAt = host.clock().deadline(QUIET);
+      }
     }
     boolean shrinks = quietAt.passed();
     long copied = 0;
@@ -153,7 +160,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
 
   @Override
   void store(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    writtenSinceTidy.addAndGet(data.remaining());
+    writtenInWindow.addAndGet(data.remaining());
     Put put = new Put(space, id, data, sums);
     queue.write(put);
     put.requireDone();

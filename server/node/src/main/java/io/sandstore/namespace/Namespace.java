@@ -393,6 +393,11 @@ public final class Namespace implements StateMachine, Catalog {
         n -> n.blocks.blocks.live.tailMap(block, false).keySet().stream().limit(atMost).toList());
   }
 
+  @Override
+  public long lastBlock() {
+    return reading(n -> n.blocks.blocks.live.isEmpty() ? 0 : n.blocks.blocks.live.lastKey());
+  }
+
   /** An extent: a range of a file's bytes that is stored in one block. */
   public record Piece(long inode, long offset, int length, long block, int blockOffset) {
     public long end() {

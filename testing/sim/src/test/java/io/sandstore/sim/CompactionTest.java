@@ -9,6 +9,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.Inspection;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -23,6 +24,8 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -286,6 +289,50 @@ class CompactionTest {
           assertThat(client.readAll("/other")).isEqualTo(expected.get("/other"));
         });
     assertThat(blockLengths()).containsExactly(BLOCK, 200);
+  }
+
+  /** Does not wait until the blocks of interrupted compactions are collected. */
+  private String primary() {
+    cluster.world.run(
+        Duration.ofSeconds(60).toNanos(),
+        () -> cluster.inspections().stream().filter(Inspection::ready).count() == 3);
+    return SimCluster.NAMES.stream()
+        .filter(name -> cluster.node(name).inspect().orElseThrow().coordinates())
+        .findFirst()
+        .orElseThrow();
+  }
+
+  /** The primary fails while it stores the new block, commits it, or just after that. */
+  @Tag("long")
+  @Tag("seeds")
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "flash", "chain"})
+  void losingThePrimaryInTheMiddleOfACompactionLosesNothing(String name) {
+    start(name);
+    for (int frames = 0; frames < 16; frames += 3) {
+      String path = "/" + frames;
+      cluster.inClient(() -> create(path, BLOCK));
+      String primary = primary();
+      cluster.inClient(() -> truncate(path, 20_000));
+      AtomicInteger sent = new AtomicInteger();
+      cluster.network.observer =
+          frame ->
+              sent.addAndGet(sent.get() > 0 || !frame.header().getBlockCall().isEmpty() ? 1 : 0);
+      int limit = frames;
+      assertThat(cluster.world.run(Duration.ofSeconds(30).toNanos(), () -> sent.get() > limit))
+          .as("a compaction started")
+          .isTrue();
+      cluster.restart(primary, true);
+      cluster.inClient(() -> overwrite(path, 5000, 100));
+      cluster.world.run(
+          Duration.ofSeconds(60).toNanos(),
+          () -> cluster.inspections().size() == 3 && !blockLengths().contains(BLOCK));
+      assertThat(blockLengths()).doesNotContain(BLOCK);
+      cluster.inClient(() -> cluster.sleep(Duration.ofSeconds(6))); // the old block is deleted
+      for (String file : expected.keySet()) {
+        cluster.inClient(() -> assertThat(client.readAll(file)).isEqualTo(expected.get(file)));
+      }
+    }
   }
 
   @Test

@@ -181,6 +181,95 @@ class RepairTest {
     await("that one is whole", () -> inspect(one).blocks().health().corruptRepaired() == 1);
   }
 
+  /** Each request makes the other holder notice its own loss and send requests in turn. */
+  @ParameterizedTest
+  @ValueSource(strings = {"corrupt", "missing at start", "corrupt with a node down"})
+  void aBlockThatNoNodeCanSupplyIsRequestedRarely(String fault) {
+    await(
+        "all have all",
+        () -> cluster.disks.values().stream().allMatch(d -> d.files("blocks/") == 3));
+    await("all are counted", () -> inspect("n-0").underReplicated() == 0);
+    long lost = inspect("n-0").namespace().blocksAfter(0, 1).getFirst();
+    for (String name : SimCluster.NAMES) {
+      SimDisk disk = cluster.disks.get(name);
+      if (fault.startsWith("missing")) {
+        assertThat(disk.lose("blocks/")).isTrue();
+        cluster.restart(name, false);
+      } else if (fault.endsWith("down") && name.equals("n-2")) {
+        cluster.kill(name);
+      } else {
+        assertThat(disk.flipBit(path -> path.endsWith("%016x".formatted(lost)))).isNotNull();
+      }
+    }
+    AtomicInteger requests = new AtomicInteger();
+    cluster.network.observer = sent -> requests.addAndGet(sent.header().hasReadBlock() ? 1 : 0);
+    cluster.world.run(Duration.ofSeconds(20).toNanos(), () -> requests.get() > 1000);
+    requests.set(0);
+    cluster.world.run(Duration.ofSeconds(12).toNanos(), () -> requests.get() > 1000);
+    assertThat(requests.get()).isBetween(1, 30);
+
+    if (fault.endsWith("down")) {
+      cluster.restart("n-2", false);
+      await("it is repaired", () -> inspect("n-0").blocks().health().corruptRepaired() == 1);
+    }
+  }
+
+  @Test
+  void oldBlocksAreScrubbedAgainWhileNewOnesArriveFasterThanTheScrubberReads() throws IOException {
+    World world = new World(1);
+    Host host = new SimProcess(world, "n-0", new SimNetwork(world)).host;
+    SimDisk disk = new SimDisk(new Random(1));
+    BlockStore store = new FileBlockStore(host, disk, 0);
+    ByteBuffer data = ByteBuffer.wrap(content);
+    store.put(1, data, ChunkSums.of(data, Telemetry.NONE));
+    Repair repair =
+        new Repair(host, new Alone(), 7, new Growing(world), store, Repair.Pace.standard(), false);
+    repair.start();
+    world.run(Duration.ofSeconds(5).toNanos(), () -> false);
+    assertThat(disk.flipBit(BLOCK)).isNotNull();
+    assertThat(world.run(Duration.ofMinutes(5).toNanos(), () -> repair.corruptFound() > 0))
+        .isTrue();
+    repair.close();
+  }
+
+  /** Gains 1,000 blocks a second. Only the first block is on this node. */
+  private record Growing(World world) implements Catalog {
+    @Override
+    public Configuration configuration() {
+      return new TwoBlocks().configuration();
+    }
+
+    @Override
+    public OptionalLong where(long block) {
+      return new TwoBlocks().where(block);
+    }
+
+    @Override
+    public int blockLength(long block) {
+      return 150_000;
+    }
+
+    @Override
+    public long lastBlock() {
+      return 1000 + Duration.ofNanos(world.nowNanos()).toMillis();
+    }
+
+    @Override
+    public List<Long> blocksAfter(long block, int atMost) {
+      return LongStream.rangeClosed(block + 1, lastBlock()).limit(atMost).boxed().toList();
+    }
+
+    @Override
+    public List<Long> underReplicatedAfter(long block, int atMost) {
+      return List.of();
+    }
+
+    @Override
+    public long blockFloor() {
+      return 1;
+    }
+  }
+
   /** Without a primary, say, nobody can be told what was copied. */
   @Test
   void whatCannotBeAnnouncedKeepsNothingFromBeingReadForDamage() throws IOException {

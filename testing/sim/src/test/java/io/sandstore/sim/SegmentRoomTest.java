@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -80,6 +81,30 @@ class SegmentRoomTest {
         }
       }
     }
+  }
+
+  /** The collector calls {@code tidy} whenever a block is released, not once a second. */
+  @Test
+  void aBusyStoreKeepsEmptySegmentsHoweverOftenItIsTidied() throws IOException {
+    world.run(Duration.ofSeconds(11).toNanos(), () -> false);
+    ByteBuffer data = ByteBuffer.allocate(200 << 10);
+    ChunkSums sums = ChunkSums.of(data, Telemetry.NONE);
+    AtomicInteger deleted = new AtomicInteger();
+    for (long id = 1; id <= 150; id++) { // 10 MiB/s
+      store.put(id, data.duplicate(), sums);
+      store.delete(id - 1);
+      long files = disk.files();
+      store.tidy();
+      deleted.addAndGet(id > 50 && disk.files() < files ? 1 : 0);
+      world.run(Duration.ofMillis(20).toNanos(), () -> false);
+    }
+    assertThat(deleted).hasValue(0);
+
+    for (int second = 0; second < 12; second++) {
+      world.run(Duration.ofSeconds(1).toNanos(), () -> false);
+      store.tidy();
+    }
+    assertThat(disk.files()).isOne();
   }
 
   /**
