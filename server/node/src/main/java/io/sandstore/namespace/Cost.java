@@ -35,6 +35,9 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
   /** An extent, its block, and the remainder of an extent that it splits. */
   private static final int WRITTEN_BYTES = 256;
 
+  /** An extended attribute without the bytes of its name and value. */
+  private static final int XATTR_BYTES = 144;
+
   /** The header and the partly used last page of a block made of inline data. */
   private static final int SMALL_BLOCK_BYTES = 2 << 10;
 
@@ -42,7 +45,8 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
   public static Cost of(Command command) {
     return switch (command.getOpCase()) {
       case CREATE -> command.getCreate().getNoCreate() ? frees(command) : grows(command, 0);
-      case MKDIR, SYMLINK, LINK, MAKE_NODE, CREATE_UNNAMED, PUBLISH -> grows(command, 0);
+      case MKDIR, SYMLINK, LINK, MAKE_NODE, CREATE_UNNAMED -> grows(command, 0);
+      case PUBLISH -> grows(command, (long) XATTR_BYTES * command.getPublish().getXattrsCount());
       case SET_XATTR -> command.getSetXattr().getRemove() ? frees(command) : grows(command, 0);
       case WRITE -> grows(command, (long) WRITTEN_BYTES * command.getWrite().getExtentsCount());
       case COPY_RANGE -> {

@@ -66,6 +66,9 @@ final class TreeCopies {
     Map<Long, Integer> linked = new HashMap<>();
     plan.found.add(new Found(directory, 0));
     long bytes = weight(directory);
+    if (namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      requireWithin(bytes, bytesMax); // Release 0.2.0 copies an empty directory of any weight.
+    }
     for (int number = 0; number < plan.found.size(); number++) {
       Inode at = plan.found.get(number).inode;
       if (!at.isDirectory()) {
@@ -88,14 +91,18 @@ final class TreeCopies {
           }
         }
         plan.names.add(new Name(number, entry.getKey().name(), known));
-        if (bytes > bytesMax) {
-          throw new Refused(
-              Errno.E2BIG,
-              "the tree copy needs more than the limit of %d bytes of heap".formatted(bytesMax));
-        }
+        requireWithin(bytes, bytesMax);
       }
     }
     return plan;
+  }
+
+  private static void requireWithin(long bytes, long bytesMax) {
+    if (bytes > bytesMax) {
+      throw new Refused(
+          Errno.E2BIG,
+          "the tree copy needs more than the limit of %d bytes of heap".formatted(bytesMax));
+    }
   }
 
   private long weight(Inode inode) {

@@ -55,7 +55,10 @@ final class Budget {
   }
 
   private Optional<String> heapShortage(long bytes) {
-    Optional<String> node = memory.hasRoom(bytes) ? peers.tooSmallFor(bytes) : Optional.of(self);
+    Optional<String> node =
+        memory.hasRoom(bytes)
+            ? peers.tooSmallFor(bytes, withoutReserves(namespace.bytes(), 2))
+            : Optional.of(self);
     return node.map(
         name -> "not enough memory on " + name + ": delete files or give the nodes a larger heap");
   }

@@ -74,12 +74,21 @@ final class Peers implements Closeable {
     }
   }
 
-  /** Returns a node whose last handshake announced no more memory for the state than this. */
-  Optional<String> tooSmallFor(long stateBytes) {
+  /**
+   * Returns a node whose last handshake announced no more memory for the state than {@code
+   * stateBytes}.
+   *
+   * @param appliedBytes an unresponsive node with less memory than this is ignored: it needs a
+   *     larger heap in any case, and must not stop the writes of the others
+   */
+  Optional<String> tooSmallFor(long stateBytes, long appliedBytes) {
     for (Map.Entry<String, RpcClient> peer : peers.entrySet()) {
       HelloReply greeting = peer.getValue().greeting();
       long max = greeting == null ? 0 : greeting.getStateBytesMax();
-      if (max > 0 && stateBytes >= max && discovery.addresses().containsKey(peer.getKey())) {
+      if (max > 0
+          && stateBytes >= max
+          && discovery.addresses().containsKey(peer.getKey())
+          && (max >= appliedBytes || !peer.getValue().isSuspect())) {
         return Optional.of(peer.getKey());
       }
     }

@@ -140,6 +140,26 @@ class AdmissionTest {
   }
 
   @Test
+  void nodeThatIsDownLimitsTheStateOnlyIfItCanStillLoadIt() {
+    start("raft");
+    cluster.limitStates(Long.MAX_VALUE);
+    cluster.inClient(() -> fillTo(LIMIT * 3 / 4));
+    String primary = cluster.primary();
+    String small = SimCluster.NAMES.get(SimCluster.NAMES.getFirst().equals(primary) ? 1 : 0);
+    restartAndKill(small, LIMIT);
+    cluster.inClient(() -> repeatUntilRefused(200, this::addLink));
+    restartAndKill(small, LIMIT / 2);
+    cluster.inClient(this::addLink);
+  }
+
+  private void restartAndKill(String name, long heapBytes) {
+    cluster.restartWithHeap(name, heapBytes);
+    cluster.awaitWhole();
+    cluster.kill(name);
+    cluster.inClient(() -> cluster.sleep(Duration.ofSeconds(10)));
+  }
+
+  @Test
   void rangeCopyIsRefusedIfItsExtentsDoNotFit() {
     start("raft");
     cluster.inClient(
