@@ -1,5 +1,6 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -32,6 +33,7 @@ import java.util.random.RandomGenerator;
 final class Uploads {
 
   private static final String META = "upload";
+  private static final String ID = "[0-9a-f]{32}";
   static final int PARTS_MAX = 10_000;
   private static final long PART_BYTES_MIN = 5 << 20;
   private static final int REMOVALS_MAX = 5;
@@ -70,7 +72,7 @@ final class Uploads {
 
   /** That of an upload, if its id can be one. */
   private String directory(String bucket, String id) throws S3Exception {
-    if (!id.matches("[0-9a-f]{32}")) {
+    if (!id.matches(ID)) {
       throw noSuchUpload();
     }
     return directory(bucket) + "/" + id;
@@ -360,7 +362,12 @@ final class Uploads {
     return uploads;
   }
 
-  /** Removes uploads of a bucket to which nothing was added for some time; says how many. */
+  /**
+   * Removes the uploads of a bucket that have been idle for {@code unused}, both by the gateway's
+   * clock and by the cluster's, so that one wrong clock removes nothing.
+   *
+   * @return the number of uploads removed
+   */
   int removeForgotten(String bucket, Instant now, Duration unused) throws IOException {
     int removed = 0;
     String after = "";
@@ -376,13 +383,20 @@ final class Uploads {
       }
       for (Described entry : page.entries()) {
         after = entry.name();
-        if (entry.stat().mtime().plus(unused).isBefore(now)) {
-          TreeRemoval.remove(store.client(), directory(bucket) + "/" + entry.name());
+        boolean isUpload = entry.stat().isDirectory() && entry.name().matches(ID);
+        Instant expiry = entry.stat().mtime().plus(unused);
+        if (isUpload && expiry.isBefore(now) && expiry.isBefore(clusterDate(bucket))) {
+          remove(bucket, entry.name());
           removed++;
         }
       }
     } while (page.more());
     return removed;
+  }
+
+  /** Reads the date from an empty attribute change, which also works when the cluster is full. */
+  private Instant clusterDate(String bucket) throws IOException {
+    return store.client().lsetattr(directory(bucket), AttributeChange.NONE).ctime();
   }
 
   /** Names below the directory of all uploads: those of buckets, gone ones too. */
