@@ -9,7 +9,7 @@ SOURCES := $(shell find . \( -path ./.git -o -name target \) -prune -o \( -path 
 # file: PROFILE=../mine.conf; see docs/guides/custom-profile.md.
 KUBE_CONTEXT ?= minikube-laptop
 PROFILE ?= raft
-export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS INSECURE
+export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER ALLOW_DOWNTIME DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS INSECURE
 
 # $(call boolean,NAME,TARGETS) is 1 or empty, and stops make on any other value. A variable is checked only for the
 # targets that use it, because other tools may use the same name in the environment.
@@ -22,8 +22,9 @@ flow_targets := k8s-% compose-% parity e2e% $(if $(filter k8s,$(WHERE)),experime
 override WIPE := $(call boolean,WIPE,down)
 override S3 := $(call boolean,S3,up $(flow_targets))
 override INSECURE := $(call boolean,INSECURE,up chaos $(flow_targets))
-override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,$(flow_targets) test test-long)
-override FOLLOW := $(if $(strip $(FOLLOW)),$(or $(call boolean,FOLLOW,k8s-logs),0),1)
+override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,%)
+override ALLOW_DOWNTIME := $(call boolean,ALLOW_DOWNTIME,%)
+override FOLLOW := $(if $(and $(strip $(FOLLOW)),$(filter k8s-logs,$(MAKECMDGOALS))),$(or $(call parse_boolean,FOLLOW),0),1)
 
 # Many shells have a NAMESPACE for other tools. Taken or ignored, it could wipe a store that was not meant.
 ifeq ($(origin NAMESPACE),environment)

@@ -72,10 +72,11 @@ trap 'ended $?' EXIT
 trap interrupted INT TERM HUP
 
 # The Makefile parses booleans and passes 1 or nothing. A flow that is run directly must not read "no" as "set".
-for option in S3 ALLOW_LOCAL_CLUSTER; do
+for option in S3 ALLOW_LOCAL_CLUSTER ALLOW_DOWNTIME; do
   case ${!option:-} in
   '' | 1) ;;
-  0) export "$option=" ;;
+  yes | true | on) export "$option=1" ;;
+  0 | no | false | off) export "$option=" ;;
   *) die "$option must be 1 or 0 when a flow is run without make, not '${!option}'" ;;
   esac
 done

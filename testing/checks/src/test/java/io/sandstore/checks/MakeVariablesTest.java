@@ -31,6 +31,8 @@ class MakeVariablesTest {
     script("bin/sandstore", "echo \"ran $*\"");
     script("bin/chaos", "echo \"ran $*\"");
     script("deploy/flows/deploy.sh", "echo \"ran [$S3] [$ALLOW_LOCAL_CLUSTER] [$INSECURE]\"");
+    script("deploy/flows/update.sh", "echo \"ran [$ALLOW_DOWNTIME]\"");
+    script("bin/experiment", "echo \"ran [$ALLOW_LOCAL_CLUSTER] [$FOLLOW]\"");
     script("deploy/flows/logs.sh", "echo \"ran [$FOLLOW]\"");
   }
 
@@ -66,6 +68,7 @@ class MakeVariablesTest {
         .isEqualTo("ran cluster up --profile raft");
     assertThat(output("k8s-deploy", "S3=" + no, "ALLOW_LOCAL_CLUSTER=" + no, "INSECURE=" + no))
         .isEqualTo("ran [] [] []");
+    assertThat(output("k8s-update", "ALLOW_DOWNTIME=" + no)).isEqualTo("ran []");
     assertThat(output("k8s-logs", "FOLLOW=" + no)).isEqualTo(no.isEmpty() ? "ran [1]" : "ran [0]");
   }
 
@@ -77,6 +80,7 @@ class MakeVariablesTest {
     assertThat(output("chaos", "INSECURE=" + yes)).endsWith("--insecure");
     assertThat(output("k8s-deploy", "S3=" + yes, "ALLOW_LOCAL_CLUSTER=" + yes, "INSECURE=" + yes))
         .isEqualTo("ran [1] [1] [1]");
+    assertThat(output("k8s-update", "ALLOW_DOWNTIME=" + yes)).isEqualTo("ran [1]");
     assertThat(output("k8s-logs", "FOLLOW=" + yes)).isEqualTo("ran [1]");
   }
 
@@ -99,5 +103,12 @@ class MakeVariablesTest {
   @Test
   void heapIsPassedToTheCluster() throws Exception {
     assertThat(output("up", "HEAP=2GiB")).isEqualTo("ran cluster up --profile raft --heap 2GiB");
+  }
+
+  @Test
+  void inheritedOptionsReachAFlowThatAnotherTargetStarts() throws Exception {
+    Map<String, String> outerMake = Map.of("ALLOW_LOCAL_CLUSTER", "1", "FOLLOW", "1");
+    assertThat(make(outerMake, "experiment", "EXPERIMENT_FLAGS=--where k8s").output)
+        .isEqualTo("ran [1] [1]");
   }
 }
