@@ -72,4 +72,19 @@ class LaunchersTest {
         .contains("option sync is not supported")
         .endsWith("exit 1");
   }
+
+  @Test
+  void agentsAndLoggingApplyOnlyToTheNode() throws Exception {
+    java(
+        "options=$JAVA_TOOL_OPTIONS$JDK_JAVA_OPTIONS$_JAVA_OPTIONS;"
+            + " case $* in *NodeJvmOptions) echo ${options:+noise} -Xmx1g ;; *) echo \"$options $*\" ;; esac");
+    script("tools/cli/target/lib/sandstore-cli-0.jar", "");
+    String variables = "JAVA_TOOL_OPTIONS=a JDK_JAVA_OPTIONS=b _JAVA_OPTIONS=c";
+    assertThat(run("sandstore", variables + " SANDSTORE_PROFILE=flash", "node"))
+        .startsWith("abc ")
+        .doesNotContain("noise");
+    assertThat(run("sandstore", "_JAVA_OPTIONS=-Xmx1g SANDSTORE_HEAP=2g", "node"))
+        .contains("would override SANDSTORE_HEAP")
+        .endsWith("exit 64");
+  }
 }
