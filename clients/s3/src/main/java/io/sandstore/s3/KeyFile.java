@@ -20,16 +20,20 @@ final class KeyFile {
 
   private static final Logger log = LoggerFactory.getLogger(KeyFile.class);
 
+  private static final String LABEL =
+      "(aws|s3|your|access|secret|key|id|name|user|login|account|password|token|value){1,6}";
+
   /** Matches a line in lower case, without punctuation. */
   private static final Pattern HEADING =
       Pattern.compile(
-          "((aws|s3|your|my)?(access)?key(id|name)?|id|name|user(name)?)"
-              + " ((aws|s3|your|my)?secret(access)?(key)?|password|value)"
-              + "|\\w* (keys|secrets|credentials)|(access|secret) key| "
+          LABEL
+              + " "
+              + LABEL
+              + "|ak sk|\\w* (keys|secrets|credentials)| "
               + "|(awsaccesskeyid|awssecretaccesskey) .*|(export|set) aws.*");
 
-  /** As the only line, this is a test setup and not a heading. */
-  private static final String TEST_KEY = "key secret";
+  /** As the only line, words such as "key secret" are a test setup and not a heading. */
+  private static final Pattern TEST_KEY = Pattern.compile("[a-z0-9]+ [a-z0-9]+");
 
   private KeyFile() {}
 
@@ -50,8 +54,14 @@ final class KeyFile {
             "invalid access key: expected KEY SECRET; quote a secret that starts with # or contains spaces");
       }
       String pair = String.join(" ", words);
-      if (isHeading(pair) && !(lines.size() == 1 && pair.equals(TEST_KEY))) {
-        throw line.error("this is a heading, not an access key: remove it or start it with #");
+      if (isHeading(pair)) {
+        if (lines.size() > 1 || !TEST_KEY.matcher(pair).matches()) {
+          throw line.error("this is a heading, not an access key: remove it or start it with #");
+        }
+        log.warn("{}: the only access key looks like a heading, and anyone can guess it", line);
+      }
+      if (!line.text().endsWith(words.getLast()) && words.getLast().matches("[^\\s#,;\"']+")) {
+        log.warn("{}: the quotes are not part of the secret; until release 0.2.0 they were", line);
       }
       if (pair.codePoints().anyMatch(c -> Character.getType(c) == Character.FORMAT)) {
         throw line.error("the secret contains an invisible character: type it again");

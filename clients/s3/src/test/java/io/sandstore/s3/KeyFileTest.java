@@ -45,6 +45,10 @@ class KeyFileTest {
   void secretsOfEarlierReleasesKeepTheirValue() throws Exception {
     assertThat(secret("ann a#b'c\"/+=", "ann")).isEqualTo("a#b'c\"/+=");
     assertThat(secret("key secret", "key")).isEqualTo("secret");
+    assertThat(secret("accesskey secretkey", "accesskey")).isEqualTo("secretkey");
+    assertThat(secret("mykey mysecret\nann s3cr3t", "mykey")).isEqualTo("mysecret");
+    assertThat(secret("user password", "user")).isEqualTo("password");
+    assertThat(secret("ann password\nuser s3cr3t", "ann")).isEqualTo("password");
   }
 
   @Test
@@ -56,6 +60,13 @@ class KeyFileTest {
             "AccessKeyId SecretAccessKey",
             "ACCESS_KEY <secret-key>",
             "Access keys",
+            "key,secret",
+            "key, secret",
+            "Access Secret",
+            "AccessKeyId AccessKeySecret",
+            "Login Password",
+            "USER KEY",
+            "AK SK",
             "--- ------",
             "aws_secret_access_key hunter2",
             "export AWS_SECRET_ACCESS_KEY=hunter2",
