@@ -15,9 +15,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -86,22 +89,36 @@ final class ClusterCommand {
       String source = heap == null ? NodeMemory.HEAP : "--heap";
       caller.put(NodeMemory.HEAP, NodeMemory.heapMebibytes(source, size) + "MiB");
     }
+    LocalNodes.warnings(profile, caller).forEach(LocalNodes::warn);
     Map<String, String> environment = LocalNodes.environment(profile, 0, caller);
     return alone(
         () -> {
-          reconcile(environment, LocalNodes.chosen(profile, caller));
+          reconcile(environment, LocalNodes.chosen(profile, caller), LocalNodes::warn);
           return start(profile, environment, s3, insecure);
         });
   }
 
-  /** Adds the remembered heap size, and rejects settings that running nodes would ignore. */
-  private void reconcile(Map<String, String> environment, Set<String> chosen) throws IOException {
+  /** Adds the remembered heap size, and reports settings that running nodes do not get. */
+  void reconcile(Map<String, String> environment, Set<String> chosen, Consumer<String> warnings)
+      throws IOException {
     StartSettings last = new StartSettings(directory);
-    last.heap().ifPresent(size -> environment.putIfAbsent(NodeMemory.HEAP, size));
+    if (!NodeMemory.isHeapOverridden()) {
+      last.heap().ifPresent(size -> environment.putIfAbsent(NodeMemory.HEAP, size));
+    }
     if (!cluster(directory, environment).isRunning()) {
       last.write(environment);
-    } else {
-      last.requireSame(chosen, environment);
+      return;
+    }
+    List<String> changed = last.changed(chosen, environment);
+    if (changed.contains(NodeMemory.HEAP)) {
+      throw new IllegalArgumentException(
+          "cannot apply %s=%s to running nodes: stop them first (sandstore cluster down)"
+              .formatted(NodeMemory.HEAP, environment.get(NodeMemory.HEAP)));
+    }
+    for (String name : changed) {
+      warnings.accept(
+          name
+              + " is not applied to the nodes that are already running: to change it, stop them first (sandstore cluster down)");
     }
   }
 
@@ -172,9 +189,15 @@ final class ClusterCommand {
       @Option(names = "--wipe", description = "also delete data, logs and certificates")
           boolean wipe)
       throws Exception {
-    refuseIfRunningElsewhere();
-    if (Stream.concat(Stream.of(LOCK), cluster(directory, Map.of()).names().stream())
-        .noneMatch(name -> Files.exists(directory.resolve(name)))) {
+    boolean exists =
+        Stream.concat(Stream.of(LOCK), cluster(directory, Map.of()).names().stream())
+            .anyMatch(name -> Files.exists(directory.resolve(name)));
+    Optional<String> elsewhere = runningElsewhere();
+    if (elsewhere.isPresent() && !(wipe && exists)) {
+      throw new PosixException(Errno.EINVAL, elsewhere.get());
+    }
+    elsewhere.ifPresent(LocalNodes::warn);
+    if (!exists) {
       System.out.println("there is no cluster in " + directory);
       return 0;
     }
@@ -182,21 +205,21 @@ final class ClusterCommand {
   }
 
   /** Without --dir, the user means the cluster that is running, wherever it was started. */
-  private void refuseIfRunningElsewhere() throws IOException {
+  private Optional<String> runningElsewhere() throws IOException {
     LocalCluster here = cluster(directory, Map.of());
     if (isDirectoryGiven() || here.isRunning()) {
-      return;
+      return Optional.empty();
     }
     for (String name : here.names()) {
       if (here.isAddressInUse(name)) {
         Path checkout = Path.of(System.getProperty("sandstore.checkout", "")).resolve(directory);
         String where = cluster(checkout, Map.of()).isRunning() ? checkout.toString() : "DIR";
-        throw new PosixException(
-            Errno.EINVAL,
+        return Optional.of(
             "nothing was stopped: %s is in use, but no node runs in %s; run 'sandstore cluster down --dir %s' with that cluster's directory"
                 .formatted(here.address(name), directory.toAbsolutePath(), where));
       }
     }
+    return Optional.empty();
   }
 
   private boolean isDirectoryGiven() {

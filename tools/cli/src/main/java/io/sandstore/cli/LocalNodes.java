@@ -5,15 +5,19 @@ import io.sandstore.replication.Profile;
 import io.sandstore.replication.Settings;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.NodeMemory;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
  * Builds the environment of the nodes of a local cluster. A setting comes from the caller's
- * environment, else from the profile, else from defaults that suit a workstation. Each one is
- * applied or rejected by name.
+ * environment, else from the profile, else from defaults that suit a workstation. An invalid value
+ * is an error. A variable that these nodes cannot use is only a warning, because the caller's shell
+ * may have it for another purpose.
  */
 final class LocalNodes {
 
@@ -62,6 +66,7 @@ final class LocalNodes {
    * @param megabytes the least memory for blocks, unless the caller or the profile sets it
    */
   static Map<String, String> environment(String name, long megabytes) {
+    warnings(name, System.getenv()).forEach(LocalNodes::warn);
     return environment(name, megabytes, System.getenv());
   }
 
@@ -94,28 +99,58 @@ final class LocalNodes {
     return chosen;
   }
 
+  /** Describes each of the caller's variables that the nodes will not get. */
+  static List<String> warnings(String profile, Map<String, String> caller) {
+    List<String> warnings = new ArrayList<>();
+    variables(caller)
+        .forEach(
+            (name, value) -> {
+              if (!name.equals(PROFILE) || !value.equals(profile)) {
+                obstacle(profile, name)
+                    .ifPresent(reason -> warnings.add(name + " is not applied: " + reason));
+              }
+            });
+    return warnings;
+  }
+
+  static void warn(String warning) {
+    System.err.println("sandstore: warning: " + warning);
+  }
+
   private static Map<String, String> requested(String profile, Map<String, String> caller) {
-    Map<String, String> requested = new TreeMap<>();
+    Map<String, String> requested = variables(caller);
+    requested.keySet().removeIf(name -> obstacle(profile, name).isPresent());
+    return requested;
+  }
+
+  private static Map<String, String> variables(Map<String, String> caller) {
+    Map<String, String> variables = new TreeMap<>();
     caller.forEach(
         (name, value) -> {
-          String key = name.startsWith(PREFIX) ? name.substring(PREFIX.length()) : "";
-          if (key.isEmpty() || value.isBlank() || NOT_FOR_NODES.contains(key)) {
-            return;
-          }
-          if (FIXED.contains(key)) {
-            throw new IllegalArgumentException(
-                "cannot apply %s: a local cluster chooses it for each node; unset it"
-                    .formatted(name));
-          }
-          if (!name.equals(PROFILE)) {
-            requested.put(name, value.strip());
-          } else if (!value.strip().equals(profile)) {
-            throw new IllegalArgumentException(
-                "%s is '%s', but the profile is '%s': unset it, and use %s or make's PROFILE="
-                    .formatted(name, value, profile, OPTION));
+          if (name.startsWith(PREFIX)
+              && !value.isBlank()
+              && !NOT_FOR_NODES.contains(name.substring(PREFIX.length()))) {
+            variables.put(name, value.strip());
           }
         });
-    return requested;
+    return variables;
+  }
+
+  /** Returns why a variable cannot be passed to the nodes, if it cannot. */
+  private static Optional<String> obstacle(String profile, String name) {
+    if (name.equals(PROFILE)) {
+      return Optional.of(
+          "the profile is '%s'; choose it with %s or make's PROFILE=".formatted(profile, OPTION));
+    }
+    if (FIXED.contains(name.substring(PREFIX.length()))) {
+      return Optional.of("a local cluster chooses it for each node");
+    }
+    if (name.equals(NodeMemory.HEAP)
+        || NodeConfig.keys(Profile.named(profile)).stream()
+            .anyMatch(key -> key.name().equals(name))) {
+      return Optional.empty();
+    }
+    return Optional.of("profile '%s' has no such setting".formatted(profile));
   }
 
   /** Reports what a node would reject, before any is started. */

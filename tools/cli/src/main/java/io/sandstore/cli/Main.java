@@ -72,7 +72,7 @@ public final class Main {
   static CommandLine commandLine(String[] args) {
     CommandLine line = root();
     Commands.addCalled(line, args);
-    return configured(line);
+    return configured(line).setExpandAtFiles(ArgumentFiles.areUsed(args));
   }
 
   /** With all commands. */
@@ -91,7 +91,7 @@ public final class Main {
 
   private static CommandLine configured(CommandLine line) {
     return line.setCaseInsensitiveEnumValuesAllowed(true)
-        .setExpandAtFiles(false) // @types is a file name, not a file of arguments
+        .setExpandAtFiles(false) // see ArgumentFiles
         .setParameterExceptionHandler((e, args) -> reportUsage(e))
         .setExecutionExceptionHandler((e, command, parsed) -> report(e, command));
   }

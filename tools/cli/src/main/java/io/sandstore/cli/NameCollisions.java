@@ -136,6 +136,11 @@ class NameCollisions {
 
   /** Tries two names in a scratch directory on the disk that will hold {@code directory}. */
   private boolean isSameName(Path directory, String one, String other) throws IOException {
+    Set<String> listed = listings.getOrDefault(directory, Set.of());
+    if (!composed(one).equals(composed(other))
+        && listed.containsAll(List.of(composed(one), composed(other)))) {
+      return false; // a trial would change the directory's time, and fail if it is read-only
+    }
     Path existing = directory;
     while (!Files.isDirectory(existing) && existing.getParent() != null) {
       existing = existing.getParent();

@@ -6,12 +6,14 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -34,21 +36,32 @@ final class ReadCommands {
         names = {"-n", "--lines"},
         paramLabel = "LINES",
         description = "number of lines (default: 10)")
-    long lines = -1;
+    @Nullable String linesOption;
 
     @Option(
         names = {"-c", "--bytes"},
         paramLabel = "BYTES",
         description = "number of bytes, instead of lines")
+    @Nullable String bytesOption;
+
+    /** Set by {@link #check}; the one that does not apply is -1. */
+    long lines = -1;
+
     long bytes = -1;
 
     void check() {
-      if (lines < -1 || bytes < -1 || (lines >= 0 && bytes >= 0)) {
-        throw new IllegalArgumentException("-n and -c cannot be combined and must not be negative");
+      if (linesOption != null && bytesOption != null) {
+        throw new IllegalArgumentException("-n and -c cannot be combined");
       }
-      if (lines < 0 && bytes < 0) {
-        lines = STANDARD_LINES;
+      if (bytesOption != null) {
+        bytes = count(Units.BYTES, "-c", bytesOption);
+      } else {
+        lines = linesOption == null ? STANDARD_LINES : count(Units.COUNT, "-n", linesOption);
       }
+    }
+
+    long count(Units units, String option, String text) {
+      return units.parse(option, text, 0, Long.MAX_VALUE);
     }
 
     static void title(List<String> all, String path) {
@@ -127,6 +140,16 @@ final class ReadCommands {
 
     private long inode;
     private long shown;
+
+    @Override
+    long count(Units units, String option, String text) {
+      if (text.strip().startsWith("+")) { // tail(1) would count from the start
+        throw new IllegalArgumentException(
+            "%s %s is not supported: give a count from the end of the file"
+                .formatted(option, text));
+      }
+      return super.count(units, option, text);
+    }
 
     @Override
     void run(SandstoreClient client) throws IOException, InterruptedException {

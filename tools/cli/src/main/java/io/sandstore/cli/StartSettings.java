@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
@@ -43,17 +44,12 @@ final class StartSettings {
     return Optional.ofNullable(read().getProperty(NodeMemory.HEAP));
   }
 
-  /** Rejects chosen settings that the running nodes were not started with. */
-  void requireSame(Set<String> chosen, Map<String, String> environment) throws IOException {
+  /** Returns the chosen settings that the running nodes are not known to have. */
+  List<String> changed(Set<String> chosen, Map<String, String> environment) throws IOException {
     Properties running = read();
-    for (String name : chosen) {
-      String wanted = environment.getOrDefault(name, "");
-      if (!wanted.equals(running.getProperty(name))) {
-        throw new IllegalArgumentException(
-            "cannot apply %s=%s to running nodes: stop them first (sandstore cluster down)"
-                .formatted(name, wanted));
-      }
-    }
+    return chosen.stream()
+        .filter(name -> !environment.getOrDefault(name, "").equals(running.getProperty(name)))
+        .toList();
   }
 
   void delete() throws IOException {

@@ -15,6 +15,9 @@ import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -63,7 +66,7 @@ class ClusterCommandTest {
     file.write(deaf.toHandle());
     assertThat(deaf.getInputStream().read()).isEqualTo('r');
     file.end(Duration.ofMillis(50));
-    assertThat(deaf.isAlive()).isFalse();
+    assertThat(deaf.toHandle().isAlive()).isFalse(); // Process.isAlive lags behind the kernel
   }
 
   private record Result(int code, String err) {}
@@ -104,5 +107,34 @@ class ClusterCommandTest {
     new ProcessFile(node.resolve("pid")).write(ProcessHandle.current());
     Result result = cluster(0, "cluster", "up", "--heap", "1g", "--dir", directory.toString());
     assertThat(result.err).contains("cannot apply SANDSTORE_HEAP=1024MiB to running nodes");
+  }
+
+  @Test
+  void settingThatRunningNodesMayLackIsAWarning() throws IOException {
+    Path node = Files.createDirectory(directory.resolve("sandstore-0"));
+    new ProcessFile(node.resolve("pid")).write(ProcessHandle.current());
+    ClusterCommand command = new ClusterCommand();
+    command.directory = directory;
+    Map<String, String> environment = new HashMap<>(Map.of("SANDSTORE_SLOW_MS", "5"));
+    List<String> warnings = new ArrayList<>();
+    command.reconcile(environment, environment.keySet(), warnings::add);
+    new StartSettings(directory).write(environment);
+    command.reconcile(environment, environment.keySet(), warnings::add);
+    assertThat(warnings).singleElement().asString().startsWith("SANDSTORE_SLOW_MS is not applied");
+  }
+
+  @Test
+  void stoppedClusterIsWipedWhileAnotherOneRuns() throws IOException {
+    Path data = Files.createDirectories(directory.resolve("stopped/sandstore-0/data"));
+    try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      String[] words = {"cluster", "down", "--wipe"};
+      CommandLine line = Main.commandLine(words);
+      line.setDefaultValueProvider(
+          option -> option.type() == Path.class ? directory.resolve("stopped").toString() : null);
+      line.getSubcommands().get("cluster").<ClusterCommand>getCommand().basePort =
+          other.getLocalPort() - 1;
+      assertThat(line.execute(words)).isZero();
+    }
+    assertThat(data).doesNotExist();
   }
 }

@@ -64,24 +64,28 @@ class LocalNodesTest {
   }
 
   @Test
-  void settingThatCannotBeAppliedIsRejectedByName() {
-    Map.of(
-            "SANDSTORE_MEMORY_MB",
-            "1GiB",
-            "SANDSTORE_RESERVE_MB",
-            "lots",
-            "SANDSTORE_RESERV_MB",
-            "300",
-            "SANDSTORE_DATA_DIR",
-            "/d",
-            "SANDSTORE_PROFILE",
-            "flash",
-            "SANDSTORE_HEAP",
-            "63")
+  void invalidValueIsRejectedByName() {
+    Map.of("SANDSTORE_RESERVE_MB", "lots", "SANDSTORE_HEAP", "63")
         .forEach(
             (name, value) ->
                 assertThatThrownBy(() -> LocalNodes.environment("raft", 0, Map.of(name, value)))
                     .hasMessageContaining(name));
+  }
+
+  @Test
+  void variableThatTheNodesCannotUseIsReportedByNameAndLeftOut() {
+    for (String key : List.of("MEMORY_MB", "RESERV_MB", "HOME", "DATA_DIR", "PROFILE")) {
+      Map<String, String> caller = Map.of("SANDSTORE_" + key, "300");
+      assertThat(LocalNodes.warnings("raft", caller))
+          .singleElement()
+          .asString()
+          .startsWith("SANDSTORE_" + key + " is not applied");
+      assertThat(LocalNodes.environment("raft", 0, caller))
+          .isEqualTo(LocalNodes.environment("raft", 0, Map.of()));
+    }
+    Map<String, String> usable =
+        Map.of("SANDSTORE_PROFILE", "raft", "SANDSTORE_SEEDS", "a:1", "SANDSTORE_SLOW_MS", "5");
+    assertThat(LocalNodes.warnings("raft", usable)).isEmpty();
   }
 
   @Test

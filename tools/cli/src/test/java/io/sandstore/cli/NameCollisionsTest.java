@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
@@ -88,5 +89,15 @@ class NameCollisionsTest {
       collisions.without(plan(items(), ""), source, target.resolve("x"), false);
     }
     assertThat(collisions.skipped()).containsExactly("/b/x (collides with /a/x)");
+  }
+
+  @Test
+  void directoryThatAlreadyHoldsBothNamesIsNotWrittenTo() throws IOException {
+    Files.createFile(target.resolve("a"));
+    Files.createFile(target.resolve("a."));
+    Files.setLastModifiedTime(target, FileTime.fromMillis(0));
+    TreeCopy.Plan all = plan(items(""), "a", "a.");
+    assertThat(new NameCollisions().without(all, "/t", target, true)).isEqualTo(all);
+    assertThat(Files.getLastModifiedTime(target).toMillis()).isZero();
   }
 }

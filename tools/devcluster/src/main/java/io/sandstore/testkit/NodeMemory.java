@@ -38,13 +38,18 @@ public final class NodeMemory {
     String heap = settings.getOrDefault(HEAP, "");
     if (!heap.isBlank()) {
       options.add("-Xmx" + heapMebibytes(HEAP, heap) + "m");
-      if (System.getenv().getOrDefault("_JAVA_OPTIONS", "").contains("-Xmx")) {
+      if (isHeapOverridden()) {
         throw new IllegalArgumentException(
             "-Xmx in _JAVA_OPTIONS would override the heap size " + heap + ": remove one of them");
       }
     }
     options.add(direct(settings.getOrDefault(BLOCKS, ""), settings.getOrDefault(BUFFERS, "")));
     return options;
+  }
+
+  /** Returns true if the environment has a heap size that takes precedence over any option. */
+  public static boolean isHeapOverridden() {
+    return System.getenv().getOrDefault("_JAVA_OPTIONS", "").contains("-Xmx");
   }
 
   /** Parses a heap size, which {@code name} gave. */

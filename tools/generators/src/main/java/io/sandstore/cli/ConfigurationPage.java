@@ -53,8 +53,8 @@ final class ConfigurationPage {
         `d` for a duration, and `KiB`, `MiB`, `GiB` or `TiB` for a size. `2G` and `2GB` also mean 2 GiB.
 
         `bin/sandstore` also reads `SANDSTORE_HEAP`, the size of the node's Java heap (default 364 MiB, at
-        least 64). `cluster up`, `demo` and `failover` pass these settings on to their nodes, and reject
-        those that name or locate a node.
+        least 64). `cluster up`, `demo` and `failover` pass these settings on to their nodes, and warn about
+        those that they cannot apply, such as a node's name or a setting of another profile.
         """);
     page.markdown("## Node settings");
     page.table(List.of("Variable", "Default", "Meaning"), general);

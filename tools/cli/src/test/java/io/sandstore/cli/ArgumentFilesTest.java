@@ -1,0 +1,43 @@
+package io.sandstore.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ArgumentFilesTest {
+
+  @TempDir Path directory;
+
+  private String argument(String contents) throws IOException {
+    return "@" + Files.writeString(directory.resolve("file"), contents);
+  }
+
+  private static List<String> removed(String... words) {
+    FileCommands.Rm rm =
+        Main.commandLine(words).parseArgs(words).asCommandLineList().getLast().getCommand();
+    return rm.paths;
+  }
+
+  @Test
+  void fileThatStartsWithAnOptionIsExpanded() throws IOException {
+    for (String options : List.of("--target 127.0.0.1:1", "# test\n\n--timeout=5\n-r", "-rf")) {
+      assertThat(removed("rm", argument(options), "/a")).containsExactly("/a");
+    }
+  }
+
+  @Test
+  void anyOtherFileLeavesTheArgumentAName() throws IOException {
+    for (String text : List.of("/precious", "---\nkey: value", "- item", "-- SQL", "")) {
+      String name = argument(text);
+      assertThat(removed("rm", name)).containsExactly(name);
+    }
+    assertThat(removed("rm", "@" + directory)).containsExactly("@" + directory);
+    String afterOptions = argument("-r /precious");
+    assertThat(removed("rm", "--", afterOptions)).containsExactly(afterOptions);
+  }
+}
