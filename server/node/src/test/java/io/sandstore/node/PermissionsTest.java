@@ -105,6 +105,7 @@ class PermissionsTest {
       mutate.reap_orphans         x      -      -       -        -     -      -      -
       mutate.evict                x      -      -       -        -     -      -      -
       mutate.merge                x      -      -       -        -     -      -      -
+      mutate.compact              x      -      -       -        -     -      -      -
       mutate.raise_level          x      -      -       -        -     -      -      -
       block_call                  x      -      -       -        -     -      -      -
       log_call                    x      -      -       -        -     -      -      -

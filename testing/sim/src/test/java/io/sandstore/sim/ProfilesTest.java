@@ -46,7 +46,7 @@ class ProfilesTest {
     cluster.world.run(A_WHILE.toNanos(), () -> false);
     assertThat(cluster.inspections()).isEmpty();
     assertThat(cluster.node("n-0").status().ofThis().getNotReadyList().toString())
-        .contains("n-2 runs profile other@", "n-0 profile raft@");
+        .contains("n-2 runs profile other@", "n-0 runs profile raft@");
   }
 
   @Test
@@ -61,7 +61,7 @@ class ProfilesTest {
     cluster.world.run(A_WHILE.toNanos(), () -> false);
     assertThat(cluster.node("n-2").inspect()).isEmpty();
     assertThat(cluster.node("n-2").status().ofThis().getNotReadyList().toString())
-        .contains("runs profile raft@", "n-2 profile other@");
+        .contains("runs profile raft@", "n-2 runs profile other@");
   }
 
   @Test

@@ -78,7 +78,7 @@ class ManPagesTest {
 
   @Test
   void bashCompletesCommandsAndOptions() throws Exception {
-    assertThat(offered("sandstore", "fi")).containsExactly("find");
+    assertThat(offered("sandstore", "fi")).containsExactly("finalize", "find");
     assertThat(offered("sandstore", "put", "--re")).containsExactly("--resume");
     assertThat(offered("sandstore", "completion", "''")).contains("bash", "zsh");
   }
