@@ -31,11 +31,14 @@ class ArgumentFilesTest {
   }
 
   @Test
-  void anyOtherFileLeavesTheArgumentAName() throws IOException {
-    for (String text : List.of("/precious", "---\nkey: value", "- item", "-- SQL", "")) {
-      String name = argument(text);
-      assertThat(removed("rm", name)).containsExactly(name);
-    }
+  void listOfPathsIsExpandedAsInEarlierReleases() throws IOException {
+    assertThat(removed("rm", argument("/a\nb\n"))).containsExactly("/a", "b");
+  }
+
+  @Test
+  void argumentIsANameAfterTwoDashesOrWithoutALocalFile() throws IOException {
+    String missing = "@" + directory.resolve("missing");
+    assertThat(removed("rm", missing)).containsExactly(missing);
     assertThat(removed("rm", "@" + directory)).containsExactly("@" + directory);
     String afterOptions = argument("-r /precious");
     assertThat(removed("rm", "--", afterOptions)).containsExactly(afterOptions);
