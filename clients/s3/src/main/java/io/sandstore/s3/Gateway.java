@@ -52,9 +52,15 @@ public final class Gateway implements Closeable {
 
   private final Server server;
   private final ServerConnector connector;
+  private final DrainingHandler handler;
   private final ScheduledExecutorService sweeper;
 
-  private Gateway(Server server, ServerConnector connector, ScheduledExecutorService sweeper) {
+  private Gateway(
+      Server server,
+      ServerConnector connector,
+      DrainingHandler handler,
+      ScheduledExecutorService sweeper) {
+    this.handler = handler;
     this.server = server;
     this.connector = connector;
     this.sweeper = sweeper;
@@ -89,11 +95,12 @@ public final class Gateway implements Closeable {
     connector.setAcceptQueueSize(CONNECTIONS_MAX);
     server.addConnector(connector);
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
-    server.setHandler(new S3Handler(store, signatures, options));
+    DrainingHandler handler = new DrainingHandler(new S3Handler(store, signatures, options));
+    server.setHandler(handler);
     ScheduledExecutorService sweeper =
         Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("s3 uploads").factory());
-    Gateway gateway = new Gateway(server, connector, sweeper);
+    Gateway gateway = new Gateway(server, connector, handler, sweeper);
     try {
       server.start();
     } catch (Exception e) { // it says no more of what it throws
@@ -161,6 +168,25 @@ public final class Gateway implements Closeable {
   /** Waits until somebody closes it. */
   public void awaitEnd() throws InterruptedException {
     server.join();
+  }
+
+  /**
+   * Prepares for {@link #close} so that no request fails. Returns when no request is in flight, or
+   * after both limits.
+   *
+   * @param accepting how long to accept new connections, until a load balancer has removed this
+   *     gateway
+   * @param finishing how long to wait for the requests in flight after that
+   */
+  public void drain(Duration accepting, Duration finishing) throws InterruptedException {
+    handler.startDraining();
+    Thread.sleep(accepting);
+    connector.close();
+    long start = System.nanoTime();
+    while (handler.getCurrentRequestCount() > 0
+        && System.nanoTime() - start < finishing.toNanos()) {
+      Thread.sleep(10);
+    }
   }
 
   /** Ends what is under way, and serves no more. */

@@ -4,6 +4,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.Gateway;
+import io.sandstore.text.Units;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,6 +24,8 @@ final class S3Command implements Callable<Integer> {
 
   /** Lines of access keys, where there is no file. */
   static final String VARIABLE = "SANDSTORE_S3_KEYS";
+
+  private static final Duration FINISH_LIMIT = Duration.ofSeconds(20);
 
   @Mixin final Seeds seeds = new Seeds();
 
@@ -52,20 +55,38 @@ final class S3Command implements Callable<Integer> {
       description = "maximum concurrent requests; further ones get SlowDown (default: 512)")
   int requests = 512;
 
+  @Option(
+      names = "--drain",
+      paramLabel = "SECONDS",
+      description =
+          "after SIGTERM, keep accepting connections for this long (default: 0, at most 300). "
+              + "Requests in flight then get 20 s to finish")
+  String drain = "0";
+
   @Override
   public Integer call() throws IOException, InterruptedException {
+    Duration accepting = Duration.ofSeconds(Units.SECONDS.parse("--drain", drain, 0, 300));
     AccessKeys known = keys.read();
     Gateway.Options options =
         new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7));
     try (SandstoreClient client =
             new SandstoreClient(seeds.host(32), ClientConfig.of(seeds.text()));
         Gateway gateway = Gateway.start(client, known, options)) {
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> drain(gateway, accepting)));
       System.out.println(
           "S3 for %s on port %d, with %s".formatted(seeds.text(), gateway.port(), known));
       Doors.show(client, "s3", gateway.port(), gateway::clients);
       gateway.awaitEnd();
     }
     return 0;
+  }
+
+  private static void drain(Gateway gateway, Duration accepting) {
+    try {
+      gateway.drain(accepting, FINISH_LIMIT);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   /** The keys that gateways are started with. */

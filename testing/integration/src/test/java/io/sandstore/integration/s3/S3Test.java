@@ -11,7 +11,10 @@ import io.sandstore.backup.Restore;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.s3.BackupBucket;
+import io.sandstore.s3.Gateway;
+import java.net.Socket;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,6 +28,8 @@ import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -410,5 +415,44 @@ class S3Test {
                         b -> b.bucket("parts").key("x").uploadId(other).partNumber(1),
                         RequestBody.empty())))
         .isEqualTo(404);
+  }
+
+  @Test
+  void drainingGatewayClosesConnectionsAndFinishesTheRequestInFlight() throws Exception {
+    s3.createBucket(b -> b.bucket("drain"));
+    Gateway.Options options = new Gateway.Options("127.0.0.1:0", "/", "", 8, Duration.ofDays(7));
+    try (Gateway gateway = Gateway.start(door.client, S3Door.keys(), options);
+        Socket slow = new Socket("127.0.0.1", gateway.port());
+        Socket kept = new Socket("127.0.0.1", gateway.port())) {
+      slow.setSoTimeout(20_000);
+      kept.setSoTimeout(20_000);
+      String get = new S3Raw(gateway.port(), "GET", "/drain").head();
+      S3Raw put =
+          new S3Raw(gateway.port(), "PUT", "/drain/slow")
+              .with("content-length", "4")
+              .with("expect", "100-continue");
+      slow.getOutputStream().write(put.head().getBytes(UTF_8));
+      assertThat(new String(slow.getInputStream().readNBytes(25), UTF_8)).contains(" 100 ");
+
+      gateway.drain(Duration.ZERO, Duration.ZERO);
+      kept.getOutputStream().write(get.getBytes(UTF_8));
+      assertThat(new String(kept.getInputStream().readAllBytes(), UTF_8))
+          .startsWith("HTTP/1.1 200")
+          .contains("Connection: close");
+
+      FutureTask<Void> stopped =
+          new FutureTask<>(
+              () -> {
+                gateway.drain(Duration.ZERO, Duration.ofMinutes(1));
+                gateway.close();
+                return null;
+              });
+      assertThat(Thread.ofVirtual().start(stopped).join(Duration.ofMillis(300))).isFalse();
+      slow.getOutputStream().write("sand".getBytes(UTF_8));
+      assertThat(new String(slow.getInputStream().readAllBytes(), UTF_8))
+          .startsWith("HTTP/1.1 200");
+      stopped.get(20, TimeUnit.SECONDS);
+    }
+    assertThat(get("drain", "slow")).asString(UTF_8).isEqualTo("sand");
   }
 }

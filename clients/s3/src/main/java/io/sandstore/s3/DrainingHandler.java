@@ -1,0 +1,34 @@
+package io.sandstore.s3;
+
+import org.eclipse.jetty.http.HttpHeader;
+import org.eclipse.jetty.http.HttpHeaderValue;
+import org.eclipse.jetty.server.Handler;
+import org.eclipse.jetty.server.Request;
+import org.eclipse.jetty.server.Response;
+import org.eclipse.jetty.server.handler.GracefulHandler;
+import org.eclipse.jetty.util.Callback;
+
+/**
+ * Counts the requests in flight. While draining, it closes each connection after its next response,
+ * so that the client's next request goes to another gateway. Jetty's own shutdown would answer 503.
+ */
+final class DrainingHandler extends GracefulHandler {
+
+  private volatile boolean draining;
+
+  DrainingHandler(Handler handler) {
+    super(handler);
+  }
+
+  void startDraining() {
+    draining = true;
+  }
+
+  @Override
+  public boolean handle(Request request, Response response, Callback callback) throws Exception {
+    if (draining) {
+      response.getHeaders().put(HttpHeader.CONNECTION, HttpHeaderValue.CLOSE.asString());
+    }
+    return super.handle(request, response, callback);
+  }
+}
