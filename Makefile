@@ -9,7 +9,7 @@ SOURCES := $(shell find . \( -path ./.git -o -name target \) -prune -o \( -path 
 # file: PROFILE=../mine.conf; see docs/guides/custom-profile.md.
 KUBE_CONTEXT ?= minikube-laptop
 PROFILE ?= raft
-export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER ALLOW_DOWNTIME DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS INSECURE
+export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER ALLOW_DOWNTIME DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS INSECURE PULL_SECRET
 
 # $(call boolean,NAME,TARGETS) is 1 or empty, and stops make on any other value. A variable is checked only for the
 # targets that use it, because other tools may use the same name in the environment.
@@ -55,6 +55,15 @@ man: build ## generate man pages in target/man
 	@$(JAVA_HOME)/bin/java -cp 'tools/generators/target/classes:tools/cli/target/lib/*' io.sandstore.cli.ManPages target/man
 	@echo "read one: man -l target/man/man1/sandstore-put.1"
 
+.PHONY: dist install-client
+dist: man ## build target/dist/sandstore-VERSION-OS-ARCH.tar.gz, which has its own Java runtime
+	@deploy/dist/build.sh
+
+install-client: | jdk tools ## install the Java client with sources and Javadoc into the local Maven repository
+	@mkdir -p target && touch target/quick
+	@$(MVN) -Ppublish -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl clients/client -am $(MAVEN_FLAGS) install > target/install.log 2>&1 || { grep ERROR target/install.log | head -40; echo "the build failed; full log: target/install.log"; exit 1; }
+	@echo "installed io.sandstore:sandstore-client:$$(sed -n 's|^  <version>\(.*\)</version>$$|\1|p' pom.xml)"
+
 .PHONY: reference record-surface
 GENERATE = $(JAVA_HOME)/bin/java --enable-native-access=ALL-UNNAMED -Dsandstore.log=ERROR -cp 'tools/generators/target/classes:tools/cli/target/lib/*'
 reference: build ## regenerate the command, configuration and metrics pages in docs/reference
@@ -80,7 +89,7 @@ check: | jdk tools linted ## the quick part of 'make test': it leaves out the te
 	@echo "Not run: the tests tagged slow (make test) and the long suites (make test-long)."
 
 # A test that is named runs even if it is in a long suite, unless it would wipe a Kubernetes cluster.
-NAMED_TESTS = -Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=kubernetes,environments
+NAMED_TESTS = -Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=kubernetes,environments,install
 
 test: | jdk tools linted ## lint and the tests of the gate, or some tests: MODULE=raft TEST=LogStoreTest, TEST='LogStoreTest#aTorn*'
 	@bin/test-names '$(MODULE)' '$(TEST)'
@@ -138,7 +147,7 @@ clean: ## delete all build output
 	@$(MVN) -q clean
 
 # What a file of somewhere else says is understood here; what lies in profiles/, where the image is built.
-k8s-build: $(if $(filter %.conf,$(PROFILE)),build) ## build a profile's image and push it: REGISTRY_URL=..., PROFILE=raft
+k8s-build: $(if $(filter %.conf,$(PROFILE)),build) ## build a profile's image, push it and write manifests/ for 'kubectl apply': REGISTRY_URL=..., PROFILE=raft
 	@deploy/flows/build.sh
 
 k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, including its data and any experiment substrate

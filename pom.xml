@@ -8,6 +8,8 @@
   <name>Sand Store</name>
   <description>A distributed file store whose architecture is a choice.</description>
 
+  <licenses><license><name>MIT</name></license></licenses>
+
   <modules>
     <module>core/wire</module>
     <module>core/base</module>
@@ -98,6 +100,32 @@
   </dependencies>
 
   <profiles>
+    <profile>
+      <!-- Attaches sources and Javadoc: for 'make install-client'. -->
+      <id>publish</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.4.0</version>
+            <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.12.0</version>
+            <configuration>
+              <doclint>none</doclint>
+              <legacyMode>true</legacyMode>
+              <detectOfflineLinks>false</detectOfflineLinks>
+              <excludePackageNames>io.sandstore.client.internal:io.sandstore.wire.etcd</excludePackageNames>
+            </configuration>
+            <executions><execution><goals><goal>jar</goal></goals></execution></executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <!-- Brings a whole Hadoop: only for 'make compare'. -->
       <id>compare</id>

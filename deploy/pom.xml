@@ -9,6 +9,7 @@
   <properties>
     <!-- These tests mostly wait for other processes, which need the CPU time that C2 would take. -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
+    <deploy.forks>2</deploy.forks>
   </properties>
 
   <dependencies>
@@ -25,7 +26,7 @@
         <!-- Flows run against a simulated cluster whose clock is theirs: two classes at a time. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
-        <configuration><forkCount>2</forkCount></configuration>
+        <configuration><forkCount>${deploy.forks}</forkCount></configuration>
       </plugin>
       <plugin>
         <!-- The schemas of two releases of Kubernetes as classes, each for a class loader of its own. -->
@@ -42,6 +43,7 @@
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-common</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-core</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-apps</artifactId><version>5.3.2</version></artifactItem>
+                <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-batch</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-networking</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-policy</artifactId><version>5.3.2</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-rbac</artifactId><version>5.3.2</version></artifactItem>
@@ -59,6 +61,7 @@
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-common</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-core</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-apps</artifactId><version>8.0.0</version></artifactItem>
+                <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-batch</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-networking</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-policy</artifactId><version>8.0.0</version></artifactItem>
                 <artifactItem><groupId>io.fabric8</groupId><artifactId>kubernetes-model-rbac</artifactId><version>8.0.0</version></artifactItem>

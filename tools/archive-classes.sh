@@ -1,21 +1,24 @@
 #!/bin/sh
-# Creates the class data sharing archives that halve the start time of nodes and commands. Run it after
-# the jars are built. An archive that cannot be created is left out: bin/sandstore works without it.
+# archive-classes.sh [DISTRIBUTION]: creates the class data sharing archives that halve the start time of nodes and
+# commands, for this checkout's jars or for the directory that 'make dist' packs. An archive that cannot be created is
+# left out: bin/sandstore works without it.
 set -eu
 cd "$(dirname "$0")/.."
-here=$PWD
-java=$(bin/find-jdk)/bin/java
-out=$here/tools/cli/target
-generators=$here/tools/generators/target/classes
-for jar in "$out"/lib/sandstore-cli-*.jar; do :; done
+generators=$PWD/tools/generators/target/classes
+if [ $# -gt 0 ]; then
+  home=$1 java=$1/runtime/bin/java out=$1/lib jars=$1/lib/jars
+else
+  home=$PWD java=$(bin/find-jdk)/bin/java out=$PWD/tools/cli/target jars=$PWD/tools/cli/target/lib
+fi
+for jar in "$jars"/sandstore-cli-*.jar; do :; done
 
 # The JVM does not archive classes older than Java 6, and picocli's are.
-"$java" -cp "$generators" io.sandstore.cli.ClassFiles "$out"/lib/picocli-*.jar
+"$java" -cp "$generators" io.sandstore.cli.ClassFiles "$jars"/picocli-*.jar
 rm -f "$out"/*.jsa
 
 # The JVM can crash while it writes an archive at exit.
 for _ in 1 2 3; do
-  if ARCHIVE_CLASSES=yes bin/sandstore node --check-profile raft >/dev/null 2>&1; then break; fi
+  if ARCHIVE_CLASSES=yes "$home/bin/sandstore" node --check-profile raft >/dev/null 2>&1; then break; fi
 done
 
 # StartUp is not shipped, so it only lists the classes. The archive is made from the shipped class path.

@@ -8,4 +8,16 @@
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-base</artifactId><version>${project.version}</version></dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <archive><manifestEntries><Automatic-Module-Name>io.sandstore.client</Automatic-Module-Name></manifestEntries></archive>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

@@ -9,4 +9,16 @@
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-wire</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.conscrypt</groupId><artifactId>conscrypt-openjdk-uber</artifactId></dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <archive><manifestEntries><Automatic-Module-Name>io.sandstore.base</Automatic-Module-Name></manifestEntries></archive>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

@@ -60,6 +60,13 @@
           </execution>
         </executions>
       </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <archive><manifestEntries><Automatic-Module-Name>io.sandstore.wire</Automatic-Module-Name></manifestEntries></archive>
+        </configuration>
+      </plugin>
     </plugins>
   </build>
 </project>

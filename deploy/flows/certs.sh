@@ -1,21 +1,27 @@
 #!/usr/bin/env bash
 # Brings the clients' certificates to this checkout, and makes all where a cluster that was applied by hand has none.
-# DO: what 'sandstore certs' is to do to them first, without its directory. No pod is restarted.
+# DO: what 'sandstore certs' is to do to them first, without its directory. Only a revoked node is restarted.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/rollout.sh"
 names_its_end=yes
 read -r verb options <<<"${DO:-}"
+new_keys=
 
 change_authorities() {
-  local pod
+  local pod keep=''
+  [ "$verb" != rotate ] || keep=--keep-node-keys # a pod reads its key only at start
   # shellcheck disable=SC2086 # they are words
-  certs "$verb" "$authorities/store" $options
+  certs "$verb" "$authorities/store" $options $keep
   [ "$verb" != show ] || cat "$scratch/words"
   # etcd reads a new certificate while it runs, but no new authority.
   [ "$verb$options" != rotate ] || certs rotate "$authorities/etcd"
   # Who was revoked and is needed gets a new one.
-  for pod in $(all_pods); do [ -d "$authorities/store/$pod" ] || certs create "$authorities/store" --node "$pod"; done
+  for pod in $(all_pods); do
+    [ ! -d "$authorities/store/$pod" ] || continue
+    certs create "$authorities/store" --node "$pod"
+    new_keys="$new_keys $pod"
+  done
   [ -d "$authorities/store/client" ] || certs create "$authorities/store" --client client
 }
 
@@ -41,6 +47,8 @@ keep_authorities() {
   if [ -n "$verb" ]; then
     change_authorities
     publish
+    # shellcheck disable=SC2086 # the names are words
+    [ -z "$new_keys" ] || change delete pod $new_keys --ignore-not-found --wait=false
   fi
   [ "${verb:-show}" = show ] || say "the pods get the new files within about two minutes: wait that long before the next step"
 }

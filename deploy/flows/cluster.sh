@@ -19,6 +19,7 @@ kube_words="kubectl --context=$KUBE_CONTEXT --namespace=$NAMESPACE"
 MARK=sandstore.io/instance
 OURS=app=sandstore,$MARK
 OWN_CLASS=sandstore-local-ssd
+PROBE_CLASS=sandstore-pull-$NAMESPACE # a temporary copy of it, see probe.sh
 
 # --- Queries and changes ---
 
@@ -268,10 +269,10 @@ await_steady() {
 find_foreign() {
   local kind names
   foreign=''
-  for kind in statefulset deployment poddisruptionbudget networkpolicy service configmap secret serviceaccount role rolebinding storageclass pvc pod; do
+  for kind in statefulset deployment cronjob poddisruptionbudget networkpolicy service configmap secret serviceaccount role rolebinding storageclass pvc pod; do
     ask names get "$kind" -l "!$MARK" -o "jsonpath={range .items[*]}$kind/{.metadata.name}|{.metadata.labels.app}{\"\\n\"}{end}"
     foreign=$foreign$(printf '%s\n' "$names" | awk -F'|' -v label="${1:-no}" '
-      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-local-ssd|sandstore-pull|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 ";" }')
+      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-certificates|sandstore-local-ssd|sandstore-pull|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 ";" }')
   done
   foreign=$(printf '%s' "$foreign" | tr -d '\n' | tr ';' '\n')
 }

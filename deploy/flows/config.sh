@@ -5,26 +5,46 @@
 # configuration is compared by key.
 find_manifests_sum() {
   local file
-  manifests_sum=v2-$(for file in deploy/k8s/*.yaml "$overlay"/*.yaml; do
+  manifests_sum=v3-$(for file in deploy/k8s/*.yaml "$overlay"/*.yaml; do
     [ -f "$file" ] || continue
     [ "$file" = deploy/k8s/configmap.yaml ] || sed -E -e '/^[[:space:]]*(#.*)?$/d' -e "s/[[:space:]]+#[^\"']*$//" "$file"
   done | cksum | tr -s ' ' '-')
 }
 
-# render INSTANCE IMAGE: the manifests as they are applied, in the folder that render_config names.
+render_into=target/k8s/rendered/$NAMESPACE
+policy_api=policy/v1 cron_api=batch/v1
+
+# render INSTANCE IMAGE: the manifests as the deploy applies them, in the folder that render_config names.
 render() {
+  local apis
+  ask apis api-versions
+  grep -qx policy/v1 <<<"$apis" || policy_api=policy/v1beta1 cron_api=batch/v1beta1 # Kubernetes 1.20
+  render_base "$1" "$2"
+  lay_over "$1"
+}
+
+# render_base INSTANCE IMAGE: everything but the environment's overlay. Does not contact the cluster.
+render_base() {
   local file etcd_image=${ETCD_IMAGE:-}
   find_manifests_sum
   render_config "$1"
-  for file in deploy/k8s/*.yaml ${S3:+deploy/s3/gateway.yaml}; do
+  # Otherwise 'kubectl apply -f deploy/k8s' would replace the profile's settings with the defaults.
+  say 'immutable: true' >>"$rendered/configmap.yaml"
+  for file in deploy/k8s/*.yaml deploy/certificates/certificates.yaml ${S3:+deploy/s3/gateway.yaml}; do
     [ "$file" != deploy/k8s/configmap.yaml ] || continue
-    sed -e "s|$MARK: by-hand|$MARK: $1|" \
+    sed -e "s|$MARK: by-hand|$MARK: $1|" -e "s|--instance=by-hand|--instance=$1|" -e "s|^apiVersion: batch/v1\$|apiVersion: $cron_api|" \
       -e "s|sandstore.io/manifests: by-hand|sandstore.io/manifests: \"$manifests_sum\", sandstore.io/choices: \"$choices\"|" \
       -e "s|image: sandstore-node:raft-latest|image: $2|" ${etcd_image:+-e "s|image: .*etcd.*|image: $etcd_image|"} \
-      "$file" >"$rendered/${file##*/}"
+      "$file" | add_pull_secret >"$rendered/${file##*/}"
   done
   fill_in_choices
-  [ ! -f "$overlay/kustomization.yaml" ] || lay_over "$1"
+}
+
+# Filters manifests: adds PULL_SECRET to every pod.
+add_pull_secret() {
+  awk -v name="$PULL_SECRET" '
+    { print }
+    name != "" && /^ +automountServiceAccountToken:/ { sub(/automount.*/, "imagePullSecrets: [{name: \"" name "\"}]"); print }'
 }
 
 fill_in_choices() {
@@ -38,12 +58,14 @@ fill_in_choices() {
   swap $set 'storage: 20Gi' "storage: ${CLAIM_GB}Gi"
   # The one variable that a JVM puts above its command line.
   [ -z "$java_options" ] || swap $set ' env:' "&\\"$'\n'"            - {name: _JAVA_OPTIONS, value: \"$java_options\"}"
-  # The line of the third node's Secret, once more for each further node.
-  awk -v nodes="$REPLICAS" '{ print } /name: sandstore-2-tls/ { for (i = 3; i < nodes; i++) { gsub(/sandstore-[0-9]/, "sandstore-" i); print } }' \
+  # One line for each node's Secret: the manifest has three.
+  awk -v nodes="$REPLICAS" '
+    !match($0, /name: sandstore-[0-2]-tls/) || substr($0, RSTART + 16, 1) + 0 < nodes + 0 { print }
+    /name: sandstore-2-tls/ { for (i = 3; i < nodes; i++) { gsub(/sandstore-[0-9]/, "sandstore-" i); print } }' \
     "$rendered/$set.yaml" >"$scratch/swapped"
   mv "$scratch/swapped" "$rendered/$set.yaml"
-  swap rbac 'sandstore-0, sandstore-1, sandstore-2' "${pods// /, }"
-  [ "$NAMESPACE" = default ] || swap rbac 'namespace: default' "namespace: \"$NAMESPACE\""
+  swap certificates nodes=3 "nodes=$REPLICAS"
+  swap certificates etcd-prefix=/sandstore "etcd-prefix=$(config_of "$rendered/configmap.yaml" | sed -n 's/^SANDSTORE_ETCD_PREFIX=//p')"
   swap service-nodeport ', nodePort: 30080' "${port%, nodePort: any}"
   if [ "$STORAGE_CLASS" != "$OWN_CLASS" ]; then
     rm "$rendered/storageclass.yaml"
@@ -59,25 +81,24 @@ fill_in_choices() {
 swap() {
   local file=$rendered/$1.yaml
   [ "$2" != "$3" ] || return 0
-  grep -qF "$2" "$file" || die "$1.yaml no longer contains '$2', so it cannot be changed to '$3'" \
+  grep -qF -e "$2" "$file" || die "$1.yaml no longer contains '$2', so it cannot be changed to '$3'" \
     "revert that edit and set the variable instead: see docs/operations/kubernetes.md, Environments"
   sed "s|$2|$3|" "$file" >"$scratch/swapped"
   mv "$scratch/swapped" "$file"
 }
 
-# lay_over INSTANCE: the environment's overlay, over all but the ConfigMap and the gateway. The StatefulSets keep
-# their files, because the deploy starts one after the other.
+# lay_over INSTANCE: the environment's overlay, if it has one, over deploy/k8s without the ConfigMap. The StatefulSets
+# keep their files, because the deploy starts one after the other.
 lay_over() {
-  local file apis policy=policy/v1 copy=$scratch/overlay
-  ask apis api-versions
-  grep -qx $policy <<<"$apis" || policy=policy/v1beta1
+  local file copy=$scratch/overlay
+  [ -f "$overlay/kustomization.yaml" ] || return 0
   mkdir "$copy"
   for file in "$overlay"/*.yaml; do
-    sed -e "s|$MARK: by-hand|$MARK: $1|" -e "s|\[CLIENTS]|[$CLIENTS]|" -e "s|^apiVersion: policy/v1\$|apiVersion: $policy|" \
+    sed -e "s|$MARK: by-hand|$MARK: $1|" -e "s|\[CLIENTS]|[$CLIENTS]|" -e "s|^apiVersion: policy/v1\$|apiVersion: $policy_api|" \
       "$file" >"$copy/${file##*/}"
   done
   for file in "$rendered"/*.yaml; do
-    case $file in */configmap.yaml | */gateway.yaml) continue ;; esac
+    case $file in */configmap.yaml | */certificates.yaml | */gateway.yaml) continue ;; esac
     cat "$file" && say --- && rm "$file"
   done >"$copy/base.yaml"
   kubectl --context="$KUBE_CONTEXT" kustomize "$copy" >"$scratch/laid" 2>"$scratch/words" ||
@@ -92,7 +113,7 @@ lay_over() {
 
 # render_config INSTANCE: sets rendered to a folder that has the ConfigMap and nothing else.
 render_config() {
-  rendered=target/k8s/rendered/$NAMESPACE
+  rendered=$render_into
   rm -rf "$rendered"
   mkdir -p "$rendered"
   # What stands last in the ConfigMap is the standard profile's: another one has other keys.

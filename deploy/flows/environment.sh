@@ -18,10 +18,11 @@ choose_environment() {
   done <"$overlay/defaults"
   # A port of the machines belongs to one namespace only.
   [ "$NAMESPACE" = default ] || : "${NODE_PORT:=any}"
-  : "${ARCH:=amd64}" "${REPLICAS:=3}" "${NODE_PORT:=30080}" "${CACHE_MB:=}" "${STORAGE_CLASS:=}" "${CLIENTS:=}"
+  : "${ARCH:=amd64}" "${REPLICAS:=3}" "${NODE_PORT:=30080}" "${CACHE_MB:=}" "${STORAGE_CLASS:=}" "${CLIENTS:=}" "${PULL_SECRET:=}"
   check_choices
   choices=''
   for name in $CHOICES; do choices="$choices${choices:+ }$name=${!name}"; done
+  choices=$choices${PULL_SECRET:+ PULL_SECRET=$PULL_SECRET}
   override SANDSTORE_NODES "$REPLICAS"
   divide_memory
 }
@@ -36,6 +37,7 @@ check_choices() {
   [ "$NODE_PORT" = any ] || require_number NODE_PORT 30000 32767 "the NodePort for clients, or 'any'"
   [[ $STORAGE_CLASS =~ ^[a-z0-9][a-z0-9.-]*$ ]] ||
     die "STORAGE_CLASS must name a StorageClass of the cluster, not '$STORAGE_CLASS'" "see: $kube_words get storageclass"
+  [[ $PULL_SECRET =~ ^([a-z0-9][a-z0-9.-]*)?$ ]] || die "PULL_SECRET must be the name of a Secret, not '$PULL_SECRET'"
   if has_load_balancer; then
     [[ $CLIENTS =~ ^$range(,$range)*$ ]] ||
       die "CLIENTS must list the address ranges that may reach the load balancer, not '$CLIENTS'" \
@@ -71,7 +73,7 @@ divide_memory() {
 # The environment as it was deployed. Other values are refused rather than ignored.
 recall_environment() {
   local name given
-  for name in $CHOICES; do
+  for name in $CHOICES PULL_SECRET; do
     given=${!name:-}
     recall "$name"
     [ -z "$given" ] || [ "$given" = "$recalled" ] ||

@@ -36,6 +36,7 @@ metadata:
   labels: {$EXPERIMENT: "$run"}
 spec:
   hostPID: true
+  imagePullSecrets: [$([ -z "${PULL_SECRET:-}" ] || say "{name: '$PULL_SECRET'}")]
   automountServiceAccountToken: false
   terminationGracePeriodSeconds: 0
   nodeSelector: {sandstore.io/storage: ssd}

@@ -8,6 +8,12 @@ find_events() {
     -o 'jsonpath={range .items[*]}{.reason}: {.message}{"\n"}{end}'
 }
 
+find_pod_events() { # POD
+  local uid
+  ask uid get pod "$1" --ignore-not-found -o 'jsonpath={.metadata.uid}'
+  find_events "$1" "${uid:-none}"
+}
+
 last_event() { # REASON: the last of the events that have it
   printf '%s\n' "$events" | awk -v reason="$1: " 'index($0, reason) == 1 { last = $0 } END { print last }'
 }
@@ -132,7 +138,7 @@ post_mortem() {
     step "log of the current container"
     kube logs "$1" --tail=50 2>&1 || say "(cannot fetch the log, see above)"
   fi
-  find_events "$1"
+  find_pod_events "$1"
   step "events"
   say "${events:-none}"
 }

@@ -4,11 +4,15 @@ own_keys=target/k8s/s3.keys
 : "${S3:=}" "${S3_PORT:=30900}" "${S3_KEYS:=$own_keys}"
 
 require_gateway() {
+  require_gateway_port
+  require_s3_keys
+}
+
+require_gateway_port() {
   ! has_load_balancer || die "the S3 gateway needs a NodePort, but environment '$ENVIRONMENT' uses a load balancer" \
     "deploy without S3=1, and run 'sandstore s3' on your clients' machines: see docs/guides/s3.md"
   require_number S3_PORT 30000 32767 "the NodePort for S3"
   [ "$S3_PORT" != "$NODE_PORT" ] || die "S3_PORT and NODE_PORT are both $S3_PORT: use different ports"
-  require_s3_keys
 }
 
 # Lines of an access key and its secret: a file of the user's, or one that is made once.

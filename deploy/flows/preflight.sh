@@ -1,11 +1,13 @@
 # What can be known before the first byte is deleted. Sourced by the deploy.
 # shellcheck shell=bash
-: "${PULL_TIMEOUT:=120}"
+source "$flows/probe.sh"
 
 preflight() {
   local file
   doing="validating the manifests"
   if wants_ssd_node; then require_ssd_node; fi
+  require_rights
+  require_pull_secret
   refuse_foreign
   refuse_taken_port NODE_PORT
   [ -z "$S3" ] || refuse_taken_port S3_PORT
@@ -20,10 +22,52 @@ preflight() {
 prepare_secrets() {
   : >"$scratch/secrets.yaml"
   find_brought
-  [ -z "$brought" ] || { say "using your own certificates:$brought" && return 0; }
+  if [ -n "$brought" ]; then
+    require_usable_secrets
+    rm "$rendered/certificates.yaml" # their issuer renews them
+    say "using your own certificates:$brought"
+    return 0
+  fi
   make_authorities
   render_secrets "$instance"
   dry_run "$scratch/secrets.yaml"
+}
+
+# The rights that no dry run exercises.
+require_rights() {
+  local resource denied
+  {
+    access_review create pods/exec etcd-cluster-0
+    access_review get pods/proxy sandstore-0:9080
+    access_review get secrets sandstore-client-tls
+    for resource in pods persistentvolumeclaims services configmaps serviceaccounts statefulsets.apps cronjobs.batch; do
+      access_review delete $resource ''
+    done
+  } >"$scratch/rights.yaml"
+  ask denied create --validate=false -f "$scratch/rights.yaml" -o 'jsonpath={.status.allowed} {.spec.resourceAttributes.verb} {.spec.resourceAttributes.resource}/{.spec.resourceAttributes.subresource}{"\n"}'
+  denied=$(sed -n 's|/$||; s/^false /  /p' <<<"$denied")
+  [ -z "$denied" ] || die "your Kubernetes user lacks rights in namespace $NAMESPACE; nothing was deleted" "it must be allowed to:" "$denied"
+}
+
+access_review() { # VERB RESOURCE[.GROUP][/SUBRESOURCE] NAME
+  local resource subresource group
+  IFS=/ read -r resource subresource <<<"$2"
+  IFS=. read -r resource group <<<"$resource"
+  cat <<YAML
+---
+apiVersion: authorization.k8s.io/v1
+kind: SelfSubjectAccessReview
+spec:
+  resourceAttributes: {namespace: "$NAMESPACE", verb: $1, group: "$group", resource: $resource, subresource: "$subresource", name: "$3"}
+YAML
+}
+
+require_pull_secret() {
+  local type
+  [ -n "$PULL_SECRET" ] || return 0
+  ask type get secret "$PULL_SECRET" --ignore-not-found -o 'jsonpath={.type}'
+  [[ $type = kubernetes.io/docker* ]] || die "PULL_SECRET: namespace $NAMESPACE has no registry Secret '$PULL_SECRET'; nothing was deleted" \
+    "create it: $kube_words create secret docker-registry $PULL_SECRET --docker-server=... --docker-username=... --docker-password=..."
 }
 
 require_architecture() {
@@ -166,80 +210,4 @@ require_quota() {
     }')
   [ -z "$short" ] || die "the deployment would exceed a quota; nothing was deleted" "$short" \
     "see: $kube_words describe resourcequota"
-}
-
-# --- The images, from where they are pulled ---
-
-# A pod that only pulls: whether this computer reaches the registry says nothing of the cluster. Its time is
-# not lost: the nodes' pods find the image there.
-try_pull() {
-  local deadline=$(($(now) + PULL_TIMEOUT)) seen reason words pulled
-  find_etcd_image
-  doing="pulling the images on the cluster"
-  step "pulling the images on the cluster"
-  cat >"$scratch/pull.yaml" <<YAML
-apiVersion: v1
-kind: Pod
-metadata:
-  name: sandstore-pull
-  labels: {app: sandstore, component: pull, $MARK: "$instance"}
-spec:
-  restartPolicy: Never
-  automountServiceAccountToken: false
-  terminationGracePeriodSeconds: 0
-  securityContext: {runAsNonRoot: true, runAsUser: 10001, seccompProfile: {type: RuntimeDefault}}
-  tolerations:
-    - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
-  nodeSelector: {$(! wants_ssd_node || say 'sandstore.io/storage: ssd')}
-  containers:
-$(for each in "$image" "$etcd_image"; do pull_container "$each"; done)
-YAML
-  still_locked
-  end_pull
-  if ! call create -f "$scratch/pull.yaml"; then
-    case $refusal in
-    *AlreadyExists*) ;; # its answer was lost
-    *) say "skipped, because the cluster rejected the pod that pulls them: $refusal" && return 0 ;;
-    esac
-  fi
-  while :; do
-    ask seen get pod sandstore-pull --ignore-not-found -o 'jsonpath={range .status.containerStatuses[*]}{.name}|{.imageID}|{.state.waiting.reason}|{.state.waiting.message}{"\n"}{end}'
-    pulled=0
-    while IFS='|' read -r _ id reason words; do
-      if [ -n "$id" ]; then pulled=$((pulled + 1)); fi
-      case $reason in
-      ImagePullBackOff | ErrImagePull | InvalidImageName | ErrImageNeverPull)
-        find_events sandstore-pull
-        end_pull
-        die "the cluster cannot pull an image; nothing was deleted" "$reason: $words" \
-          "$(printf '%s\n' "$events" | awk '/^Failed: Failed/ { last = $0 } END { print last }')" "images: $image, $etcd_image" ;;
-      esac
-    done <<<"$seen"
-    [ $pulled -lt 2 ] || break
-    if [ "$(now)" -ge "$deadline" ]; then
-      say "the pull did not finish in $PULL_TIMEOUT s: continuing the deploy" && break
-    fi
-    sleep 1
-  done
-  end_pull
-}
-
-pull_container() { # IMAGE
-  case $1 in *sandstore-node*) printf '    - name: node\n' ;; *) printf '    - name: etcd\n' ;; esac
-  cat <<YAML
-      image: $1
-      command: ["/bin/true"]
-      resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {cpu: 100m, memory: 32Mi}}
-      securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-YAML
-}
-
-end_pull() {
-  local seen=pod
-  call delete pods -l "$OURS,component=pull" --ignore-not-found --wait=false ||
-    die "cannot delete pod/sandstore-pull" "$refusal"
-  while [ -n "$seen" ]; do
-    ask seen get pods -l "$OURS,component=pull" -o name
-    [ -z "$seen" ] || sleep 1
-  done
 }

@@ -38,6 +38,7 @@ fi
 roll_out
 see_set
 update_gateway "$set_image"
+update_renewal "$set_image"
 change annotate statefulset sandstore sandstore.io/previous-image- sandstore.io/previous-config- >"$scratch/annotated"
 say "all pods run $set_image"
 state='rolled-back'

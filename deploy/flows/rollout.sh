@@ -40,6 +40,7 @@ require_running() {
   [ -n "$set_name" ] || not_running
   [ -n "$set_instance" ] || die "the StatefulSet sandstore has no label $MARK: no deploy created it, or it predates the label" \
     "if it is yours, run: $kube_words label statefulset/sandstore $MARK=adopted, and label its pods, services and claims too; or deploy again"
+  [ "$set_instance" != helm ] || die "Helm manages this deployment: use 'helm upgrade' or 'helm rollback'"
   [ "$set_replicas" = "$node_count" ] || die "the StatefulSet has $set_replicas replicas, not $node_count: it was scaled manually" \
     "run: $kube_words scale statefulset sandstore --replicas=$node_count"
 }

@@ -26,6 +26,27 @@ find_brought() {
     "remove them; or, if they are your own certificates, add:$lacking" "see docs/operations/kubernetes.md, Certificates"
 }
 
+require_usable_secrets() {
+  local name data key
+  for name in $brought; do
+    ask data get secret "$name" -o 'jsonpath={.data.ca\.crt}|{.data.tls\.key}|{.data.tls\.crt}'
+    mkdir -p "$scratch/brought/$name"
+    for key in ca.crt tls.key tls.crt; do
+      printf '%s\n' "${data%%|*}" | base64 --decode >"$scratch/brought/$name/$key"
+      data=${data#*|}
+    done
+  done
+  bin/sandstore certs check-secrets "$scratch/brought" --nodes "$node_count" >"$scratch/words" 2>&1 ||
+    die "your certificates cannot be used; nothing was deleted" "$(cat "$scratch/words")" "see docs/operations/kubernetes.md, Certificates"
+}
+
+# update_renewal IMAGE: the registry may drop an image that no node runs any more.
+update_renewal() {
+  local there
+  ask there get cronjob -l "$OURS" -o name
+  [ -z "$there" ] || change set image cronjob/sandstore-certificates "*=$1" >"$scratch/updated"
+}
+
 certs() { bin/sandstore certs "$@" >"$scratch/words" 2>&1 || die "sandstore certs $1 failed" "$(cat "$scratch/words")"; }
 
 make_authorities() {

@@ -3,6 +3,19 @@
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/rollout.sh"
+
+# Pods can be Ready while their Service selects none of them.
+report_services() {
+  local slices name selector
+  call get endpointslices -l "$OURS" -o 'jsonpath={range .items[*]}{.metadata.labels.kubernetes\.io/service-name} {.endpoints[*].conditions.ready}{"\n"}{end}' || return 0
+  slices=$answer
+  while read -r name; do
+    ask selector get service "$name" --ignore-not-found -o 'jsonpath={.spec.selector}'
+    say "problem    Service $name has no endpoints: no Ready pod matches its selector $selector"
+    [ "$code" != 0 ] || code=3
+  done < <(awk 'NF { ready[$1] += /true/ } END { for (name in ready) if (!ready[name]) print name }' <<<"$slices")
+}
+
 require_context
 see_set
 code=69
@@ -31,6 +44,7 @@ if [ -n "$set_name" ]; then
     look "$pod"
     say "$pod  ${pod_revision:-missing}  ready: ${pod_ready:-no}  restarts: ${pod_restarts:-0}${pod_waiting:+  $pod_waiting}  $pod_image"
   done
+  report_services
 else
   say "there is no StatefulSet sandstore in namespace $NAMESPACE"
 fi

@@ -3,7 +3,7 @@
 source "$flows/substrate.sh"
 # Seconds in which something must go. A volume with very many files takes its time.
 : "${DESTROY_TIMEOUT:=300}"
-kinds=statefulset,deployment,replicaset,poddisruptionbudget,networkpolicy,service,configmap,secret,serviceaccount,role,rolebinding
+kinds=statefulset,deployment,replicaset,cronjob,job,poddisruptionbudget,networkpolicy,service,configmap,secret,serviceaccount,role,rolebinding
 
 find_ours() { ask ours get "$1" -l "$OURS" -o name; }
 
@@ -77,7 +77,7 @@ destroy() {
   local before kind what there pods_left services_left claims_left volumes_left
   doing="listing the existing objects"
   before='' class_stays='' known="nothing was deleted yet"
-  for kind in statefulset deployment poddisruptionbudget networkpolicy service configmap secret serviceaccount role rolebinding storageclass pvc pods; do
+  for kind in statefulset deployment cronjob job poddisruptionbudget networkpolicy service configmap secret serviceaccount role rolebinding storageclass pvc pods; do
     find_ours $kind
     before=$before$ours${ours:+$'\n'}
   done
@@ -102,6 +102,7 @@ destroy() {
   for what in claims volumes services 'other objects'; do await_gone "$what"; done
   rm -rf "$clients"
   destroy_storage_class
+  call delete storageclass "$PROBE_CLASS" --ignore-not-found --wait=false || true # left by an interrupted deploy
   remove_left_substrate
 
   step "summary"

@@ -70,7 +70,7 @@ require_same_manifests() {
   find_manifests_sum
   case $set_manifests in
   '' | by-hand | "$manifests_sum") ;;
-  v2-*) die "the manifests in deploy/k8s and $overlay differ from the deployed ones, and an update changes code and configuration only" \
+  v3-*) die "the manifests in deploy/k8s and $overlay differ from the deployed ones, and an update changes code and configuration only" \
     "apply them: make k8s-deploy PROFILE=$PROFILE $set_choices (deletes all data); or revert the change" ;;
   *) say "the manifests are not compared: an earlier release recorded their checksum in another format" ;;
   esac
@@ -150,6 +150,7 @@ choose_next
 if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set_update" ] && [ -z "$next" ]; then
   partition 0
   update_gateway "$new"
+  update_renewal "$new"
   say "the pods already run this image and configuration: nothing to do"
   state=updated
   exit 0
@@ -173,5 +174,6 @@ see_set
 [ "$set_image" = "$new" ] || die "the image was changed to $set_image during the update"
 remove_old_configuration
 update_gateway "$new"
+update_renewal "$new"
 say "all pods run $new"
 state=updated

@@ -1,4 +1,4 @@
-# A node may patch the three pods, for their labels, and nothing else in the cluster.
+# A node may patch the nodes' pods (at most seven), for their labels, and nothing else in the cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -14,7 +14,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    resourceNames: [sandstore-0, sandstore-1, sandstore-2]
+    resourceNames: [sandstore-0, sandstore-1, sandstore-2, sandstore-3, sandstore-4, sandstore-5, sandstore-6]
     verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -24,7 +24,7 @@ metadata:
   labels: {app: sandstore, sandstore.io/instance: by-hand}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: sandstore}
 subjects:
-  - {kind: ServiceAccount, name: sandstore, namespace: default}
+  - {kind: ServiceAccount, name: sandstore}
 ---
 # Who may reach the nodes, where the network plug-in enforces it. A pod's own machine always may: so do probes, and
 # an API server that runs there.
@@ -61,6 +61,7 @@ spec:
     - ports: [{port: 2379}]
       from:
         - podSelector: {matchLabels: {app: sandstore, component: node}}
+        - podSelector: {matchLabels: {app: sandstore, component: certificates}}
     - ports: [{port: 2380}]
       from:
         - podSelector: {matchLabels: {app: sandstore, component: etcd}}

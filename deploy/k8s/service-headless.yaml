@@ -8,7 +8,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app: sandstore, sandstore.io/instance: by-hand, component: node}
+  selector: {app: sandstore, component: node}
   ports:
     - {name: client, port: 9070, targetPort: client}
     - {name: http, port: 9080, targetPort: http}

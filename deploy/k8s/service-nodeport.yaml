@@ -9,6 +9,6 @@ metadata:
 spec:
   type: NodePort
   externalTrafficPolicy: Cluster
-  selector: {app: sandstore, sandstore.io/instance: by-hand, component: node, sandstore.io/entry: "true"}
+  selector: {app: sandstore, component: node, sandstore.io/entry: "true"}
   ports:
     - {name: client, port: 9070, targetPort: client, nodePort: 30080}

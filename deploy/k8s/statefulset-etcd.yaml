@@ -7,7 +7,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app: sandstore, sandstore.io/instance: by-hand, component: etcd}
+  selector: {app: sandstore, component: etcd}
   ports:
     - {name: client, port: 2379, targetPort: client}
 ---
@@ -33,6 +33,8 @@ spec:
         runAsGroup: 10002
         fsGroup: 10002
         seccompProfile: {type: RuntimeDefault}
+      tolerations:
+        - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
       containers:
         - name: etcd
           image: rancher/mirrored-coreos-etcd:v3.5.12

@@ -66,6 +66,7 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
             - {name: SANDSTORE_CERTS, value: "$(SANDSTORE_CERTS)/$(SANDSTORE_NAME)"}
+            - {name: SANDSTORE_KEY_FILE, value: /key/key.pem}
           ports:
             - {name: client, containerPort: 9070}
             - {name: http, containerPort: 9080}
@@ -93,17 +94,25 @@ spec:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
             - {name: certs, mountPath: /certs, readOnly: true}
+            - {name: keys, mountPath: /key/key.pem, subPathExpr: "$(SANDSTORE_NAME)/key.pem", readOnly: true}
             - {name: etcd-certs, mountPath: /etcd-certs, readOnly: true}
       volumes:
-        # Those of all nodes: no renewal and no revocation would reach a subPath (decision 51). What is optional is
-        # crl.pem; without the others a node does not start.
+        # The public files of all nodes, which the kubelet keeps current. Only crl.pem is really optional.
         - name: certs
           projected:
             defaultMode: 288 # 0440
             sources:
-              - secret: {name: sandstore-0-tls, optional: true, items: [{key: tls.crt, path: sandstore-0/cert.pem}, {key: tls.key, path: sandstore-0/key.pem}, {key: ca.crt, path: sandstore-0/ca.pem}, {key: crl.pem, path: sandstore-0/crl.pem}]}
-              - secret: {name: sandstore-1-tls, optional: true, items: [{key: tls.crt, path: sandstore-1/cert.pem}, {key: tls.key, path: sandstore-1/key.pem}, {key: ca.crt, path: sandstore-1/ca.pem}, {key: crl.pem, path: sandstore-1/crl.pem}]}
-              - secret: {name: sandstore-2-tls, optional: true, items: [{key: tls.crt, path: sandstore-2/cert.pem}, {key: tls.key, path: sandstore-2/key.pem}, {key: ca.crt, path: sandstore-2/ca.pem}, {key: crl.pem, path: sandstore-2/crl.pem}]}
+              - secret: {name: sandstore-0-tls, optional: true, items: [{key: tls.crt, path: sandstore-0/cert.pem}, {key: ca.crt, path: sandstore-0/ca.pem}, {key: crl.pem, path: sandstore-0/crl.pem}]}
+              - secret: {name: sandstore-1-tls, optional: true, items: [{key: tls.crt, path: sandstore-1/cert.pem}, {key: ca.crt, path: sandstore-1/ca.pem}, {key: crl.pem, path: sandstore-1/crl.pem}]}
+              - secret: {name: sandstore-2-tls, optional: true, items: [{key: tls.crt, path: sandstore-2/cert.pem}, {key: ca.crt, path: sandstore-2/ca.pem}, {key: crl.pem, path: sandstore-2/crl.pem}]}
+        # A pod mounts only its own key. That mount is never updated, so renewal keeps the key (decision 51).
+        - name: keys
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: {name: sandstore-0-tls, items: [{key: tls.key, path: sandstore-0/key.pem}]}
+              - secret: {name: sandstore-1-tls, items: [{key: tls.key, path: sandstore-1/key.pem}]}
+              - secret: {name: sandstore-2-tls, items: [{key: tls.key, path: sandstore-2/key.pem}]}
         - name: etcd-certs
           secret: {secretName: sandstore-etcd-tls, defaultMode: 288}
         - name: tmp

@@ -7,7 +7,7 @@ metadata:
   labels: {app: sandstore, sandstore.io/instance: by-hand, component: s3}
 spec:
   type: NodePort
-  selector: {app: sandstore, sandstore.io/instance: by-hand, component: s3}
+  selector: {app: sandstore, component: s3}
   ports:
     - {name: s3, port: 9000, targetPort: s3, nodePort: 30900}
 ---
@@ -30,6 +30,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # 5 s until the Service has dropped the pod, and 20 s for requests in flight.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -60,6 +61,7 @@ spec:
             - s3
             - --listen=0.0.0.0:9000
             - --keys=/tmp/keys
+            - --drain=5
             - --target=sandstore-0.sandstore-headless:9070,sandstore-1.sandstore-headless:9070,sandstore-2.sandstore-headless:9070
           env:
             - {name: SANDSTORE_CERTS, value: /certs}

@@ -944,6 +944,16 @@ class BadDayTest {
   }
 
   @Test
+  void crashReportOmitsEventsOfAnEarlierPodWithTheSameName() throws Exception {
+    cluster.event("sandstore-1", "Failed", "of an earlier deploy");
+    deployed();
+    cluster.event("sandstore-1", "BackOff", "of this pod");
+    assertThat(here.flow("logs-crash").output())
+        .contains("of this pod")
+        .doesNotContain("of an earlier deploy");
+  }
+
+  @Test
   void aSavedCrashHasTheExplanationEvenWhereThePodSaidNothing() throws Exception {
     deployed();
     here.kubectl.lastWords = "";

@@ -83,7 +83,7 @@ class EnvironmentsTest {
               .containsAnyOf("no deploy created", "label it");
           List<Map<String, Object>> manifests =
               SimulatedKubectl.manifests(here.repository.resolve("target/k8s/rendered/default"));
-          assertThat(manifests).hasSize(environment.equals(CLOUD) ? 13 : 12);
+          assertThat(manifests).hasSize(environment.equals(CLOUD) ? 17 : 16);
           Map<String, String> node = new TreeMap<>(Map.of("SANDSTORE_NAME", "sandstore-0"));
           for (Map<String, Object> manifest : manifests) {
             assertThat(ManifestsTest.unknownFields(models, manifest)).as(variables).isEmpty();
@@ -173,7 +173,9 @@ class EnvironmentsTest {
     assertThat(run("deploy", "ENVIRONMENT=edge NAMESPACE=second", "failed"))
         .contains("namespace/second created", "make k8s-status NAMESPACE=second");
     assertThat(cluster.all("namespace").toList().toString()).contains("enforce=restricted");
-    assertThat(field("rolebinding", "sandstore", ".subjects[0].namespace")).isEqualTo("second");
+    assertThat(field("rolebinding", "sandstore", ".subjects[0].namespace"))
+        .as("the binding's own")
+        .isEmpty();
     assertThat(field("service", "sandstore-client", ".spec")).doesNotContain("nodePort");
     assertThat(here.kubectlCalls())
         .noneMatch(call -> call.contains("default"))

@@ -66,6 +66,7 @@ class GatewayFlowTest {
     here.pushed = 2;
     assertThat(here.flow("update").state()).isEqualTo("updated");
     assertThat(image()).isEqualTo(StandIns.image(2));
+    assertThat(here.cluster.all("cronjob").toList().toString()).contains(StandIns.image(2));
     assertThat(here.flow("rollback").state()).isEqualTo("rolled-back");
     assertThat(image()).isEqualTo(StandIns.image(1));
     assertThat(here.flow("destroy").state()).isEqualTo("destroyed");

@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -95,7 +96,7 @@ class KubernetesTest {
 
   private void assertRunning() throws Exception {
     String phases = "{range .items[*]}{.metadata.name}={.status.phase} {end}";
-    String nodes = "app=sandstore,component!=s3";
+    String nodes = "app=sandstore,component in (node,etcd)";
     assertThat(here.kubectl("get", "pods", "-l", nodes, "-o", "jsonpath=" + phases))
         .isEqualTo(
             "etcd-cluster-0=Running sandstore-0=Running sandstore-1=Running sandstore-2=Running");
@@ -147,6 +148,59 @@ class KubernetesTest {
   void anUnknownProfileIsRefused() throws Exception {
     untouched(
         () -> here.make("k8s-deploy", "PROFILE=nope").fails("unknown profile 'nope'", "raft"));
+  }
+
+  @Test
+  @Order(3)
+  void applyingTheUnrenderedManifestsIsHarmless() throws Exception {
+    String pods = "{.items[*].metadata.uid}";
+    String before = here.field("pods", pods);
+    here.tryKubectl("apply", "-f", "deploy/k8s").fails("immutable");
+    here.make("k8s-smoke").succeeds();
+    assertThat(here.field("pods", pods)).isEqualTo(before);
+  }
+
+  @Test
+  @Order(3)
+  void statusReportsAServiceWithoutEndpoints() throws Exception {
+    String selector = "{\"spec\":{\"selector\":{\"other\":%s}}}";
+    here.kubectl("patch", "service", "sandstore-client", "-p", selector.formatted("\"pods\""));
+    try {
+      Shell.await(
+          "the Service is reported",
+          MINUTES,
+          () ->
+              here.make("k8s-status")
+                  .output()
+                  .contains("Service sandstore-client has no endpoints"));
+    } finally {
+      here.kubectl("patch", "service", "sandstore-client", "-p", selector.formatted("null"));
+    }
+    assertThat(here.make("k8s-status").succeeds().output()).doesNotContain("no endpoints");
+  }
+
+  @Test
+  @Order(3)
+  void missingProvisionerIsFoundBeforeTheWipe() throws Exception {
+    Path manifest = temporary.resolve("class.yaml");
+    Files.writeString(
+        manifest,
+        """
+        apiVersion: storage.k8s.io/v1
+        kind: StorageClass
+        metadata: {name: sandstore-e2e}
+        provisioner: example.invalid/none
+        """);
+    here.kubectl("apply", "-f", manifest.toString());
+    try {
+      untouched(
+          () ->
+              here.make("k8s-deploy", "STORAGE_CLASS=sandstore-e2e", "VOLUME_TIMEOUT=5")
+                  .fails(
+                      "provisioner example.invalid/none created no volume", "nothing was deleted"));
+    } finally {
+      here.kubectl("delete", "-f", manifest.toString());
+    }
   }
 
   @Test
@@ -243,7 +297,7 @@ class KubernetesTest {
         .contains("(prefix /sandstore/)");
     assertThat(rightsBeyondAnybodys("default"))
         .containsExactlyInAnyOrderElementsOf(
-            PODS.stream().map(pod -> "pods [] [" + pod + "] [patch]").toList());
+            IntStream.range(0, 7).mapToObj(i -> "pods [] [sandstore-" + i + "] [patch]").toList());
     assertThat(rightsBeyondAnybodys("kube-system")).isEmpty();
   }
 
@@ -671,7 +725,13 @@ class KubernetesTest {
   @Order(33)
   void deployAfterDestroyStartsEmpty() throws Exception {
     here.make("k8s-build").succeeds(); // the tag still names the image that crashed
-    here.make("k8s-deploy", "S3=1").succeeds();
+    String taint = "sandstore.io/storage=ssd:NoSchedule";
+    here.kubectl("taint", "nodes", "-l", "sandstore.io/storage=ssd", "--overwrite", taint);
+    try {
+      here.make("k8s-deploy", "S3=1").succeeds();
+    } finally {
+      here.kubectl("taint", "nodes", "-l", "sandstore.io/storage=ssd", taint + "-");
+    }
     assertRunning();
     try (SandstoreClient client = Load.connect(endpoint)) {
       // Not by statfs: what the deploy's own smoke test removed is counted until its grace is over.

@@ -78,7 +78,7 @@ class ManifestsTest {
     String kind = (String) manifest.get("kind");
     String version = manifest.get("apiVersion").toString().replace('/', '.') + ".";
     for (String part :
-        List.of("", "apps.", "rbac.", "storage.", "policy.", "networking.v1.", version)) {
+        List.of("", "apps.", "rbac.", "storage.", "policy.", "batch.", "networking.v1.", version)) {
       Class<?> type;
       try {
         type = models.loadClass("io.fabric8.kubernetes.api.model." + part + kind);
@@ -291,6 +291,41 @@ class ManifestsTest {
       }
       assertThat(pod.toString()).doesNotContain("hostPath", "hostNetwork", "privileged=true");
     }
+  }
+
+  @Test
+  void serviceSelectorsDoNotDependOnTheDeploy() throws Exception {
+    assertThat(manifests())
+        .filteredOn(manifest -> manifest.get("kind").equals("Service"))
+        .hasSize(4)
+        .allSatisfy(
+            service ->
+                assertThat(map(map(service.get("spec")).get("selector")))
+                    .doesNotContainKey("sandstore.io/instance"));
+  }
+
+  @Test
+  void everyPodToleratesTheSsdTaint() throws Exception {
+    assertThat(manifests())
+        .filteredOn(manifest -> List.of("StatefulSet", "Deployment").contains(manifest.get("kind")))
+        .hasSize(3)
+        .allMatch(
+            set ->
+                SimulatedCluster.text(".spec.template.spec.tolerations[*].key", set)
+                    .equals("sandstore.io/storage"));
+  }
+
+  @Test
+  void privateKeysAreMountedOnlyByThePodsOwnName() throws Exception {
+    Map<String, Object> set = named("StatefulSet", "sandstore");
+    String pod = ".spec.template.spec";
+    assertThat(SimulatedCluster.text(pod + ".volumes[?(@.name==\"certs\")]", set))
+        .contains("tls.crt")
+        .doesNotContain("tls.key");
+    assertThat(
+            SimulatedCluster.text(
+                pod + ".containers[0].volumeMounts[?(@.name==\"keys\")].subPathExpr", set))
+        .isEqualTo("$(SANDSTORE_NAME)/key.pem");
   }
 
   @Test

@@ -441,8 +441,8 @@ class PlantedInFlowsTest {
             "  local words='' found=0\n"),
         edit(
             "explain",
-            "  find_events \"$1\"\n  step \"events\"\n",
-            "  explain \"$1\"\n  find_events \"$1\"\n  step \"events\"\n")),
+            "  find_pod_events \"$1\"\n  step \"events\"\n",
+            "  explain \"$1\"\n  find_pod_events \"$1\"\n  step \"events\"\n")),
     A_CRASH_WITHOUT_EVENTS(
         7,
         "anOutOfMemoryKillIsExplained",

@@ -71,6 +71,11 @@ final class SimulatedCluster {
   /** Messages of admission that refuse the creation of a kind, by kind. */
   final Map<String, String> refused = new HashMap<>();
 
+  /** Rights that the user lacks, such as {@code create pods/exec}. */
+  final Set<String> denied = new HashSet<>();
+
+  boolean hasProvisioner = true;
+
   boolean volumesGo = true;
 
   /** How long a volume is wiped. */
@@ -329,11 +334,20 @@ final class SimulatedCluster {
       conditions.add(object("type", "PodScheduled", "status", "False", "message", unfit));
       return;
     }
+    if (lacksVolume(pod)) {
+      status.put("phase", "Pending");
+      return;
+    }
     List<Object> containers = new ArrayList<>();
     for (Object image : JsonPath.find(".spec.containers[*].image", pod)) {
       containers.add(container(pod, (String) image, status));
     }
     status.put("containerStatuses", containers);
+  }
+
+  private boolean lacksVolume(Map<String, Object> pod) {
+    String claim = text(".spec.volumes[*].persistentVolumeClaim.claimName", pod);
+    return !hasProvisioner && get("persistentvolumeclaim", claim).isPresent();
   }
 
   private Map<String, Object> container(
@@ -517,7 +531,11 @@ final class SimulatedCluster {
               .filter(v -> text(".spec.claimRef.uid", v).equals(text(".metadata.uid", claim)))
               .forEach(v -> map(v, "status").put("goneAt", now + wipingMs));
         }
-      } else if (used && podsFit && text(".status.phase", claim).equals("Pending")) {
+      } else if (used && !hasProvisioner) {
+        map(claim, "status").put("phase", "Pending");
+        map(map(claim, "metadata"), "annotations")
+            .put("volume.kubernetes.io/storage-provisioner", "rancher.io/local-path");
+      } else if (used && podsFit && !text(".status.phase", claim).equals("Bound")) {
         bind(claim);
       }
     }

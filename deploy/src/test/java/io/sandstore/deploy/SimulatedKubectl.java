@@ -59,6 +59,7 @@ final class SimulatedKubectl {
   private static final Map<String, String> GROUPS =
       Map.of(
           "statefulset", ".apps",
+          "cronjob", ".batch",
           "role", ".rbac.authorization.k8s.io",
           "rolebinding", ".rbac.authorization.k8s.io",
           "storageclass", ".storage.k8s.io",
@@ -284,6 +285,13 @@ final class SimulatedKubectl {
       Key key = key(kind, text(".metadata.name", manifest));
       Map<String, Object> before = cluster.objects.get(key);
       String format = line.option("-o", "");
+      if (kind.equals("selfsubjectaccessreview")) {
+        String right =
+            JsonPath.print(
+                "{.verb} {.resource}/{.subresource}",
+                map(map(manifest, "spec"), "resourceAttributes"));
+        manifest.put("status", object("allowed", !cluster.denied.contains(right)));
+      }
       if (format.startsWith("jsonpath=")) {
         out.append(JsonPath.print(format.substring("jsonpath=".length()), manifest));
         continue;
@@ -490,9 +498,11 @@ final class SimulatedKubectl {
     Map<String, Object> set = one(line, 2);
     String before = text(".spec", set);
     String image = line.words().getLast().replaceFirst("^[^=]*=", "");
+    String job = set.get("kind").equals("CronJob") ? ".spec.jobTemplate" : "";
     @SuppressWarnings("unchecked")
     Map<String, Object> container =
-        (Map<String, Object>) JsonPath.find(".spec.template.spec.containers[0]", set).getFirst();
+        (Map<String, Object>)
+            JsonPath.find(job + ".spec.template.spec.containers[0]", set).getFirst();
     container.put("image", image);
     changed(set, before);
     cluster.history.add("image " + image);

@@ -119,6 +119,7 @@ final class StandIns implements AutoCloseable {
             "deploy/flows",
             "deploy/k8s",
             "deploy/s3",
+            "deploy/certificates",
             "deploy/docker",
             "deploy/environments/laptop",
             "deploy/environments/edge",
@@ -366,7 +367,10 @@ final class StandIns implements AutoCloseable {
         cluster.advance(100);
         before.accept(call);
         yield switch (program) {
-          case "docker" -> docker(arguments);
+          case "docker" ->
+              arguments.getFirst().equals("run")
+                  ? profile(directory, arguments)
+                  : docker(arguments);
           case "curl" -> curl(arguments.getLast());
           case "sandstore" -> sandstore(directory, arguments);
           default -> kubectl(directory, arguments, call);
@@ -401,7 +405,9 @@ final class StandIns implements AutoCloseable {
       return profile(directory, arguments);
     }
     if (verb.equals("certs")) {
-      return certs(arguments);
+      return broken.contains("sandstore certs " + arguments.get(1))
+          ? new Answer(65, "Secret sandstore-1-tls: the key tls.key is missing\n", "")
+          : certs(arguments);
     }
     if (broken.contains("sandstore")) {
       return new Answer(69, "", "sandstore: cannot reach 192.0.2.7:30080: Connect timed out\n");

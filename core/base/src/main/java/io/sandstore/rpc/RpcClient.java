@@ -6,6 +6,7 @@ import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Link;
 import io.sandstore.host.LogLimit;
+import io.sandstore.host.Logs;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
 import io.sandstore.wire.Errno;
@@ -32,7 +33,6 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The other end of our calls: links to one process, opened when needed and again after they broke.
@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class RpcClient implements Closeable {
 
-  private static final Logger log = LoggerFactory.getLogger(RpcClient.class);
+  private static final Logger log = Logs.of(RpcClient.class);
 
   /** Lanes by number: metadata, log replication, and the rest for blocks in turn. */
   public static final int CONTROL = 0;

@@ -5,6 +5,7 @@ import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Link;
 import io.sandstore.host.LogLimit;
+import io.sandstore.host.Logs;
 import io.sandstore.host.Network;
 import io.sandstore.host.Subject;
 import io.sandstore.rpc.Admission.Kind;
@@ -26,7 +27,6 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Answers requests. A virtual thread per request, a bound per link; frames without an id are
@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class RpcServer implements Closeable {
 
-  private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
+  private static final Logger log = Logs.of(RpcServer.class);
   private static final int IN_FLIGHT_PER_LINK = 256;
 
   /** Links of clients with a thread of their own; the others, of which there may be many, share. */

@@ -1,6 +1,7 @@
 package io.sandstore.control;
 
 import io.sandstore.host.Failures;
+import io.sandstore.kubernetes.ApiServer;
 import io.sandstore.node.Node;
 import io.sandstore.wire.NodeStatus;
 import java.io.Closeable;

@@ -2,6 +2,7 @@ package io.sandstore.control;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.sandstore.kubernetes.ApiServer;
 import io.sandstore.node.TokenIssuer;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;

@@ -97,7 +97,7 @@ public final class EtcdClient implements Closeable {
         endpoints.stream().map(each -> new Endpoint(URI.create(each), certificates)).toList();
   }
 
-  private static <Q extends Message, A extends Message> MethodDescriptor<Q, A> unary(
+  static <Q extends Message, A extends Message> MethodDescriptor<Q, A> unary(
       String name, Q request, A answer) {
     return method(MethodType.UNARY, name, request, answer);
   }
@@ -142,7 +142,7 @@ public final class EtcdClient implements Closeable {
   }
 
   /** The first key behind all that begin with a prefix. */
-  private static ByteString after(ByteString prefix) {
+  static ByteString after(ByteString prefix) {
     byte[] end = prefix.toByteArray();
     end[end.length - 1]++; // our prefixes end with '/'
     return ByteString.copyFrom(end);
@@ -259,7 +259,7 @@ public final class EtcdClient implements Closeable {
     call(REVOKE, LeaseRevokeRequest.newBuilder().setID(lease).build());
   }
 
-  private <Q, A> A call(MethodDescriptor<Q, A> method, Q request) throws IOException {
+  <Q, A> A call(MethodDescriptor<Q, A> method, Q request) throws IOException {
     StatusRuntimeException last = null;
     for (int i = 0; i < endpoints.size(); i++) {
       int chosen = (preferred + i) % endpoints.size();

@@ -156,6 +156,10 @@ public record NodeConfig(
               "SANDSTORE_CERTS",
               "",
               "directory with ca.pem, cert.pem and key.pem (required unless --insecure)"),
+          new Key(
+              "SANDSTORE_KEY_FILE",
+              "",
+              "this node's private key, if it is not key.pem in SANDSTORE_CERTS"),
           new Key("SANDSTORE_PROFILE", STANDARD_PROFILE, "profile name, or path of a profile file"),
           new Key(
               "SANDSTORE_PROFILE_PARTS",

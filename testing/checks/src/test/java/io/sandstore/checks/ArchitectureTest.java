@@ -173,6 +173,7 @@ class ArchitectureTest {
         .definedBy(
             "io.sandstore.control..",
             "io.sandstore.etcd..",
+            "io.sandstore.kubernetes..",
             "io.sandstore.cli..",
             "io.sandstore.sim..",
             "io.sandstore.chaos..",

@@ -24,7 +24,8 @@ import picocli.CommandLine.Parameters;
             + "client with a certificate accepts only peers of the same cluster. Set "
             + "SANDSTORE_CERTS to its certificate directory. See docs/operations/security.md.",
     mixinStandardHelpOptions = true,
-    synopsisSubcommandLabel = "(create | show | rotate | revoke)")
+    subcommands = {SecretsCommands.Maintain.class, SecretsCommands.Check.class},
+    synopsisSubcommandLabel = "COMMAND")
 final class CertsCommand {
 
   private static final String HOME =
@@ -180,7 +181,11 @@ final class CertsCommand {
               names = "--drop-old-authority",
               description =
                   "trust only the newest CA; fails while a certificate depends on an older one")
-          boolean fewer)
+          boolean fewer,
+      @Option(
+              names = "--keep-node-keys",
+              description = "reissue the nodes' certificates for their existing private keys")
+          boolean keepNodeKeys)
       throws IOException {
     if (more && fewer) {
       throw new IllegalArgumentException(
@@ -197,7 +202,11 @@ final class CertsCommand {
       authority.dropOldAuthorities();
       System.out.println("only the newest CA is trusted now");
     } else {
-      authority.renew();
+      if (keepNodeKeys) {
+        authority.renewKeepingNodeKeys();
+      } else {
+        authority.renew();
+      }
       System.out.println(authority.members().size() + " new certificates");
     }
     return ExitCode.DONE.number();

@@ -41,8 +41,13 @@ final class Commands {
                       "Start or stop a local three-node cluster.",
                       "sandstore cluster up"),
                   new Entry(
+                      "prepare",
+                      "Write configuration and certificates for several machines.",
+                      "sandstore prepare prod node1,node2,node3"),
+                  new Entry(
                       "node",
-                      "Run a node, configured by environment variables.",
+                      "Run a node, configured by a file or environment variables.",
+                      "sandstore node --config prod/node1/node.env",
                       "sandstore node --variables"),
                   new Entry(
                       "status",
@@ -277,6 +282,7 @@ final class Commands {
       case "demo" -> new DemoCommand();
       case "failover" -> new FailoverCommand();
       case "cluster" -> new ClusterCommand();
+      case "prepare" -> new PrepareCommand();
       case "node" -> new NodeCommand();
       case "profile" -> new ProfileCommand();
       case "certs" -> new CertsCommand();

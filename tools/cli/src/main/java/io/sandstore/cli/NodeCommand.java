@@ -15,6 +15,7 @@ import io.sandstore.replication.LeftOutException;
 import io.sandstore.replication.Views;
 import io.sandstore.replication.ViewsInMemory;
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.NodeMemory;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.channels.FileLock;
@@ -70,6 +71,12 @@ final class NodeCommand implements Callable<Integer> {
       description = "allow starting without certificates: anyone who can connect has full access")
   boolean insecure;
 
+  @picocli.CommandLine.Option(
+      names = NodeSettings.OPTION,
+      paramLabel = "FILE",
+      description = "read settings from NAME=VALUE lines, which override the environment")
+  String configFile = "";
+
   /** Wraps the data directory. The chaos harness injects faults here. */
   UnaryOperator<Disk> diskWrapper = UnaryOperator.identity();
 
@@ -79,14 +86,18 @@ final class NodeCommand implements Callable<Integer> {
       checkProfile(checked);
       return 0;
     }
+    Map<String, String> settings = NodeSettings.of(System.getenv(), configFile);
+    if (Boolean.getBoolean("sandstore.heapApplied")) {
+      settings.remove(NodeMemory.HEAP);
+    }
     if (variables) {
-      NodeConfig.keys(NodeConfig.profile(System.getenv()))
+      NodeConfig.keys(NodeConfig.profile(settings))
           .forEach(
               key ->
                   System.out.printf("%-26s %-14s %s%n", key.name(), key.standard(), key.meaning()));
       return 0;
     }
-    NodeConfig config = NodeConfig.of(System.getenv());
+    NodeConfig config = NodeConfig.of(settings);
     if (config.operations().certificates().isBlank() && !insecure) {
       throw new IllegalArgumentException(
           "cannot start without certificates: set SANDSTORE_CERTS to this node's directory "
@@ -101,7 +112,8 @@ final class NodeCommand implements Callable<Integer> {
         throw new IOException(
             data + " is in use by another node; stop it or set another SANDSTORE_DATA_DIR");
       }
-      run(config, diskWrapper.apply(new FileDisk(data)));
+      String keyFile = settings.getOrDefault("SANDSTORE_KEY_FILE", "").strip();
+      run(config, keyFile, diskWrapper.apply(new FileDisk(data)));
     }
     return 0;
   }
@@ -152,8 +164,12 @@ final class NodeCommand implements Callable<Integer> {
   }
 
   /** A node is whom its certificate names, and nobody else. */
-  private static Optional<Certificates> certificates(NodeConfig config) {
-    Optional<Certificates> certificates = Certificates.in(config.operations().certificates());
+  private static Optional<Certificates> certificates(NodeConfig config, String keyFile) {
+    String directory = config.operations().certificates();
+    Optional<Certificates> certificates =
+        keyFile.isEmpty() || directory.isBlank()
+            ? Certificates.in(directory)
+            : Optional.of(new Certificates(Path.of(directory), Path.of(keyFile)));
     certificates.ifPresentOrElse(
         own -> {
           if (!own.subject().isNode(config.name())) {
@@ -185,13 +201,13 @@ final class NodeCommand implements Callable<Integer> {
   }
 
   /** Until it is told to stop: one that the others left out begins again, as a new member. */
-  private static void run(NodeConfig config, Disk disk) throws Exception {
+  private static void run(NodeConfig config, String keyFile, Disk disk) throws Exception {
     AtomicReference<@Nullable Running> running = new AtomicReference<>();
     Runtime.getRuntime()
         .addShutdownHook(
             new Thread(() -> Optional.ofNullable(running.get()).ifPresent(Running::stop)));
     while (true) {
-      Running now = Running.begin(config, disk, running::set);
+      Running now = Running.begin(config, keyFile, disk, running::set);
       now.leftOut.await();
       log.warn("{} is restarting as a new member with empty state", config.name());
       now.close();
@@ -201,11 +217,12 @@ final class NodeCommand implements Callable<Integer> {
   /** A node with what is around it. */
   private record Running(Node node, NodeServices services, CountDownLatch leftOut) {
 
-    static Running begin(NodeConfig config, Disk disk, Consumer<Running> begun) throws Exception {
+    static Running begin(NodeConfig config, String keyFile, Disk disk, Consumer<Running> begun)
+        throws Exception {
       Metrics metrics = new Metrics(config.operations().slow());
       Telemetry telemetry = config.operations().metrics() ? metrics : Telemetry.NONE;
       CountDownLatch leftOut = new CountDownLatch(1);
-      Host machine = JvmHost.create(config.buffers(), telemetry, certificates(config));
+      Host machine = JvmHost.create(config.buffers(), telemetry, certificates(config, keyFile));
       Host host =
           machine.with(
               (reason, cause) -> {

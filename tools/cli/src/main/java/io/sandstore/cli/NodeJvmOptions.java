@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.NodeMemory;
+import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,11 +15,23 @@ final class NodeJvmOptions {
 
   public static void main(String[] args) {
     try {
-      System.out.println(String.join(" ", of(System.getenv())));
-    } catch (IllegalArgumentException e) {
+      System.out.println(String.join(" ", of(NodeSettings.of(System.getenv(), configFile(args)))));
+    } catch (IllegalArgumentException | IOException e) {
       System.err.println("sandstore: " + ErrorText.of(e));
       System.exit(ExitCode.USAGE.number());
     }
+  }
+
+  private static String configFile(String[] args) {
+    String file = "";
+    for (int i = 0; i < args.length; i++) {
+      if (args[i].equals(NodeSettings.OPTION) && i + 1 < args.length) {
+        file = args[i + 1];
+      } else if (args[i].startsWith(NodeSettings.OPTION + "=")) {
+        file = args[i].substring(NodeSettings.OPTION.length() + 1);
+      }
+    }
+    return file;
   }
 
   static List<String> of(Map<String, String> environment) {

@@ -2,13 +2,13 @@ package io.sandstore.host.jvm;
 
 import io.sandstore.host.Failures;
 import io.sandstore.host.LogLimit;
+import io.sandstore.host.Logs;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Takes connections until the listener is closed. A failure, as when the process has no descriptor
@@ -21,7 +21,7 @@ final class AcceptLoop implements Runnable {
   static final Duration PAUSE_MAX = Duration.ofSeconds(1);
   static final Duration SAY_EVERY = Duration.ofSeconds(10);
 
-  private static final Logger log = LoggerFactory.getLogger(AcceptLoop.class);
+  private static final Logger log = Logs.of(AcceptLoop.class);
 
   /** A listening socket. */
   interface Acceptor {

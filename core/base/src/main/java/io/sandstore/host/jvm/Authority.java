@@ -1,11 +1,12 @@
 package io.sandstore.host.jvm;
 
+import static io.sandstore.host.jvm.Keytool.PASSWORD;
+
 import io.sandstore.host.Subject;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -14,11 +15,13 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.Key;
+import java.security.KeyFactory;
 import java.security.KeyStore;
 import java.security.SecureRandom;
 import java.security.cert.Certificate;
 import java.security.cert.X509CRL;
 import java.security.cert.X509Certificate;
+import java.security.spec.PKCS8EncodedKeySpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -49,9 +52,6 @@ public final class Authority {
 
   /** In a member's directory: those that others took the place of, and that have not ended. */
   private static final String BEFORE = "before.pem";
-
-  /** Its mode keeps others out, not this; the format wants one. */
-  private static final String PASSWORD = "sandstore";
 
   private static final int AUTHORITY_DAYS = 3650;
   private static final int CERTIFICATE_DAYS = 365;
@@ -181,10 +181,13 @@ public final class Authority {
 
   /** A certificate for a node or a client, in a directory of its name; in place of an older one. */
   public void issue(Subject.Role role, String name) throws IOException {
-    long left =
-        Duration.between(Instant.now(), authorities().getFirst().getNotAfter().toInstant())
-            .toDays();
-    issue(role, name, A_LITTLE_AGO, (int) Math.min(left, CERTIFICATE_DAYS));
+    issue(role, name, A_LITTLE_AGO, validityDays());
+  }
+
+  /** A certificate does not outlive its CA. */
+  private int validityDays() throws IOException {
+    Instant end = authorities().getFirst().getNotAfter().toInstant();
+    return (int) Math.min(Duration.between(Instant.now(), end).toDays(), CERTIFICATE_DAYS);
   }
 
   /** Likewise, unless it has one: the file that is written last says so. */
@@ -200,8 +203,11 @@ public final class Authority {
    * @param begin as keytool understands it
    */
   public void issue(Subject.Role role, String name, String begin, int days) throws IOException {
-    Subject subject = new Subject(cluster(), role, name);
-    Path own = home.resolve(name);
+    issue(new Subject(cluster(), role, name), begin, days, false);
+  }
+
+  private void issue(Subject subject, String begin, int days, boolean keepKey) throws IOException {
+    Path own = home.resolve(subject.name());
     Path work = Files.createTempDirectory(home, ".making", OWNERS_DIRECTORY);
     Path store = work.resolve(FILE);
     try {
@@ -209,14 +215,33 @@ public final class Authority {
       KeyStore before = open(store);
       String also = hosts.stream().map(host -> ",dns:" + host).collect(Collectors.joining());
       String signer = aliases(before).getFirst();
-      keytool(
-          store,
-          List.of("-genkeypair", "-alias", "0", "-signer", signer, "-dname", "CN=" + name),
-          List.of("-startdate", begin, "-validity", "" + days),
-          List.of("-ext", "san=uri:" + subject.uri() + also, "-ext", "ku:c=digitalSignature"),
-          List.of("-ext", "eku=serverAuth,clientAuth"));
-      KeyStore made = open(store);
-      Key key = made.getKey("0", PASSWORD.toCharArray());
+      List<String> contents =
+          List.of(
+              "-startdate",
+              begin,
+              "-validity",
+              "" + days,
+              "-ext",
+              "san=uri:" + subject.uri() + also,
+              "-ext",
+              "ku:c=digitalSignature",
+              "-ext",
+              "eku=serverAuth,clientAuth");
+      Certificate certificate;
+      byte[] key;
+      if (keepKey) {
+        key = Certificates.privateKey(own.resolve(Certificates.KEY));
+        certificate = recertify(own, key, store, signer, contents);
+      } else {
+        Keytool.run(
+            store,
+            List.of(
+                "-genkeypair", "-alias", "0", "-signer", signer, "-dname", "CN=" + subject.name()),
+            contents);
+        KeyStore made = open(store);
+        key = made.getKey("0", PASSWORD.toCharArray()).getEncoded();
+        certificate = made.getCertificate("0");
+      }
       createPrivately(own);
       write(own.resolve(Certificates.AUTHORITIES), pem(authorities(before)));
       if (Files.exists(home.resolve(Certificates.REVOKED))) {
@@ -228,13 +253,40 @@ public final class Authority {
       if (!earlier.isEmpty()) {
         write(own.resolve(BEFORE), pem(earlier));
       }
-      write(own.resolve(Certificates.KEY), pem("PRIVATE KEY", key.getEncoded()));
-      write(own.resolve(Certificates.CERTIFICATE), pem(List.of(made.getCertificate("0"))));
+      write(own.resolve(Certificates.KEY), pem("PRIVATE KEY", key));
+      write(own.resolve(Certificates.CERTIFICATE), pem(List.of(certificate)));
     } catch (GeneralSecurityException e) {
       throw new IOException("cannot issue a certificate for " + subject + ": " + e.getMessage(), e);
     } finally {
       Files.deleteIfExists(store);
       Files.delete(work);
+    }
+  }
+
+  /** Signs a member's existing key again, through a certificate request in a copy of the store. */
+  private static Certificate recertify(
+      Path member, byte[] key, Path store, String signer, List<String> contents)
+      throws IOException, GeneralSecurityException {
+    Certificate old = Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst();
+    Key own = KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(key));
+    KeyStore keys = open(store);
+    keys.setKeyEntry("0", own, PASSWORD.toCharArray(), new Certificate[] {old});
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    keys.store(bytes, PASSWORD.toCharArray());
+    write(store, bytes.toByteArray());
+    Path request = store.resolveSibling("request");
+    Path signed = store.resolveSibling("signed");
+    try {
+      Keytool.run(store, List.of("-certreq", "-alias", "0", "-file", request.toString()));
+      Keytool.run(
+          store,
+          List.of("-gencert", "-rfc", "-alias", signer),
+          List.of("-infile", request.toString(), "-outfile", signed.toString()),
+          contents);
+      return Certificates.read(signed).getFirst();
+    } finally {
+      Files.deleteIfExists(request);
+      Files.deleteIfExists(signed);
     }
   }
 
@@ -259,6 +311,15 @@ public final class Authority {
     }
   }
 
+  /** Like {@link #renew}, but nodes keep their private keys, which a pod reads only at start. */
+  public void renewKeepingNodeKeys() throws IOException {
+    for (Path member : members()) {
+      Subject subject = subject(member);
+      boolean keepKey = subject.role() == Subject.Role.NODE;
+      naming(hostsOf(member)).issue(subject, A_LITTLE_AGO, validityDays(), keepKey);
+    }
+  }
+
   /** A new authority, in which everybody believes beside the one before; it signs from now on. */
   public void addAuthority() throws IOException {
     addAuthority(cluster());
@@ -274,7 +335,7 @@ public final class Authority {
       if (next > 1) {
         Files.copy(file, store);
       }
-      keytool(
+      Keytool.run(
           store,
           List.of("-genkeypair", "-alias", "" + next, "-dname", "CN=" + cluster + ",O=Sand Store"),
           List.of("-startdate", A_LITTLE_AGO, "-validity", "" + AUTHORITY_DAYS),
@@ -346,7 +407,7 @@ public final class Authority {
     try {
       // One list does for all authorities: they have the same name, and numbers are by chance.
       String signer = aliases(open(home.resolve(FILE))).getFirst();
-      keytool(home.resolve(FILE), options, List.of("-alias", signer, "-file", made.toString()));
+      Keytool.run(home.resolve(FILE), options, List.of("-alias", signer, "-file", made.toString()));
       write(list, Files.readAllBytes(made));
     } catch (GeneralSecurityException e) {
       throw new IOException(home.resolve(FILE) + ": " + e.getMessage(), e);
@@ -395,33 +456,6 @@ public final class Authority {
     return Certificates.named(certificate)
         .orElseThrow(
             () -> new IOException("the certificate in " + member + " has no Sand Store identity"));
-  }
-
-  @SafeVarargs
-  private static void keytool(Path store, List<String>... more) throws IOException {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
-    command.addAll(List.of("-J-XX:+UseSerialGC", "-J-XX:TieredStopAtLevel=1", "-J-Xmx64m"));
-    for (List<String> options : more) {
-      command.addAll(options);
-    }
-    if (command.contains("-genkeypair")) {
-      command.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1"));
-    }
-    command.addAll(List.of("-sigalg", "SHA256withECDSA", "-storetype", "PKCS12"));
-    command.addAll(List.of("-keystore", store.toString(), "-storepass", PASSWORD));
-    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-    process.getOutputStream().close();
-    String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    try {
-      if (process.waitFor() != 0) {
-        throw new FileSystemException(store.toString(), null, "keytool: " + said.strip());
-      }
-    } catch (InterruptedException e) {
-      process.destroy();
-      Thread.currentThread().interrupt();
-      throw new IOException("interrupted", e);
-    }
   }
 
   private static byte[] pem(List<? extends Certificate> certificates) throws IOException {

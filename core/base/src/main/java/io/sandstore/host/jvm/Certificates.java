@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.Logs;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
 import io.sandstore.text.TextFile;
@@ -33,7 +34,6 @@ import java.util.stream.Collectors;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Who this process is towards others, and whom it believes: a directory with {@code ca.pem} (one or
@@ -58,7 +58,7 @@ public final class Certificates {
   public static final String REVOKED = "crl.pem";
   static final List<String> FILES = List.of(AUTHORITIES, CERTIFICATE, KEY, REVOKED);
 
-  private static final Logger log = LoggerFactory.getLogger(Certificates.class);
+  private static final Logger log = Logs.of(Certificates.class);
   private static final long LOOK_EVERY_NANOS = Duration.ofMillis(500).toNanos();
 
   /** Of those that live for less than three times as long, the last third of that. */
@@ -154,6 +154,7 @@ public final class Certificates {
   }
 
   private final Path directory;
+  private final Optional<Path> keyFile;
   private final LongSupplier nanos;
   private final InstantSource clock;
   private final Optional<Provider> library;
@@ -173,12 +174,31 @@ public final class Certificates {
     this(directory, System::nanoTime, InstantSource.system());
   }
 
+  /**
+   * Like {@link #Certificates(Path)}, with the private key outside the directory.
+   *
+   * @param keyFile read instead of the directory's {@code key.pem}
+   */
+  public Certificates(Path directory, Path keyFile) {
+    this(directory, Optional.of(keyFile), System::nanoTime, InstantSource.system(), Tls.BORING_SSL);
+  }
+
   Certificates(Path directory, LongSupplier nanos, InstantSource clock) {
     this(directory, nanos, clock, Tls.BORING_SSL);
   }
 
   Certificates(
       Path directory, LongSupplier nanos, InstantSource clock, Optional<Provider> library) {
+    this(directory, Optional.empty(), nanos, clock, library);
+  }
+
+  private Certificates(
+      Path directory,
+      Optional<Path> keyFile,
+      LongSupplier nanos,
+      InstantSource clock,
+      Optional<Provider> library) {
+    this.keyFile = keyFile;
     this.library = library;
     this.nanos = nanos;
     this.clock = clock;
@@ -266,6 +286,18 @@ public final class Certificates {
         : Optional.empty();
   }
 
+  /**
+   * Checks a directory whose certificate needs no Sand Store identity, such as etcd's.
+   *
+   * @return its certificate chain
+   * @throws IOException if a file is missing or malformed, or the key does not match
+   */
+  public static List<X509Certificate> readWithKey(Path directory) throws IOException {
+    List<X509Certificate> chain = chain(file(directory, CERTIFICATE));
+    tls(file(directory, KEY), chain, "the same directory", Optional.empty());
+    return chain;
+  }
+
   private static boolean isSignedBy(X509Certificate certificate, X509Certificate authority) {
     try {
       certificate.verify(authority.getPublicKey());
@@ -313,7 +345,8 @@ public final class Certificates {
     for (String name : FILES) {
       try {
         BasicFileAttributes file =
-            Files.readAttributes(file(directory, name), BasicFileAttributes.class);
+            Files.readAttributes(
+                name.equals(KEY) ? key() : file(directory, name), BasicFileAttributes.class);
         state.add(List.of(file.lastModifiedTime(), file.size(), String.valueOf(file.fileKey())));
       } catch (IOException e) {
         state.add(name + " is not there");
@@ -322,10 +355,19 @@ public final class Certificates {
     return state;
   }
 
+  private Path key() {
+    return keyFile.orElseGet(() -> file(directory, KEY));
+  }
+
   private Loaded load(Path directory) throws IOException {
     Path file = file(directory, CERTIFICATE);
     List<X509Certificate> chain = chain(file);
-    Tls tls = tls(file(directory, KEY), chain);
+    Tls tls =
+        tls(
+            key(),
+            chain,
+            keyFile.isPresent() ? directory.toString() : "the same directory",
+            library);
     List<X509Certificate> authorities = read(file(directory, AUTHORITIES));
     Subject subject =
         named(chain.getFirst())
@@ -418,7 +460,8 @@ public final class Certificates {
     }
   }
 
-  private Tls tls(Path file, List<X509Certificate> chain) throws IOException {
+  /** Returns the PKCS #8 bytes of a PEM file. */
+  static byte[] privateKey(Path file) throws IOException {
     Matcher pem = PRIVATE_KEY.matcher(new String(bytes(file), StandardCharsets.ISO_8859_1));
     if (!pem.find()) {
       throw new IOException(
@@ -426,12 +469,17 @@ public final class Certificates {
               + " contains no 'BEGIN PRIVATE KEY' (unencrypted PKCS #8);"
               + " convert the key with 'openssl pkcs8 -topk8 -nocrypt'");
     }
+    return Base64.getMimeDecoder().decode(pem.group(1));
+  }
+
+  private static Tls tls(
+      Path file, List<X509Certificate> chain, String where, Optional<Provider> library)
+      throws IOException {
     try {
-      byte[] key = Base64.getMimeDecoder().decode(pem.group(1));
-      return new Tls(chain, key, library);
+      return new Tls(chain, privateKey(file), library);
     } catch (GeneralSecurityException | IllegalArgumentException e) {
       throw new IOException(
-          file + " does not match the certificate in the same directory: " + e.getMessage(), e);
+          file + " does not match the certificate in " + where + ": " + e.getMessage(), e);
     }
   }
 

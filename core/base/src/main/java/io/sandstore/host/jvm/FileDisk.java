@@ -3,6 +3,7 @@ package io.sandstore.host.jvm;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
+import io.sandstore.host.Logs;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -22,12 +23,11 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** A directory of the machine's file system. Only the owner can access what it creates. */
 public final class FileDisk implements Disk {
 
-  private static final Logger log = LoggerFactory.getLogger(FileDisk.class);
+  private static final Logger log = Logs.of(FileDisk.class);
 
   /** In the JDK's jdk.unsupported module, which javac warns of and a runtime may lack. */
   private static final Optional<OpenOption> DIRECT = direct();

@@ -3,16 +3,16 @@ package io.sandstore.host.jvm;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.host.Logs;
 import io.sandstore.host.Telemetry;
 import java.security.SecureRandom;
 import java.util.Optional;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** A real machine. */
 public final class JvmHost {
 
-  private static final Logger log = LoggerFactory.getLogger(JvmHost.class);
+  private static final Logger log = Logs.of(JvmHost.class);
 
   /** Exit code of a process that halted itself; others are picocli's (1, 2). */
   public static final int HALTED = 70;

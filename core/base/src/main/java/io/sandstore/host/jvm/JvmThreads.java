@@ -1,15 +1,15 @@
 package io.sandstore.host.jvm;
 
 import io.sandstore.host.LogLimit;
+import io.sandstore.host.Logs;
 import io.sandstore.host.Threads;
 import java.time.Duration;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Virtual threads for requests, platform threads for a node's own loops. */
 public final class JvmThreads implements Threads {
 
-  private static final Logger log = LoggerFactory.getLogger(JvmThreads.class);
+  private static final Logger log = Logs.of(JvmThreads.class);
   private static final LogLimit failures = new LogLimit(Duration.ofSeconds(1), System::nanoTime);
 
   @Override

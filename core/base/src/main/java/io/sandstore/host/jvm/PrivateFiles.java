@@ -1,6 +1,7 @@
 package io.sandstore.host.jvm;
 
 import io.sandstore.host.Failures;
+import io.sandstore.host.Logs;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystems;
@@ -17,12 +18,11 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
 import java.util.Set;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Creates files with mode 0600 and directories with 0700, and restricts existing ones. */
 public final class PrivateFiles {
 
-  private static final Logger log = LoggerFactory.getLogger(PrivateFiles.class);
+  private static final Logger log = Logs.of(PrivateFiles.class);
 
   private static final boolean POSIX =
       FileSystems.getDefault().supportedFileAttributeViews().contains("posix");

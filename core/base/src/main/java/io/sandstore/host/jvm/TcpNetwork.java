@@ -6,6 +6,7 @@ import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Link;
 import io.sandstore.host.LogLimit;
+import io.sandstore.host.Logs;
 import io.sandstore.host.Network;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.Threads;
@@ -28,12 +29,11 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Links over TCP: blocking sockets, a virtual thread each. */
 public final class TcpNetwork implements Network {
 
-  private static final Logger log = LoggerFactory.getLogger(TcpNetwork.class);
+  private static final Logger log = Logs.of(TcpNetwork.class);
   private static final int CONNECTIONS_MAX = 1024;
 
   /** The rest of the descriptors is for the disk, without which a node ends itself. */

@@ -1,6 +1,7 @@
 package io.sandstore.host.jvm;
 
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.Logs;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
@@ -29,14 +30,13 @@ import org.conscrypt.AllocatedBuffer;
 import org.conscrypt.BufferAllocator;
 import org.conscrypt.Conscrypt;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Makes the engines of TLS 1.3 for one certificate: BoringSSL's, which are fast from a process's
  * first moment on, or the JDK's where those cannot be had (decision 52). Thread-safe.
  */
 final class Tls {
-  private static final Logger log = LoggerFactory.getLogger(Tls.class);
+  private static final Logger log = Logs.of(Tls.class);
   private static final String[] PROTOCOLS = {"TLSv1.3"};
 
   /** BoringSSL lets nobody choose, and takes the first of these where processors have AES. */
@@ -111,6 +111,11 @@ final class Tls {
   }
 
   private static Optional<Provider> boringSsl() {
+    if (!Conscrypt.class.getModule().isNativeAccessEnabled()) {
+      // Loading it would make the JVM print a warning, and fail in a later Java release.
+      log.debug("using the JDK's TLS; --enable-native-access=ALL-UNNAMED enables BoringSSL");
+      return Optional.empty();
+    }
     try {
       return Optional.of(Conscrypt.newProvider());
     } catch (LinkageError e) {

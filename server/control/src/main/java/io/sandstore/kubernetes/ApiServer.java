@@ -1,4 +1,4 @@
-package io.sandstore.control;
+package io.sandstore.kubernetes;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -17,22 +17,22 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
 /** That of the Kubernetes which this node is a pod of, as the pod's service account. */
-final class ApiServer {
+public final class ApiServer {
 
   private static final Path ACCOUNT = Path.of("/var/run/secrets/kubernetes.io/serviceaccount");
   private static final Duration LIMIT = Duration.ofSeconds(3);
 
   private ApiServer() {}
 
-  static boolean isThere() {
+  public static boolean isThere() {
     return System.getenv("KUBERNETES_SERVICE_HOST") != null;
   }
 
-  static String namespace() throws IOException {
+  public static String namespace() throws IOException {
     return Files.readString(ACCOUNT.resolve("namespace")).strip();
   }
 
-  static HttpResponse<String> send(String method, String path, String type, String body)
+  public static HttpResponse<String> send(String method, String path, String type, String body)
       throws IOException, InterruptedException {
     String host = System.getenv("KUBERNETES_SERVICE_HOST");
     String port = System.getenv().getOrDefault("KUBERNETES_SERVICE_PORT", "443");

@@ -1,0 +1,74 @@
+{{/* The labels by which the make flows recognize a deployment. Object names are fixed: one release per namespace. */}}
+{{- define "sandstore.labels" -}}
+app: sandstore, sandstore.io/instance: helm
+{{- end }}
+
+{{/* The sizes, as YAML: the values with the environment's defaults, as in deploy/environments. */}}
+{{- define "sandstore.sizes" -}}
+{{- $defaults := get (dict
+  "laptop" (dict "nodeMb" 640 "cacheMb" 256 "cpus" 2 "claimGb" 20)
+  "edge" (dict "nodeMb" 256 "cacheMb" 64 "cpus" 1 "claimGb" 4)
+  "cloud" (dict "nodeMb" 2048 "cacheMb" 2048 "cpus" 4 "claimGb" 100)) .Values.environment }}
+{{- $inMemory := or (has .Values.profile (list "chain" "relay")) (and .Values.cacheMb (not (has .Values.profile (list "raft" "flash" "read")))) }}
+nodeMb: {{ .Values.nodeMb | default $defaults.nodeMb | int }}
+cacheMb: {{ if $inMemory }}{{ .Values.cacheMb | default $defaults.cacheMb | int }}{{ else }}0{{ end }}
+cpus: {{ .Values.cpus | default $defaults.cpus | int }}
+claimGb: {{ .Values.claimGb | default $defaults.claimGb | int }}
+storageClass: {{ .Values.storageClass | default "sandstore-local-ssd" | quote }}
+nodePort: {{ .Values.nodePort | default (ternary "30080" "any" (and (eq .Release.Namespace "default") (ne .Values.environment "cloud"))) | quote }}
+{{- end }}
+
+{{/* The JVM options for sizes that the image's own do not fit; otherwise empty. Takes the sizes. */}}
+{{- define "sandstore.javaOptions" -}}
+{{- $node := int .nodeMb }}
+{{- $small := lt $node 512 }}
+{{- if or (ne $node 640) (gt (int .cacheMb) 256) -}}
+-Xmx{{ sub $node (add (ternary 48 144 $small) 92 (div $node 16)) }}m -Xmn{{ div $node 20 }}m -XX:MaxDirectMemorySize={{ add 144 .cacheMb }}m
+{{- if $small }} -XX:TieredStopAtLevel=1{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The fields that all pods share. */}}
+{{- define "sandstore.pod" -}}
+tolerations:
+  - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "sandstore.restricted" -}}
+{allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+{{- end }}
+
+{{- define "sandstore.user" -}}
+{runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+{{- end }}
+
+{{/* Spreads a component's pods over machines, and over zones if there are any. Takes the component. */}}
+{{- define "sandstore.spread" -}}
+topologySpreadConstraints:
+  - topologyKey: kubernetes.io/hostname
+    maxSkew: 1
+    whenUnsatisfiable: DoNotSchedule
+    labelSelector:
+      matchLabels: {app: sandstore, component: {{ . }}}
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {app: sandstore, component: {{ . }}}
+{{- end }}
+
+{{- define "sandstore.addresses" -}}
+{{- range $i := until (int .Values.replicas) }}{{ if $i }},{{ end }}sandstore-{{ $i }}.sandstore-headless:9070{{ end }}
+{{- end }}
+
+{{/* The values that cannot change after the installation. */}}
+{{- define "sandstore.fixed" -}}
+{{- $sizes := include "sandstore.sizes" . | fromYaml -}}
+profile={{ .Values.profile }} environment={{ .Values.environment }} replicas={{ .Values.replicas }} claimGb={{ $sizes.claimGb }} storageClass={{ $sizes.storageClass }} tls.mode={{ .Values.tls.mode }}
+{{- end }}

@@ -1,0 +1,37 @@
+{{- if eq .Values.tls.mode "cert-manager" }}
+{{- $holders := dict "sandstore-client-tls" "client/client" }}
+{{- range until (int .Values.replicas) }}
+{{- $_ := set $holders (printf "sandstore-%d-tls" .) (printf "node/sandstore-%d" .) }}
+{{- end }}
+{{- range $secret, $holder := $holders }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: {{ $secret }}
+  labels: { {{ include "sandstore.labels" $ }} }
+spec:
+  secretName: {{ $secret }}
+  issuerRef: {{ toJson $.Values.tls.certManager.issuer }}
+  commonName: {{ base $holder }}
+  uris: ["sandstore://{{ $.Release.Namespace }}/{{ $holder }}"]
+  usages: [digital signature, server auth, client auth]
+  # A node reads its key only at start.
+  privateKey: {algorithm: ECDSA, size: 256, encoding: PKCS8, rotationPolicy: Never}
+{{- end }}
+{{- range $secret, $user := dict "etcd-cluster-tls" "root" "sandstore-etcd-tls" "sandstore" }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: {{ $secret }}
+  labels: { {{ include "sandstore.labels" $ }} }
+spec:
+  secretName: {{ $secret }}
+  issuerRef: {{ toJson $.Values.tls.certManager.etcdIssuer }}
+  commonName: {{ $user }}
+  dnsNames: [localhost, etcd-cluster, etcd-cluster-0.etcd-cluster, etcd-cluster-1.etcd-cluster, etcd-cluster-2.etcd-cluster]
+  usages: [digital signature, server auth, client auth]
+  privateKey: {algorithm: ECDSA, size: 256, encoding: PKCS8}
+{{- end }}
+{{- end }}

@@ -1,0 +1,69 @@
+{{/* Rejects values that cannot work, before anything is changed. Renders no object. */}}
+{{- $sizes := include "sandstore.sizes" . | fromYaml }}
+{{- $cloud := eq .Values.environment "cloud" }}
+
+{{- if not .Values.image }}
+  {{- fail "image is required: run 'make k8s-build', then add --set image=$(cat target/k8s/raft.image)" }}
+{{- end }}
+{{- if and $cloud (not (and .Values.storageClass .Values.clients)) }}
+  {{- fail "environment cloud needs storageClass, and clients with the address ranges that may reach the load balancer" }}
+{{- end }}
+{{- if and (not $cloud) .Values.clients }}
+  {{- fail "clients has no effect: only the environment cloud has a load balancer" }}
+{{- end }}
+{{- if and $cloud .Values.s3.enabled }}
+  {{- fail "the S3 gateway needs a NodePort, but the environment cloud uses a load balancer: set s3.enabled=false" }}
+{{- end }}
+{{- if and .Values.s3.enabled (eq (toString .Values.s3.nodePort) $sizes.nodePort) }}
+  {{- fail "s3.nodePort and nodePort must differ" }}
+{{- end }}
+{{- range $name, $_ := .Values.settings }}
+  {{- if regexMatch "^SANDSTORE_(NAME|PROFILE.*|DATA_DIR|NODES|MEMBERS|DISCOVERY|SERVICE|ADDRESS|ETCD.*|CERTS|KEY_FILE|LISTEN|HTTP|POD_LABEL|MEMORY_MB|BUFFERS|HEAP)$" $name }}
+    {{- fail (printf "settings.%s cannot be set: the chart derives it from profile, replicas, nodeMb and cacheMb" $name) }}
+  {{- end }}
+{{- end }}
+
+{{- if eq .Values.tls.mode "cert-manager" }}
+  {{- with .Values.tls.certManager }}
+    {{- if or (not .issuer.name) (not .etcdIssuer.name) (deepEqual .issuer .etcdIssuer) }}
+      {{- fail "tls.certManager.issuer and etcdIssuer must name two different CAs: with one, any client named root controls etcd" }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{/* The rest needs a cluster: 'helm template' finds nothing. */}}
+{{- if lookup "v1" "ServiceAccount" .Release.Namespace "default" }}
+  {{- $needed := concat .Values.imagePullSecrets (compact (list (ternary .Values.s3.keysSecret "" .Values.s3.enabled))) }}
+  {{- if eq .Values.tls.mode "existing" }}
+    {{- $needed = concat $needed (list "sandstore-client-tls" "sandstore-etcd-tls" "etcd-cluster-tls") }}
+    {{- range until (int .Values.replicas) }}{{ $needed = append $needed (printf "sandstore-%d-tls" .) }}{{ end }}
+  {{- end }}
+  {{- range $needed }}
+    {{- if not (lookup "v1" "Secret" $.Release.Namespace .) }}
+      {{- fail (printf "the Secret %s does not exist in namespace %s" . $.Release.Namespace) }}
+    {{- end }}
+  {{- end }}
+  {{- if and (ne $sizes.storageClass "sandstore-local-ssd") (not (lookup "storage.k8s.io/v1" "StorageClass" "" $sizes.storageClass)) }}
+    {{- fail (printf "the cluster has no StorageClass %s: see 'kubectl get storageclass'" $sizes.storageClass) }}
+  {{- end }}
+{{- end }}
+
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace "sandstore" }}
+  {{- $fixed := include "sandstore.fixed" $ }}
+  {{- $deployed := dig "metadata" "annotations" "sandstore.io/fixed" "" . }}
+  {{- if and $deployed (ne $deployed $fixed) }}
+    {{- fail (printf "the stored data depends on values that an upgrade cannot change. Deployed: %s. Requested: %s" $deployed $fixed) }}
+  {{- end }}
+  {{- /* Kubernetes stops the last pod first, whatever the state of the others. */}}
+  {{- if and $deployed (eq .status.currentRevision .status.updateRevision) (gt (int (.status.readyReplicas | default 0)) 0) }}
+    {{- range until (sub $.Values.replicas 1 | int) }}
+      {{- $ready := false }}
+      {{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace (printf "sandstore-%d" .)) }}
+        {{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}
+      {{- end }}
+      {{- if not $ready }}
+        {{- fail (printf "sandstore-%d is not ready, so replacing another pod could lose the quorum: upgrade when it is ready" .) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}

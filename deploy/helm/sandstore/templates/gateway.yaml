@@ -1,0 +1,84 @@
+{{- if .Values.s3.enabled }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: sandstore-s3
+  labels: { {{ include "sandstore.labels" $ }}, component: s3}
+spec:
+  type: NodePort
+  selector: {app: sandstore, component: s3}
+  ports:
+    - {name: s3, port: 9000, targetPort: s3, nodePort: {{ .Values.s3.nodePort }}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: sandstore-s3
+  labels: { {{ include "sandstore.labels" $ }}, component: s3}
+spec:
+  replicas: 2
+  selector:
+    matchLabels: { {{ include "sandstore.labels" $ }}, component: s3}
+  template:
+    metadata:
+      labels: { {{ include "sandstore.labels" $ }}, component: s3, sandstore.io/client: "true"}
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "9000"
+        prometheus.io/path: /-/metrics
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 30
+      securityContext: {{ include "sandstore.user" $ }}
+      {{- include "sandstore.pod" $ | nindent 6 }}
+      initContainers:
+        - name: keys
+          image: {{ quote $.Values.image }}
+          command: [install, --mode=600, /keys/keys, /tmp/keys]
+          resources:
+            requests: {cpu: 100m, memory: 640Mi}
+            limits: {cpu: "2", memory: 640Mi}
+          securityContext: {{ include "sandstore.restricted" $ }}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            - {name: keys, mountPath: /keys, readOnly: true}
+      containers:
+        - name: s3
+          image: {{ quote $.Values.image }}
+          args:
+            - s3
+            - --listen=0.0.0.0:9000
+            - --keys=/tmp/keys
+            - --drain=5
+            - --target={{ include "sandstore.addresses" . }}
+          env:
+            - {name: SANDSTORE_CERTS, value: /certs}
+          ports:
+            - {name: s3, containerPort: 9000}
+          livenessProbe:
+            tcpSocket: {port: s3}
+            initialDelaySeconds: 10
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /-/healthz, port: s3}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 8
+          resources:
+            requests: {cpu: 100m, memory: 640Mi}
+            limits: {cpu: "2", memory: 640Mi}
+          securityContext: {{ include "sandstore.restricted" $ }}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            - {name: certs, mountPath: /certs, readOnly: true}
+      volumes:
+        - name: certs
+          secret: {secretName: sandstore-client-tls}
+        - name: keys
+          secret: {secretName: {{ .Values.s3.keysSecret | default "sandstore-s3" | quote }}}
+        - name: tmp
+          emptyDir: {sizeLimit: 64Mi}
+{{- end }}

@@ -1,0 +1,40 @@
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: sandstore
+  labels: { {{ include "sandstore.labels" $ }} }
+spec:
+  podSelector:
+    matchLabels: {app: sandstore, component: node}
+  policyTypes: [Ingress]
+  ingress:
+    {{- if eq .Values.environment "cloud" }}
+    - ports: [{port: 9070}, {port: 9080}]
+    {{- else }}
+    - ports: [{port: 9070}]
+      from:
+        - podSelector: {matchLabels: {app: sandstore, component: node}}
+        - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/client: "true"}}}
+        - ipBlock: {cidr: 0.0.0.0/0}
+    - ports: [{port: 9080}]
+      from:
+        - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/monitor: "true"}}}
+    {{- end }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: etcd-cluster
+  labels: { {{ include "sandstore.labels" $ }} }
+spec:
+  podSelector:
+    matchLabels: {app: sandstore, component: etcd}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 2379}]
+      from:
+        - podSelector: {matchLabels: {app: sandstore, component: node}}
+        - podSelector: {matchLabels: {app: sandstore, component: certificates}}
+    - ports: [{port: 2380}]
+      from:
+        - podSelector: {matchLabels: {app: sandstore, component: etcd}}

@@ -1,0 +1,146 @@
+{{- $sizes := include "sandstore.sizes" . | fromYaml }}
+{{- $edge := eq .Values.environment "edge" }}
+# The reasons for these fields are in deploy/k8s/statefulset-sandstore.yaml.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: sandstore
+  labels: { {{ include "sandstore.labels" $ }}, component: node}
+  annotations:
+    sandstore.io/fixed: {{ include "sandstore.fixed" . | quote }}
+    sandstore.io/choices: ENVIRONMENT={{ .Values.environment }} REPLICAS={{ .Values.replicas }}
+spec:
+  serviceName: sandstore-headless
+  replicas: {{ .Values.replicas }}
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {partition: 0}
+  revisionHistoryLimit: 10
+  selector:
+    matchLabels: { {{ include "sandstore.labels" $ }}, component: node}
+  template:
+    metadata:
+      labels: { {{ include "sandstore.labels" $ }}, component: node, sandstore.io/entry: "true"}
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "9080"
+        prometheus.io/path: /metrics
+    spec:
+      serviceAccountName: sandstore
+      automountServiceAccountToken: true
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      {{- include "sandstore.pod" $ | nindent 6 }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{ toJson . }}
+      {{- end }}
+      {{- if eq .Values.environment "cloud" }}
+      {{- include "sandstore.spread" "node" | nindent 6 }}
+      {{- else if eq .Values.environment "laptop" }}
+      affinity:
+        nodeAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              preference:
+                matchExpressions:
+                  - {key: sandstore.io/storage, operator: In, values: [ssd]}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { {{ include "sandstore.labels" $ }}, component: node}
+      {{- end }}
+      containers:
+        - name: sandstore
+          image: {{ quote $.Values.image }}
+          imagePullPolicy: {{ ternary "IfNotPresent" "Always" $edge }}
+          envFrom:
+            - configMapRef: {name: sandstore-config-helm}
+          env:
+            - name: SANDSTORE_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - {name: SANDSTORE_CERTS, value: "$(SANDSTORE_CERTS)/$(SANDSTORE_NAME)"}
+            - {name: SANDSTORE_KEY_FILE, value: /key/key.pem}
+            {{- with include "sandstore.javaOptions" $sizes }}
+            - {name: _JAVA_OPTIONS, value: {{ quote . }}}
+            {{- end }}
+            {{- if lt (int $sizes.nodeMb) 512 }}
+            - {name: SANDSTORE_BUFFERS, value: "2"}
+            {{- end }}
+            {{- with int $sizes.cacheMb }}
+            - {name: SANDSTORE_MEMORY_MB, value: {{ quote . }}}
+            {{- end }}
+            {{- range $name, $value := .Values.settings }}
+            - {name: {{ $name }}, value: {{ kindIs "string" $value | ternary $value (int64 $value) | quote }}}
+            {{- end }}
+          ports:
+            - {name: client, containerPort: 9070}
+            - {name: http, containerPort: 9080}
+          {{- if $edge }}
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
+          {{- end }}
+          livenessProbe:
+            httpGet: {path: /livez, port: http}
+            initialDelaySeconds: 10
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 1
+            timeoutSeconds: 2
+            failureThreshold: 8
+          resources:
+            requests: {cpu: {{ mul $sizes.cpus 125 }}m, memory: {{ add $sizes.nodeMb $sizes.cacheMb }}Mi}
+            limits: {cpu: {{ quote $sizes.cpus }}, memory: {{ add $sizes.nodeMb $sizes.cacheMb }}Mi}
+          securityContext: {{ include "sandstore.restricted" $ }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+            - {name: certs, mountPath: /certs, readOnly: true}
+            - {name: keys, mountPath: /key/key.pem, subPathExpr: "$(SANDSTORE_NAME)/key.pem", readOnly: true}
+            - {name: etcd-certs, mountPath: /etcd-certs, readOnly: true}
+      volumes:
+        - name: certs
+          projected:
+            defaultMode: 288 # 0440
+            sources:
+              {{- range until (int .Values.replicas) }}
+              - secret: {name: sandstore-{{ . }}-tls, optional: true, items: [{key: tls.crt, path: sandstore-{{ . }}/cert.pem}, {key: ca.crt, path: sandstore-{{ . }}/ca.pem}, {key: crl.pem, path: sandstore-{{ . }}/crl.pem}]}
+              {{- end }}
+        - name: keys
+          projected:
+            defaultMode: 288
+            sources:
+              {{- range until (int .Values.replicas) }}
+              - secret: {name: sandstore-{{ . }}-tls, items: [{key: tls.key, path: sandstore-{{ . }}/key.pem}]}
+              {{- end }}
+        - name: etcd-certs
+          secret: {secretName: sandstore-etcd-tls, defaultMode: 288}
+        - name: tmp
+          emptyDir: {sizeLimit: 64Mi}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        labels: { {{ include "sandstore.labels" $ }}, component: node}
+      spec:
+        accessModes: [ReadWriteOnce]
+        storageClassName: {{ quote $sizes.storageClass }}
+        resources:
+          requests: {storage: {{ int $sizes.claimGb }}Gi}

@@ -1,0 +1,30 @@
+{{- $sizes := include "sandstore.sizes" . | fromYaml }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: sandstore-headless
+  labels: { {{ include "sandstore.labels" $ }} }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: sandstore, component: node}
+  ports:
+    - {name: client, port: 9070, targetPort: client}
+    - {name: http, port: 9080, targetPort: http}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: sandstore-client
+  labels: { {{ include "sandstore.labels" $ }} }
+spec:
+  {{- if eq .Values.environment "cloud" }}
+  type: LoadBalancer
+  loadBalancerSourceRanges: {{ toJson .Values.clients }}
+  {{- else }}
+  type: NodePort
+  {{- end }}
+  externalTrafficPolicy: Cluster
+  selector: {app: sandstore, component: node, sandstore.io/entry: "true"}
+  ports:
+    - {name: client, port: 9070, targetPort: client{{ if ne $sizes.nodePort "any" }}, nodePort: {{ $sizes.nodePort }}{{ end }}}

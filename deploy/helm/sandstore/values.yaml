@@ -1,0 +1,51 @@
+# Required: the image that 'make k8s-build' pushed. Use its digest, from target/k8s/PROFILE.image.
+image: ""
+# Names of docker-registry Secrets in the namespace.
+imagePullSecrets: []
+
+# The profile that the image was built for. It cannot change later.
+profile: raft
+# Node settings, such as SANDSTORE_LOG_LEVEL: DEBUG. See docs/reference/configuration.md.
+settings: {}
+
+# laptop, edge or cloud. It decides where pods run, and the defaults of the values that are null below.
+environment: laptop
+
+# The number of nodes, 1 to 7. It cannot change later.
+replicas: 3
+# Memory per node in MiB: 640, 256 or 2048 by environment.
+nodeMb: null
+# Memory for blocks in MiB, for profiles that keep them in memory: 256, 64 or 2048. Set it for a custom one.
+cacheMb: null
+# CPU limit per node: 2, 1 or 4.
+cpus: null
+# Volume size per node in GiB: 20, 4 or 100. It cannot change later.
+claimGb: null
+# Default: the chart's own class, sandstore-local-ssd, which needs the local-path provisioner. Required for cloud.
+storageClass: null
+# Restricts the nodes to machines with these labels, such as sandstore.io/storage: ssd.
+nodeSelector: {}
+
+# The port of the machines for clients, or "any". Default: 30080 in the namespace default, unless in cloud.
+nodePort: null
+# Required for cloud: the address ranges that the load balancer admits.
+clients: []
+
+etcd:
+  image: rancher/mirrored-coreos-etcd:v3.5.12
+
+s3:
+  # Adds two gateways. Not available for cloud.
+  enabled: false
+  nodePort: 30900
+  # A Secret whose key "keys" has lines of an access key and its secret. Default: a random key in sandstore-s3.
+  keysSecret: ""
+
+tls:
+  # generate: a Job creates the certificates and a CronJob renews them.
+  # existing: you create the Secrets; see docs/operations/kubernetes.md.
+  # cert-manager: the chart requests them from the two issuers below, which must be different CAs.
+  mode: generate
+  certManager:
+    issuer: {name: "", kind: Issuer}
+    etcdIssuer: {name: "", kind: Issuer}

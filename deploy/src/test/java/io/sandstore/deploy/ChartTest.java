@@ -1,0 +1,183 @@
+package io.sandstore.deploy;
+
+import static io.sandstore.deploy.SimulatedCluster.map;
+import static io.sandstore.deploy.SimulatedCluster.text;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializationFeature;
+import io.sandstore.config.NodeConfig;
+import io.sandstore.node.Node;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Renders the chart without a cluster. It must yield the same objects as 'make k8s-build'. */
+@Tag("long")
+@Tag("install")
+class ChartTest {
+
+  static final String CHART = "deploy/helm/sandstore";
+
+  private static final ObjectMapper JSON =
+      new ObjectMapper()
+          .enable(
+              SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS, SerializationFeature.INDENT_OUTPUT);
+
+  @TempDir Path directory;
+
+  private static Shell.Result template(String values) throws Exception {
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                "helm",
+                "template",
+                "sandstore",
+                CHART,
+                "--skip-tests",
+                "--set=image=" + StandIns.image(1)));
+    for (String value : values.split(" ", -1)) {
+      command.add("--set=" + value);
+    }
+    return new Shell(ManifestsTest.ROOT, Map.of("KUBECONFIG", "/dev/null"))
+        .run(Duration.ofMinutes(1), command);
+  }
+
+  private List<Map<String, Object>> objects(String values) throws Exception {
+    return SimulatedKubectl.manifests(
+        Files.writeString(directory.resolve("chart.yaml"), template(values).succeeds().output()));
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "PROFILE=raft | profile=raft",
+        "PROFILE=flash S3=1 S3_PORT=31000 PULL_SECRET=login | profile=flash s3.enabled=true s3.nodePort=31000 imagePullSecrets={login}",
+        "PROFILE=read REPLICAS=1 NODE_MB=1024 NODE_PORT=any | profile=read replicas=1 nodeMb=1024 nodePort=any",
+        "PROFILE=relay CACHE_MB=512 CPUS=3 CLAIM_GB=9 | profile=relay cacheMb=512 cpus=3 claimGb=9",
+        "PROFILE=chain ENVIRONMENT=edge REPLICAS=5 | profile=chain environment=edge replicas=5",
+        "PROFILE=chain ENVIRONMENT=cloud STORAGE_CLASS=fast CLIENTS=10.0.0.0/8 | profile=chain environment=cloud storageClass=fast clients={10.0.0.0/8}"
+      })
+  void chartAndManifestsHaveTheSameObjects(String variables, String values) throws Exception {
+    try (StandIns flows = new StandIns(directory.resolve("checkout"))) {
+      assertThat(flows.flow("build", variables.split(" ", -1)).output())
+          .contains("apply -f manifests/");
+      Map<String, String> manifests =
+          normalized(SimulatedKubectl.manifests(flows.repository.resolve("manifests")));
+      Map<String, String> chart = normalized(objects(values));
+      assertThat(chart.keySet()).isEqualTo(manifests.keySet()).contains("Job/sandstore-setup");
+      chart.forEach((name, object) -> assertThat(object).as(name).isEqualTo(manifests.get(name)));
+    }
+  }
+
+  /**
+   * Removes what must differ: the instance, generated names, annotations, and where a setting is
+   * made.
+   */
+  @SuppressWarnings("unchecked")
+  private static Map<String, String> normalized(List<Map<String, Object>> objects)
+      throws Exception {
+    Map<String, Map<String, Object>> byName = new TreeMap<>();
+    for (Map<String, Object> object : objects) {
+      map(object, "metadata").remove("annotations");
+      String name = text(".metadata.name", object).replaceFirst("(setup|config)-.*", "$1");
+      byName.put(object.get("kind") + "/" + name, object);
+    }
+    Map<String, Object> config = byName.get("ConfigMap/sandstore-config");
+    Map<String, String> settings = new TreeMap<>();
+    map(config, "data").forEach((name, value) -> settings.put(name, (String) value));
+    String container = ".spec.template.spec.containers[0]";
+    var nodes =
+        (List<Map<String, Object>>)
+            JsonPath.find(container + ".env", byName.get("StatefulSet/sandstore")).getFirst();
+    for (Map<String, Object> variable : List.copyOf(nodes)) {
+      if (text(".name", variable).matches("SANDSTORE_(BUFFERS|MEMORY_MB)")) {
+        settings.put(text(".name", variable), text(".value", variable));
+        nodes.remove(variable);
+      }
+    }
+    config.remove("immutable");
+    config.put("data", NodeConfig.values(settings));
+    for (String name : List.of("StatefulSet/sandstore", "StatefulSet/etcd-cluster")) {
+      for (String list : List.of(".command", ".env")) {
+        JsonPath.find(container + list, byName.get(name))
+            .forEach(found -> ((List<Object>) found).sort(Comparator.comparing(Object::toString)));
+      }
+    }
+    Map<String, String> texts = new TreeMap<>();
+    for (Map.Entry<String, Map<String, Object>> object : byName.entrySet()) {
+      texts.put(
+          object.getKey(),
+          JSON.writeValueAsString(object.getValue())
+              .replaceAll("(sandstore-(setup|config))-\\w+", "$1")
+              .replaceAll("(helm|applied)\"", "instance\""));
+    }
+    return texts;
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "image= | image is required",
+        "replica=5 | replica",
+        "replicas=8 | replicas",
+        "nodeMb=1Gi | nodeMb",
+        "nodePort=80 | nodePort",
+        "environment=moon | environment",
+        "environment=cloud | needs storageClass",
+        "clients={10.0.0.0/8} | clients has no effect",
+        "s3.enabled=yes | enabled",
+        "s3.enabled=true s3.nodePort=30080 | must differ",
+        "settings.SANDSTORE_DATA_DIR=/tmp | cannot be set",
+        "settings.LOG_LEVEL=DEBUG | LOG_LEVEL",
+        "tls.mode=none | mode",
+        "tls.mode=cert-manager | two different CAs"
+      })
+  void invalidValueIsRejectedByName(String values, String message) throws Exception {
+    template(values).fails(message);
+  }
+
+  @Test
+  void certManagerIsAskedForEverySecretAndTheJobMayOnlyReadThem() throws Exception {
+    List<Map<String, Object>> objects =
+        objects(
+            "tls.mode=cert-manager tls.certManager.issuer.name=store tls.certManager.etcdIssuer.name=etcd replicas=2");
+    assertThat(objects)
+        .filteredOn(object -> object.get("kind").equals("Certificate"))
+        .map(
+            object ->
+                JsonPath.print(
+                        "{.spec.secretName} {.spec.issuerRef.name} {.spec.commonName} {.spec.uris[*]}",
+                        object)
+                    .strip())
+        .containsExactlyInAnyOrder(
+            "sandstore-0-tls store sandstore-0 sandstore://default/node/sandstore-0",
+            "sandstore-1-tls store sandstore-1 sandstore://default/node/sandstore-1",
+            "sandstore-client-tls store client sandstore://default/client/client",
+            "sandstore-etcd-tls etcd sandstore",
+            "etcd-cluster-tls etcd root");
+    assertThat(objects).noneMatch(object -> object.get("kind").equals("CronJob"));
+    assertThat(objects.toString())
+        .contains("--existing", "verbs=[get]")
+        .doesNotContain("get, create");
+  }
+
+  @Test
+  void chartHasTheVersionOfTheRelease() {
+    assertThat(ManifestsTest.ROOT.resolve(CHART + "/Chart.yaml"))
+        .content()
+        .contains("\nversion: " + Node.VERSION, "\nappVersion: " + Node.VERSION);
+  }
+}

@@ -1,0 +1,68 @@
+package io.sandstore.etcd;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import io.grpc.Status;
+import io.sandstore.wire.etcd.AuthEnableRequest;
+import io.sandstore.wire.etcd.AuthResponse;
+import io.sandstore.wire.etcd.AuthRoleAddRequest;
+import io.sandstore.wire.etcd.AuthRoleGrantPermissionRequest;
+import io.sandstore.wire.etcd.AuthUserAddRequest;
+import io.sandstore.wire.etcd.AuthUserGrantRoleRequest;
+import io.sandstore.wire.etcd.Permission;
+import io.sandstore.wire.etcd.UserAddOptions;
+import java.io.IOException;
+import java.util.List;
+
+/** Creates the users of an etcd that identifies clients by the CN of their certificates. */
+public final class EtcdUsers {
+
+  public static final String ROOT = "root";
+  public static final String NODES = "sandstore";
+
+  private EtcdUsers() {}
+
+  /**
+   * Restricts the nodes' user to the keys below a prefix, and enables authentication. Idempotent.
+   *
+   * @param etcd connected with the certificate of {@link #ROOT}
+   */
+  public static void restrictNodes(EtcdClient etcd, String prefix) throws IOException {
+    UserAddOptions.Builder noPassword = UserAddOptions.newBuilder().setNoPassword(true);
+    for (String name : List.of(ROOT, NODES)) {
+      send(
+          etcd,
+          "UserAdd",
+          AuthUserAddRequest.newBuilder().setName(name).setOptions(noPassword).build());
+      send(etcd, "RoleAdd", AuthRoleAddRequest.newBuilder().setName(name).build());
+      send(
+          etcd,
+          "UserGrantRole",
+          AuthUserGrantRoleRequest.newBuilder().setUser(name).setRole(name).build());
+    }
+    ByteString first = ByteString.copyFromUtf8(prefix + "/");
+    Permission.Builder keys =
+        Permission.newBuilder()
+            .setType(Permission.Type.READWRITE)
+            .setKey(first)
+            .setRangeEnd(EtcdClient.after(first));
+    send(
+        etcd,
+        "RoleGrantPermission",
+        AuthRoleGrantPermissionRequest.newBuilder().setName(NODES).setPerm(keys).build());
+    send(etcd, "AuthEnable", AuthEnableRequest.getDefaultInstance());
+  }
+
+  private static void send(EtcdClient etcd, String method, Message request) throws IOException {
+    try {
+      etcd.call(
+          EtcdClient.unary(
+              "etcdserverpb.Auth/" + method, request, AuthResponse.getDefaultInstance()),
+          request);
+    } catch (IOException e) {
+      if (!String.valueOf(Status.fromThrowable(e).getDescription()).endsWith("already exists")) {
+        throw e;
+      }
+    }
+  }
+}

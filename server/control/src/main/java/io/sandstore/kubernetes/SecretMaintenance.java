@@ -1,0 +1,191 @@
+package io.sandstore.kubernetes;
+
+import io.sandstore.host.jvm.Authority;
+import io.sandstore.host.jvm.Certificates;
+import io.sandstore.kubernetes.Secrets.Secret;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * Creates the Secrets of a deployment and renews their certificates (decision 51).
+ *
+ * <p>The CAs and everything they issued are written first, in one Secret and only if nobody changed
+ * it in the meantime. The other Secrets are copies from it, so a run that fails halfway is
+ * completed by the next. Secrets of another issuer are checked and never changed.
+ */
+public final class SecretMaintenance {
+
+  private static final String S3_SECRET = "sandstore-s3";
+  private static final Map<String, String> FILES_BY_KEY =
+      Map.of(
+          "tls.crt",
+          Certificates.CERTIFICATE,
+          "tls.key",
+          Certificates.KEY,
+          "ca.crt",
+          Certificates.AUTHORITIES,
+          Certificates.REVOKED,
+          Certificates.REVOKED);
+
+  private final Secrets secrets;
+  private final int nodes;
+  private final Consumer<String> report;
+
+  SecretMaintenance(Secrets secrets, int nodes, Consumer<String> report) {
+    this.secrets = secrets;
+    this.nodes = nodes;
+    this.report = report;
+  }
+
+  /**
+   * Returns the maintenance of this pod's namespace.
+   *
+   * @param instance the label {@code sandstore.io/instance} of new Secrets
+   * @param report gets a line for each change
+   */
+  public static SecretMaintenance inPod(String instance, int nodes, Consumer<String> report) {
+    if (!ApiServer.isThere()) {
+      throw new IllegalArgumentException(
+          "this command runs only in a Kubernetes pod; see docs/operations/kubernetes.md");
+    }
+    return new SecretMaintenance(new ApiSecrets(instance), nodes, report);
+  }
+
+  /**
+   * Creates missing certificates, and renews all of them if one expires before {@code due}.
+   *
+   * @param work an empty private directory
+   * @return the directory of etcd's root certificate
+   */
+  public Path provide(Path work, Instant due) throws IOException, InterruptedException {
+    Optional<Secret> stored = secrets.get(AuthorityArchive.SECRET);
+    if (stored.isPresent()) {
+      AuthorityArchive.unpack(stored.get().data(), work);
+    } else {
+      for (TlsSecret secret : TlsSecret.all(nodes)) {
+        if (secrets.get(secret.name()).isPresent()) {
+          report.accept(
+              "%s exists without %s: using your own certificates"
+                  .formatted(secret.name(), AuthorityArchive.SECRET));
+          return checkExisting(work);
+        }
+      }
+      Authority.create(work.resolve(TlsSecret.STORE), "");
+      Authority.create(work.resolve(TlsSecret.ETCD), "");
+    }
+    boolean renewed = renewIfDue(work, due);
+    boolean issued = issueMissing(work);
+    if (renewed || issued) {
+      write(AuthorityArchive.SECRET, stored, AuthorityArchive.pack(work));
+    }
+    for (TlsSecret secret : TlsSecret.all(nodes)) {
+      publish(secret, work);
+    }
+    return directory(work, TlsSecret.ETCD_ROOT);
+  }
+
+  private static Path directory(Path work, TlsSecret secret) {
+    return work.resolve(secret.authority()).resolve(secret.holder());
+  }
+
+  private static boolean renewIfDue(Path work, Instant due) throws IOException {
+    boolean renewed = false;
+    for (String name : List.of(TlsSecret.STORE, TlsSecret.ETCD)) {
+      Authority authority = Authority.in(work.resolve(name));
+      for (Path member : authority.members()) {
+        Instant expiry =
+            Certificates.read(member.resolve(Certificates.CERTIFICATE))
+                .getFirst()
+                .getNotAfter()
+                .toInstant();
+        if (expiry.isBefore(due)) {
+          authority.renewKeepingNodeKeys();
+          renewed = true;
+          break;
+        }
+      }
+    }
+    return renewed;
+  }
+
+  private boolean issueMissing(Path work) throws IOException {
+    boolean issued = false;
+    for (TlsSecret secret : TlsSecret.all(nodes)) {
+      if (!Files.exists(directory(work, secret))) {
+        Authority.in(work.resolve(secret.authority()))
+            .naming(secret.hosts())
+            .issue(secret.role(), secret.holder());
+        issued = true;
+      }
+    }
+    return issued;
+  }
+
+  private void publish(TlsSecret secret, Path work) throws IOException, InterruptedException {
+    Map<String, String> data = new TreeMap<>();
+    for (Map.Entry<String, String> key : FILES_BY_KEY.entrySet()) {
+      Path file = directory(work, secret).resolve(key.getValue());
+      if (Files.exists(file)) {
+        data.put(key.getKey(), Base64.getEncoder().encodeToString(Files.readAllBytes(file)));
+      }
+    }
+    Optional<Secret> before = secrets.get(secret.name());
+    if (before.isEmpty() || !before.get().data().entrySet().containsAll(data.entrySet())) {
+      write(secret.name(), before, data);
+    }
+  }
+
+  /**
+   * Checks the Secrets of another issuer.
+   *
+   * @param work an empty private directory
+   * @return the directory of etcd's root certificate
+   * @throws IOException listing those that are missing or unusable
+   */
+  public Path checkExisting(Path work) throws IOException, InterruptedException {
+    for (TlsSecret secret : TlsSecret.all(nodes)) {
+      Optional<Secret> found = secrets.get(secret.name());
+      if (found.isPresent()) {
+        Path own = Files.createDirectory(work.resolve(secret.name()));
+        for (String key : FILES_BY_KEY.keySet()) {
+          Files.write(
+              own.resolve(key),
+              Base64.getDecoder().decode(found.get().data().getOrDefault(key, "")));
+        }
+      }
+    }
+    List<String> problems = SecretCheck.problems(work, nodes);
+    if (!problems.isEmpty()) {
+      throw new IOException(String.join("; ", problems));
+    }
+    return work.resolve(TlsSecret.ETCD_ROOT.name());
+  }
+
+  /** Creates the gateways' Secret with a random access key, unless it exists. */
+  public void provideS3Key() throws IOException, InterruptedException {
+    if (secrets.get(S3_SECRET).isEmpty()) {
+      byte[] random = new byte[20];
+      new SecureRandom().nextBytes(random);
+      byte[] line =
+          ("sandstore " + HexFormat.of().formatHex(random) + "\n").getBytes(StandardCharsets.UTF_8);
+      write(S3_SECRET, Optional.empty(), Map.of("keys", Base64.getEncoder().encodeToString(line)));
+    }
+  }
+
+  private void write(String name, Optional<Secret> before, Map<String, String> data)
+      throws IOException, InterruptedException {
+    secrets.write(name, before, data);
+    report.accept("secret/%s %s".formatted(name, before.isPresent() ? "updated" : "created"));
+  }
+}
