@@ -1,6 +1,7 @@
 package io.sandstore.control;
 
 import io.sandstore.config.NodeConfig;
+import io.sandstore.kubernetes.ApiServer;
 import io.sandstore.node.Discovery;
 import io.sandstore.node.Node;
 import io.sandstore.replication.Views;
