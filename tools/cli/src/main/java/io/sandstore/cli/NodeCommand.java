@@ -72,7 +72,7 @@ final class NodeCommand implements Callable<Integer> {
   boolean insecure;
 
   @picocli.CommandLine.Option(
-      names = NodeSettings.OPTION,
+      names = NodeConfigFile.OPTION,
       paramLabel = "FILE",
       description = "read settings from NAME=VALUE lines, which override the environment")
   String configFile = "";
@@ -86,7 +86,7 @@ final class NodeCommand implements Callable<Integer> {
       checkProfile(checked);
       return 0;
     }
-    Map<String, String> settings = NodeSettings.of(System.getenv(), configFile);
+    Map<String, String> settings = NodeConfigFile.settings(System.getenv(), configFile);
     if (Boolean.getBoolean("sandstore.heapApplied")) {
       settings.remove(NodeMemory.HEAP);
     }

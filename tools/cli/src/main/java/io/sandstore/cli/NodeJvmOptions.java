@@ -15,7 +15,8 @@ final class NodeJvmOptions {
 
   public static void main(String[] args) {
     try {
-      System.out.println(String.join(" ", of(NodeSettings.of(System.getenv(), configFile(args)))));
+      System.out.println(
+          String.join(" ", of(NodeConfigFile.settings(System.getenv(), configFile(args)))));
     } catch (IllegalArgumentException | IOException e) {
       System.err.println("sandstore: " + ErrorText.of(e));
       System.exit(ExitCode.USAGE.number());
@@ -25,10 +26,10 @@ final class NodeJvmOptions {
   private static String configFile(String[] args) {
     String file = "";
     for (int i = 0; i < args.length; i++) {
-      if (args[i].equals(NodeSettings.OPTION) && i + 1 < args.length) {
+      if (args[i].equals(NodeConfigFile.OPTION) && i + 1 < args.length) {
         file = args[i + 1];
-      } else if (args[i].startsWith(NodeSettings.OPTION + "=")) {
-        file = args[i].substring(NodeSettings.OPTION.length() + 1);
+      } else if (args[i].startsWith(NodeConfigFile.OPTION + "=")) {
+        file = args[i].substring(NodeConfigFile.OPTION.length() + 1);
       }
     }
     return file;

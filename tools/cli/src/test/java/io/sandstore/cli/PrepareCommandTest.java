@@ -34,7 +34,7 @@ class PrepareCommandTest {
     Path moved = Files.move(directory.resolve("prod/a"), directory.resolve("elsewhere"));
     NodeConfig config =
         NodeConfig.of(
-            NodeSettings.of(
+            NodeConfigFile.settings(
                 Map.of("SANDSTORE_NAME", "overridden"), moved.resolve("node.env").toString()));
     assertThat(config.profile().name()).isEqualTo("flash");
     assertThat(config.addressing().members()).isEqualTo(Map.of("a", "192.0.2.1:7000"));
@@ -70,7 +70,7 @@ class PrepareCommandTest {
         Files.writeString(
             directory.resolve("node.env"), "SANDSTORE_NAME=a\nexport SANDSTORE_HEAP=1G\n");
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> NodeSettings.of(Map.of(), file.toString()))
+        .isThrownBy(() -> NodeConfigFile.settings(Map.of(), file.toString()))
         .withMessageContaining("line 2");
   }
 }

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 
 /** Combines a node's environment with the file of {@code node --config}. */
-final class NodeSettings {
+final class NodeConfigFile {
 
   static final String OPTION = "--config";
 
@@ -17,7 +17,7 @@ final class NodeSettings {
   private static final Set<String> PATHS =
       Set.of("SANDSTORE_DATA_DIR", "SANDSTORE_CERTS", "SANDSTORE_KEY_FILE", "SANDSTORE_ETCD_CERTS");
 
-  private NodeSettings() {}
+  private NodeConfigFile() {}
 
   /**
    * Returns the environment with the file's settings on top. Relative paths start at the file's
@@ -25,7 +25,8 @@ final class NodeSettings {
    *
    * @param file empty for none
    */
-  static Map<String, String> of(Map<String, String> environment, String file) throws IOException {
+  static Map<String, String> settings(Map<String, String> environment, String file)
+      throws IOException {
     Map<String, String> settings = new HashMap<>(environment);
     if (file.isEmpty()) {
       return settings;
