@@ -25,12 +25,10 @@ measure() { # label address phases [command that runs it]
 
 # Prints the id of a process in the pod's container. Fails unless the pod runs on this computer and the caller is root.
 # Docker, containerd and CRI-O all put the container's id in the name of its cgroup.
-pod_process() { # pod
-  local id
-  [ "$(id -u)" = 0 ] && command -v nsenter >/dev/null || return 1
-  id=$(kube get pod "$1" -o 'jsonpath={.status.containerStatuses[0].containerID}') && [ -n "$id" ] || return 1
+pod_process() { # container id
+  [ "$(id -u)" = 0 ] && command -v nsenter >/dev/null && [ -n "$1" ] || return 1
   # grep fails when a process exits during the scan.
-  { grep -ls "${id#*://}" /proc/[0-9]*/cgroup || true; } | awk -F/ 'NR == 1 { print $3 } END { exit NR == 0 }'
+  { grep -ls "${1#*://}" /proc/[0-9]*/cgroup || true; } | awk -F/ 'NR == 1 { print $3 } END { exit NR == 0 }'
 }
 
 # What a container's own volume does, from within.
@@ -81,14 +79,14 @@ for ((round = 1; round <= ROUNDS; round++)); do
   find_endpoint
   fetch_client
   measure kubernetes "$target" "$PHASES"
-  ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP}{"\n"}{end}'
+  ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP} {.status.containerStatuses[0].containerID}{"\n"}{end}'
   # shellcheck disable=SC2154 # ask has set it
-  read -r pod primary <<<"$entries"
+  read -r _ primary container <<<"$entries"
   if [ "$LAYERS" != none ] && [ -n "$primary" ]; then
     step "round $round of $ROUNDS: the same pods, without the NodePort"
     measure pod-address "$primary:9070" "$LAYERS"
   fi
-  if [ "$LAYERS" != none ] && process=$(pod_process "$pod"); then
+  if [ "$LAYERS" != none ] && process=$(pod_process "$container"); then
     step "round $round of $ROUNDS: the same pods, from inside the primary's network"
     measure inside "127.0.0.1:9070" "$LAYERS" nsenter "--net=/proc/$process/ns/net"
   fi

@@ -178,6 +178,10 @@ class BadDayTest {
   /** What calls kubectl itself must have said why, here, that a call that fails is no answer. */
   @Test
   void thereIsOneWayToTheCluster() throws Exception {
+    assertOneWayToTheCluster(here.repository);
+  }
+
+  static void assertOneWayToTheCluster(Path checkout) throws IOException {
     Map<String, Integer> ways =
         Map.of(
             "cluster.sh", 5, // call, and who looks at every failure: context, answers, readyz
@@ -189,7 +193,7 @@ class BadDayTest {
     Pattern call =
         Pattern.compile(
             "(?m)^(?!\\s*#).*?(^\\s*|[$][(]|if |&& |then |[{] |! |[|] )kube(ctl)? [-\"a-z]");
-    try (var flows = Files.list(here.repository.resolve("deploy/flows"))) {
+    try (var flows = Files.list(checkout.resolve("deploy/flows"))) {
       for (Path flow : flows.filter(f -> f.toString().endsWith(".sh")).toList()) {
         String name = flow.getFileName().toString();
         assertThat(call.matcher(Files.readString(flow)).results().map(r -> r.group()))
