@@ -583,6 +583,7 @@ class KubernetesTest {
 
   @Test
   @Order(23)
+  @Tag("kubernetes-upgrade")
   void aBuildThatLacksACommandIsUpdatedAndCanBeBroughtBackUntilTheLevelRisesAndNotAfterwards()
       throws Exception {
     Shell older = rolling(CheckoutEdit.OLDER_VERSION);
@@ -619,7 +620,7 @@ class KubernetesTest {
     }
     assertThat(releasesAndLevels()).containsExactly(Node.VERSION + "-newer at 1");
     try (SandstoreClient client = Load.connect(endpoint)) {
-      String rollout = "release %1$s-newer now, before: %1$s-older".formatted(Node.VERSION);
+      String rollout = "now runs release %1$s-newer, previously %1$s-older".formatted(Node.VERSION);
       assertThat(client.status().getNodesList())
           .as("a rollout is an event")
           .allMatch(
