@@ -1,5 +1,6 @@
 package io.sandstore.profile;
 
+import io.sandstore.host.ClassLocation;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.ProfileSource;
 import java.io.IOException;
@@ -23,8 +24,7 @@ public final class ProfileFiles implements ProfileSource {
 
   private static List<String> find() {
     try {
-      Path home =
-          Path.of(ProfileFiles.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+      Path home = ClassLocation.of(ProfileFiles.class);
       return Files.isDirectory(home) ? inDirectory(home.resolve(FOLDER)) : inJar(home);
     } catch (IOException | URISyntaxException e) {
       throw new IllegalStateException("cannot list the built-in profiles", e);

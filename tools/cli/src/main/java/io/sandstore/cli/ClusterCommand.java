@@ -1,5 +1,7 @@
 package io.sandstore.cli;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.replication.Profile;
@@ -146,6 +148,7 @@ final class ClusterCommand {
     cluster.startAll();
     String primary = cluster.awaitPrimary(cluster.names().size(), Duration.ofSeconds(60));
     refuseOthers(cluster, Profile.named(profile).name());
+    giveRootDirectoryToUser(cluster);
     System.out.printf(
         "three nodes at %s, primary %s, after %.1f s%n",
         cluster.seeds(), primary, (System.nanoTime() - begin) / 1e9);
@@ -165,6 +168,23 @@ final class ClusterCommand {
               .formatted(LocalGateway.ADDRESS, gateway.keySource()));
     }
     return 0;
+  }
+
+  /** A mount acts with its user's uid, which could create nothing in a directory of uid 0. */
+  private void giveRootDirectoryToUser(LocalCluster cluster) throws IOException {
+    int uid = (Integer) Files.getAttribute(directory.resolve(LOCK), "unix:uid");
+    int gid = (Integer) Files.getAttribute(directory.resolve(LOCK), "unix:gid");
+    if (uid == 0) {
+      return;
+    }
+    try (SandstoreClient client = cluster.client()) {
+      FileStat root = client.stat("/");
+      if (root.uid() == 0 && client.readdir("/", "", 1).entries().isEmpty()) {
+        client.setattr("/", AttributeChange.NONE.withOwner(uid, gid));
+      }
+    } catch (PosixException e) {
+      LocalNodes.warn("cannot make you the owner of /: " + e.getMessage());
+    }
   }
 
   /** Nodes that ran already may be of another profile than was asked for. */

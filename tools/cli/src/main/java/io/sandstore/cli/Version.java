@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.host.ClassLocation;
 import io.sandstore.node.Node;
 import java.io.IOException;
 import java.net.URISyntaxException;
@@ -14,7 +15,7 @@ final class Version implements IVersionProvider {
 
   @Override
   public String[] getVersion() throws IOException, URISyntaxException {
-    Path code = Path.of(Version.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+    Path code = ClassLocation.of(Version.class);
     Path file = code.resolveSibling(Files.isDirectory(code) ? "lib/commit" : "commit");
     String commit = Files.exists(file) ? Files.readString(file).strip() : "unknown";
     return new String[] {"sandstore %s (commit %s)".formatted(Node.VERSION, commit)};
