@@ -19,7 +19,7 @@ public final class ErrorText {
 
   /**
    * Returns the exception's message, supplying a reason where the JDK gives none. Control
-   * characters are escaped; a message about a file is always one line.
+   * characters are escaped; a message about a file or an argument is always one line.
    */
   public static String of(Throwable failure) {
     if (failure instanceof PosixException posix) {
@@ -35,7 +35,13 @@ public final class ErrorText {
     if (cause != null && (message == null || message.equals(cause.toString()))) {
       return of(cause);
     }
-    return message == null ? typeInWords(failure) : Escapes.text(message);
+    if (message == null) {
+      return typeInWords(failure);
+    }
+    // Other messages may quote the output of a program.
+    return failure instanceof IllegalArgumentException
+        ? Escapes.value(message)
+        : Escapes.text(message);
   }
 
   private static String reason(FileSystemException failure) {

@@ -62,4 +62,10 @@ class ErrorTextTest {
   void exceptionWithoutMessageIsDescribedInWords() {
     assertThat(ErrorText.of(new ClosedChannelException())).isEqualTo("closed channel error");
   }
+
+  @Test
+  void invalidArgumentWithALineFeedIsReportedOnOneLine() {
+    assertThat(ErrorText.of(new IllegalArgumentException("invalid template a\nb")))
+        .isEqualTo("invalid template a\\nb");
+  }
 }
