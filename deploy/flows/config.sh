@@ -11,7 +11,7 @@ find_manifests_sum() {
   done | cksum | tr -s ' ' '-')
 }
 
-render_into=target/k8s/rendered/$NAMESPACE
+render_into='' # another folder than the namespace's
 policy_api=policy/v1 cron_api=batch/v1
 
 # render INSTANCE IMAGE: the manifests as the deploy applies them, in the folder that render_config names.
@@ -113,7 +113,7 @@ lay_over() {
 
 # render_config INSTANCE: sets rendered to a folder that has the ConfigMap and nothing else.
 render_config() {
-  rendered=$render_into
+  rendered=${render_into:-target/k8s/rendered/$NAMESPACE}
   rm -rf "$rendered"
   mkdir -p "$rendered"
   # What stands last in the ConfigMap is the standard profile's: another one has other keys.
