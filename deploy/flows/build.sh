@@ -52,5 +52,9 @@ digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' "$scratch/pushed" | ta
 [ -n "$digest" ] || die "docker push printed no digest (target/k8s/push.log)"
 say "pushed ${tag%:*}@$digest"
 printf '%s\n' "${tag%:*}@$digest" >"${1:-target/k8s/$profile.image}"
-# An update deploys the image itself. The push has succeeded even if the manifests' variables are incomplete.
-[ $# -gt 0 ] || ARCH=$ARCH "$flows/manifests.sh" "${tag%:*}@$digest" || say "warning: the image was pushed, but manifests/ was not written" >&2
+if [ $# = 0 ]; then
+  # The push has succeeded even if the manifests' variables are incomplete.
+  ARCH=$ARCH "$flows/manifests.sh" "${tag%:*}@$digest" || say "warning: the image was pushed, but manifests/ was not written" >&2
+elif [ -d manifests ]; then
+  say "an update does not change manifests/: run 'make k8s-build' before you apply it again"
+fi

@@ -46,6 +46,7 @@ keep_authorities() {
   publish # first what a flow before may have been interrupted in
   if [ -n "$verb" ]; then
     change_authorities
+    [ -z "$new_keys" ] || say "restarting$new_keys for a new key; if this flow is interrupted, run: $kube_words delete pod$new_keys"
     publish
     # shellcheck disable=SC2086 # the names are words
     [ -z "$new_keys" ] || change delete pod $new_keys --ignore-not-found --wait=false

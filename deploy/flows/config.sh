@@ -98,7 +98,7 @@ lay_over() {
       "$file" >"$copy/${file##*/}"
   done
   for file in "$rendered"/*.yaml; do
-    case $file in */configmap.yaml | */certificates.yaml | */gateway.yaml) continue ;; esac
+    case $file in */configmap.yaml | */certificates.yaml | */setup.yaml | */gateway.yaml) continue ;; esac
     cat "$file" && say --- && rm "$file"
   done >"$copy/base.yaml"
   kubectl --context="$KUBE_CONTEXT" kustomize "$copy" >"$scratch/laid" 2>"$scratch/words" ||

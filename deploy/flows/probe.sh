@@ -5,7 +5,7 @@
 PROBE=sandstore-pull
 
 try_pull() {
-  local began seen id reason words pulled
+  local began seen name id code reason words pulled
   find_etcd_image
   doing="pulling the images on the cluster"
   step "pulling the images and provisioning a volume on the cluster"
@@ -20,10 +20,11 @@ try_pull() {
   fi
   began=$(now)
   while :; do
-    ask seen get pod $PROBE --ignore-not-found -o 'jsonpath={range .status.containerStatuses[*]}{.name}|{.imageID}|{.state.waiting.reason}|{.state.waiting.message}{"\n"}{end}'
+    ask seen get pod $PROBE --ignore-not-found -o 'jsonpath={range .status.containerStatuses[*]}{.name}|{.imageID}|{.state.terminated.exitCode}|{.state.waiting.reason}|{.state.waiting.message}{"\n"}{end}'
     pulled=0
-    while IFS='|' read -r _ id reason words; do
-      if [ -n "$id" ]; then pulled=$((pulled + 1)); fi
+    while IFS='|' read -r name id code reason words; do
+      if [ -n "$id" ] && [ "$name:$code" != node: ]; then pulled=$((pulled + 1)); fi
+      case $name:$code in node:2 | node:64) refuse_old_image ;; esac # a usage error in release 0.1.0 or 0.2.0
       case $reason in ImagePullBackOff | ErrImagePull | InvalidImageName | ErrImageNeverPull) refuse_image "$reason: $words" ;; esac
     done <<<"$seen"
     [ $pulled -lt 2 ] || break
@@ -84,16 +85,16 @@ spec:
   volumes: [$([ -z "$probe_claim" ] || say "{name: data, persistentVolumeClaim: {claimName: $probe_claim}}")]
   containers:
 YAML
-  probe_container node "$image" /bin/true
-  probe_container etcd "$etcd_image" 'etcd, --version'
+  probe_container node "$image" 'args: [certs, check-secrets, --nodes=1, /none]'
+  probe_container etcd "$etcd_image" 'command: [etcd, --version]'
 }
 
-probe_container() { # NAME IMAGE COMMAND
+probe_container() { # NAME IMAGE FIELD
   cat <<YAML
     - name: $1
       image: $2
-      command: [$3]
-      resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {cpu: 100m, memory: 64Mi}}
+      $3
+      resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {cpu: "1", memory: 256Mi}}
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 YAML
 }
@@ -115,6 +116,11 @@ refuse_provisioner() {
     advice="k3s includes it; on minikube run: minikube addons enable storage-provisioner-rancher; or choose another STORAGE_CLASS"
   die "the storage provisioner $provisioner created no volume in $VOLUME_TIMEOUT s; nothing was deleted" \
     "${events##*$'\n'}" "is it installed? $advice" "if it is only slow, raise VOLUME_TIMEOUT"
+}
+
+refuse_old_image() {
+  end_probe
+  die "the image $image is from an older release than these manifests; nothing was deleted" "run: make k8s-build PROFILE=$PROFILE"
 }
 
 refuse_image() { # REASON

@@ -38,13 +38,13 @@ spec:
     matchLabels: {app: sandstore, component: node}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 9070}]
+    - ports: [{port: 9070, protocol: TCP}]
       from:
         - podSelector: {matchLabels: {app: sandstore, component: node}}
         - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/client: "true"}}}
         # Who comes by the NodePort. Most plug-ins count pods in, until you narrow it to your clients' network.
         - ipBlock: {cidr: 0.0.0.0/0}
-    - ports: [{port: 9080}]
+    - ports: [{port: 9080, protocol: TCP}]
       from:
         - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/monitor: "true"}}}
 ---
@@ -58,10 +58,10 @@ spec:
     matchLabels: {app: sandstore, component: etcd}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 2379}]
+    - ports: [{port: 2379, protocol: TCP}]
       from:
         - podSelector: {matchLabels: {app: sandstore, component: node}}
         - podSelector: {matchLabels: {app: sandstore, component: certificates}}
-    - ports: [{port: 2380}]
+    - ports: [{port: 2380, protocol: TCP}]
       from:
         - podSelector: {matchLabels: {app: sandstore, component: etcd}}

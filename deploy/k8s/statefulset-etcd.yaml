@@ -81,12 +81,17 @@ spec:
       volumes:
         - name: certs
           secret: {secretName: etcd-cluster-tls, defaultMode: 288} # 0440
+  # With the API server's defaults, so that a second 'kubectl apply' reports no change.
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      status: {phase: Pending}
+      metadata:
         name: data
         labels: {app: sandstore, sandstore.io/instance: by-hand, component: etcd}
       spec:
         accessModes: [ReadWriteOnce]
+        volumeMode: Filesystem
         storageClassName: sandstore-local-ssd
         resources:
           requests: {storage: 1Gi}

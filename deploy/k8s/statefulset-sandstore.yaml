@@ -97,14 +97,17 @@ spec:
             - {name: keys, mountPath: /key/key.pem, subPathExpr: "$(SANDSTORE_NAME)/key.pem", readOnly: true}
             - {name: etcd-certs, mountPath: /etcd-certs, readOnly: true}
       volumes:
-        # The public files of all nodes, which the kubelet keeps current. Only crl.pem is really optional.
+        # The public files of all nodes, which the kubelet keeps current.
         - name: certs
           projected:
             defaultMode: 288 # 0440
             sources:
-              - secret: {name: sandstore-0-tls, optional: true, items: [{key: tls.crt, path: sandstore-0/cert.pem}, {key: ca.crt, path: sandstore-0/ca.pem}, {key: crl.pem, path: sandstore-0/crl.pem}]}
-              - secret: {name: sandstore-1-tls, optional: true, items: [{key: tls.crt, path: sandstore-1/cert.pem}, {key: ca.crt, path: sandstore-1/ca.pem}, {key: crl.pem, path: sandstore-1/crl.pem}]}
-              - secret: {name: sandstore-2-tls, optional: true, items: [{key: tls.crt, path: sandstore-2/cert.pem}, {key: ca.crt, path: sandstore-2/ca.pem}, {key: crl.pem, path: sandstore-2/crl.pem}]}
+              - secret: {name: sandstore-0-tls, items: [{key: tls.crt, path: sandstore-0/cert.pem}, {key: ca.crt, path: sandstore-0/ca.pem}]}
+              - secret: {name: sandstore-1-tls, items: [{key: tls.crt, path: sandstore-1/cert.pem}, {key: ca.crt, path: sandstore-1/ca.pem}]}
+              - secret: {name: sandstore-2-tls, items: [{key: tls.crt, path: sandstore-2/cert.pem}, {key: ca.crt, path: sandstore-2/ca.pem}]}
+              - secret: {name: sandstore-0-tls, optional: true, items: [{key: crl.pem, path: sandstore-0/crl.pem}]}
+              - secret: {name: sandstore-1-tls, optional: true, items: [{key: crl.pem, path: sandstore-1/crl.pem}]}
+              - secret: {name: sandstore-2-tls, optional: true, items: [{key: crl.pem, path: sandstore-2/crl.pem}]}
         # A pod mounts only its own key. That mount is never updated, so renewal keeps the key (decision 51).
         - name: keys
           projected:
@@ -117,12 +120,17 @@ spec:
           secret: {secretName: sandstore-etcd-tls, defaultMode: 288}
         - name: tmp
           emptyDir: {sizeLimit: 64Mi}
+  # With the API server's defaults, so that a second 'kubectl apply' reports no change.
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      status: {phase: Pending}
+      metadata:
         name: data
         labels: {app: sandstore, sandstore.io/instance: by-hand, component: node}
       spec:
         accessModes: [ReadWriteOnce]
+        volumeMode: Filesystem
         storageClassName: sandstore-local-ssd
         resources:
           requests: {storage: 20Gi}

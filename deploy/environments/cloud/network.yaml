@@ -6,4 +6,4 @@ metadata:
   name: sandstore
 spec:
   ingress:
-    - ports: [{port: 9070}, {port: 9080}]
+    - ports: [{port: 9070, protocol: TCP}, {port: 9080, protocol: TCP}]

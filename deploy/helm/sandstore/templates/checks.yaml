@@ -32,7 +32,7 @@
 {{- end }}
 
 {{/* The rest needs a cluster: 'helm template' finds nothing. */}}
-{{- if lookup "v1" "ServiceAccount" .Release.Namespace "default" }}
+{{- if or (lookup "v1" "ServiceAccount" .Release.Namespace "default") (lookup "v1" "Namespace" "" "kube-system") }}
   {{- $needed := concat .Values.imagePullSecrets (compact (list (ternary .Values.s3.keysSecret "" .Values.s3.enabled))) }}
   {{- if eq .Values.tls.mode "existing" }}
     {{- $needed = concat $needed (list "sandstore-client-tls" "sandstore-etcd-tls" "etcd-cluster-tls") }}

@@ -102,11 +102,15 @@ spec:
         - name: certs
           secret: {secretName: etcd-cluster-tls, defaultMode: 288} # 0440
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      status: {phase: Pending}
+      metadata:
         name: data
         labels: { {{ include "sandstore.labels" $ }}, component: etcd}
       spec:
         accessModes: [ReadWriteOnce]
+        volumeMode: Filesystem
         storageClassName: {{ quote $sizes.storageClass }}
         resources:
           requests: {storage: 1Gi}

@@ -9,14 +9,14 @@ spec:
   policyTypes: [Ingress]
   ingress:
     {{- if eq .Values.environment "cloud" }}
-    - ports: [{port: 9070}, {port: 9080}]
+    - ports: [{port: 9070, protocol: TCP}, {port: 9080, protocol: TCP}]
     {{- else }}
-    - ports: [{port: 9070}]
+    - ports: [{port: 9070, protocol: TCP}]
       from:
         - podSelector: {matchLabels: {app: sandstore, component: node}}
         - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/client: "true"}}}
         - ipBlock: {cidr: 0.0.0.0/0}
-    - ports: [{port: 9080}]
+    - ports: [{port: 9080, protocol: TCP}]
       from:
         - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/monitor: "true"}}}
     {{- end }}
@@ -31,10 +31,10 @@ spec:
     matchLabels: {app: sandstore, component: etcd}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 2379}]
+    - ports: [{port: 2379, protocol: TCP}]
       from:
         - podSelector: {matchLabels: {app: sandstore, component: node}}
         - podSelector: {matchLabels: {app: sandstore, component: certificates}}
-    - ports: [{port: 2380}]
+    - ports: [{port: 2380, protocol: TCP}]
       from:
         - podSelector: {matchLabels: {app: sandstore, component: etcd}}

@@ -122,7 +122,10 @@ spec:
             defaultMode: 288 # 0440
             sources:
               {{- range until (int .Values.replicas) }}
-              - secret: {name: sandstore-{{ . }}-tls, optional: true, items: [{key: tls.crt, path: sandstore-{{ . }}/cert.pem}, {key: ca.crt, path: sandstore-{{ . }}/ca.pem}, {key: crl.pem, path: sandstore-{{ . }}/crl.pem}]}
+              - secret: {name: sandstore-{{ . }}-tls, items: [{key: tls.crt, path: sandstore-{{ . }}/cert.pem}, {key: ca.crt, path: sandstore-{{ . }}/ca.pem}]}
+              {{- end }}
+              {{- range until (int .Values.replicas) }}
+              - secret: {name: sandstore-{{ . }}-tls, optional: true, items: [{key: crl.pem, path: sandstore-{{ . }}/crl.pem}]}
               {{- end }}
         - name: keys
           projected:
@@ -136,11 +139,15 @@ spec:
         - name: tmp
           emptyDir: {sizeLimit: 64Mi}
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      status: {phase: Pending}
+      metadata:
         name: data
         labels: { {{ include "sandstore.labels" $ }}, component: node}
       spec:
         accessModes: [ReadWriteOnce]
+        volumeMode: Filesystem
         storageClassName: {{ quote $sizes.storageClass }}
         resources:
           requests: {storage: {{ int $sizes.claimGb }}Gi}

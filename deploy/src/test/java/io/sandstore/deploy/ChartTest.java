@@ -73,6 +73,9 @@ class ChartTest {
     try (StandIns flows = new StandIns(directory.resolve("checkout"))) {
       assertThat(flows.flow("build", variables.split(" ", -1)).output())
           .contains("apply -f manifests/");
+      assertThat(flows.flow("build", variables.split(" ", -1)).output())
+          .as("over the first build's")
+          .contains("apply -f manifests/");
       Map<String, String> manifests =
           normalized(SimulatedKubectl.manifests(flows.repository.resolve("manifests")));
       Map<String, String> chart = normalized(objects(values));

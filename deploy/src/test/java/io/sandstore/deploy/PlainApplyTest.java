@@ -46,8 +46,10 @@ class PlainApplyTest {
   void applyAloneStartsAClusterWithTls() throws Exception {
     here.make("k8s-build").succeeds();
     here.kubectl("apply", "-f", "manifests/");
-    here.kubectl(
-        "wait", "--for=condition=Complete", "--timeout=170s", "jobs", "-l", "app=sandstore");
+    Shell.await(
+        "the setup Job completes",
+        LIMIT.multipliedBy(2),
+        () -> here.field("jobs", "{.items[*].status.succeeded}").equals("1"));
     here.kubectl("rollout", "status", "--timeout=170s", "statefulset/sandstore");
     assertThat(here.make("k8s-smoke").succeeds().output()).contains("26 of 26 steps passed");
     assertThat(here.field("pods", "{.items[*].status.containerStatuses[0].restartCount}"))

@@ -340,7 +340,7 @@ class PlantedInFlowsTest {
     A_STORAGE_CLASS_IS_TAKEN_FROM_OTHERS(
         5,
         "whatBelongsToOthersIsNotTouchedAndNotWaitedFor",
-        "other claims use it",
+        "others use it",
         edit("teardown", "  if [ -n \"$users\" ]; then\n    class", "  if false; then\n    class")),
     A_STORAGE_CLASS_STAYS_WITHOUT_A_WORD(
         5,

@@ -53,6 +53,13 @@ class PreflightTest {
   }
 
   @Test
+  void imageOfAnOlderReleaseIsRejected() throws Exception {
+    here.pushed = 2;
+    here.cluster.images.put(StandIns.image(2), SimulatedCluster.Image.OUTDATED);
+    assertThat(refused()).contains("from an older release", "make k8s-build");
+  }
+
+  @Test
   void unusableCertificatesAreNamed() throws Exception {
     for (String name : List.of("0", "1", "2", "client", "etcd")) {
       here.cluster.put("secret", "default", "sandstore-" + name + "-tls", object());

@@ -35,6 +35,8 @@ final class SimulatedCluster {
     GOOD,
     CRASHES,
     NEVER_READY,
+    /** Exits with a usage error on the commands of this release. */
+    OUTDATED,
     UNPULLABLE
   }
 
@@ -362,6 +364,10 @@ final class SimulatedCluster {
           container.put(
               "state",
               object("waiting", object("reason", "ErrImagePull", "message", "manifest unknown")));
+      case OUTDATED -> {
+        container.put("name", "node");
+        container.put("state", object("terminated", object("exitCode", 64)));
+      }
       case CRASHES -> {
         container.put("restartCount", (int) ((now - process.born) / 10_000) + 1);
         container.put("state", object("waiting", object("reason", "CrashLoopBackOff")));

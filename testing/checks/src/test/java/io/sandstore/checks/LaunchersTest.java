@@ -50,7 +50,7 @@ class LaunchersTest {
   @Test
   void nodeGetsTheMemoryOptionsOfItsSettingsLast() throws Exception {
     java(
-        "case $* in *NodeJvmOptions) echo -Xmx$SANDSTORE_HEAP ;; *) echo \"[$SANDSTORE_HEAP] $*\" ;; esac");
+        "case $* in *NodeJvmOptions*) echo -Xmx$SANDSTORE_HEAP ;; *) echo \"[$SANDSTORE_HEAP] $*\" ;; esac");
     script("tools/cli/target/lib/sandstore-cli-0.jar", "");
     assertThat(run("sandstore", "SANDSTORE_HEAP=2g SANDSTORE_MEMORY_MB=1GiB", "node"))
         .startsWith("[] ")
@@ -77,7 +77,7 @@ class LaunchersTest {
   void agentsAndLoggingApplyOnlyToTheNode() throws Exception {
     java(
         "options=$JAVA_TOOL_OPTIONS$JDK_JAVA_OPTIONS$_JAVA_OPTIONS;"
-            + " case $* in *NodeJvmOptions) echo ${options:+noise} -Xmx1g ;; *) echo \"$options $*\" ;; esac");
+            + " case $* in *NodeJvmOptions*) echo ${options:+noise} -Xmx1g ;; *) echo \"$options $*\" ;; esac");
     script("tools/cli/target/lib/sandstore-cli-0.jar", "");
     String variables = "JAVA_TOOL_OPTIONS=a JDK_JAVA_OPTIONS=b _JAVA_OPTIONS=c";
     assertThat(run("sandstore", variables + " SANDSTORE_PROFILE=flash", "node"))
