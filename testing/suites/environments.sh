@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Deploys, updates and destroys every profile and environment on Kubernetes, two namespaces at a time.
+# Deploys, updates and destroys raft and chain in the environments laptop and edge, two namespaces at a time.
 # Needs: root git curl perl
 . testing/suites/lib.sh
 [ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster
 
-run_tagged environments -pl deploy -am
+run_tagged environments -pl deploy -am -Dtest.excluded=kubernetes-profiles

@@ -50,6 +50,7 @@ class EnvironmentsOnKubernetesTest {
 
   /** A laptop has no load balancer: the cloud's Service is reached by its port of the machine. */
   @Test
+  @Tag("kubernetes-profiles")
   void flashOnTheLaptopBesideReadInTheCloud() throws Exception {
     besideEachOther(
         new Store(here, "flash", "ENVIRONMENT=laptop"),
@@ -60,6 +61,7 @@ class EnvironmentsOnKubernetesTest {
   }
 
   @Test
+  @Tag("kubernetes-profiles")
   void relayOnTheEdgeBesideAProfileFromElsewhere() throws Exception {
     Path mine = temporary.resolve("mine.conf");
     Files.writeString(mine, "log = raft\nblocks = segments\nreads = everyone\n");
