@@ -101,6 +101,7 @@ public record NodeConfig(
    * @param slow operations that take longer are logged; zero: none
    * @param drain how long a node that stops goes on serving after it has handed over what it does
    *     for the others
+   * @param keyFile this node's private key; empty: it is in {@code certificates}
    */
   public record Operations(
       List<String> etcd,
@@ -113,7 +114,36 @@ public record NodeConfig(
       String logLevel,
       String logFormat,
       boolean metrics,
-      Duration slow) {
+      Duration slow,
+      String keyFile) {
+
+    /** For a node whose private key is in the directory of its certificate. */
+    public Operations(
+        List<String> etcd,
+        String etcdPrefix,
+        String etcdCertificates,
+        String certificates,
+        String http,
+        String podLabel,
+        Duration drain,
+        String logLevel,
+        String logFormat,
+        boolean metrics,
+        Duration slow) {
+      this(
+          etcd,
+          etcdPrefix,
+          etcdCertificates,
+          certificates,
+          http,
+          podLabel,
+          drain,
+          logLevel,
+          logFormat,
+          metrics,
+          slow,
+          "");
+    }
 
     public static Operations none() {
       return new Operations(
@@ -564,7 +594,8 @@ public record NodeConfig(
           text("LOG_LEVEL"),
           text("LOG_FORMAT"),
           flag("METRICS"),
-          Duration.ofMillis(number("SLOW_MS", 0)));
+          Duration.ofMillis(number("SLOW_MS", 0)),
+          optional("KEY_FILE"));
     }
   }
 

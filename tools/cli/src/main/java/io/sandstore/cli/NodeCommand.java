@@ -112,8 +112,7 @@ final class NodeCommand implements Callable<Integer> {
         throw new IOException(
             data + " is in use by another node; stop it or set another SANDSTORE_DATA_DIR");
       }
-      String keyFile = settings.getOrDefault("SANDSTORE_KEY_FILE", "").strip();
-      run(config, keyFile, diskWrapper.apply(new FileDisk(data)));
+      run(config, diskWrapper.apply(new FileDisk(data)));
     }
     return 0;
   }
@@ -164,8 +163,9 @@ final class NodeCommand implements Callable<Integer> {
   }
 
   /** A node is whom its certificate names, and nobody else. */
-  private static Optional<Certificates> certificates(NodeConfig config, String keyFile) {
+  private static Optional<Certificates> certificates(NodeConfig config) {
     String directory = config.operations().certificates();
+    String keyFile = config.operations().keyFile();
     Optional<Certificates> certificates =
         keyFile.isEmpty() || directory.isBlank()
             ? Certificates.in(directory)
@@ -201,13 +201,13 @@ final class NodeCommand implements Callable<Integer> {
   }
 
   /** Until it is told to stop: one that the others left out begins again, as a new member. */
-  private static void run(NodeConfig config, String keyFile, Disk disk) throws Exception {
+  private static void run(NodeConfig config, Disk disk) throws Exception {
     AtomicReference<@Nullable Running> running = new AtomicReference<>();
     Runtime.getRuntime()
         .addShutdownHook(
             new Thread(() -> Optional.ofNullable(running.get()).ifPresent(Running::stop)));
     while (true) {
-      Running now = Running.begin(config, keyFile, disk, running::set);
+      Running now = Running.begin(config, disk, running::set);
       now.leftOut.await();
       log.warn("{} is restarting as a new member with empty state", config.name());
       now.close();
@@ -217,12 +217,11 @@ final class NodeCommand implements Callable<Integer> {
   /** A node with what is around it. */
   private record Running(Node node, NodeServices services, CountDownLatch leftOut) {
 
-    static Running begin(NodeConfig config, String keyFile, Disk disk, Consumer<Running> begun)
-        throws Exception {
+    static Running begin(NodeConfig config, Disk disk, Consumer<Running> begun) throws Exception {
       Metrics metrics = new Metrics(config.operations().slow());
       Telemetry telemetry = config.operations().metrics() ? metrics : Telemetry.NONE;
       CountDownLatch leftOut = new CountDownLatch(1);
-      Host machine = JvmHost.create(config.buffers(), telemetry, certificates(config, keyFile));
+      Host machine = JvmHost.create(config.buffers(), telemetry, certificates(config));
       Host host =
           machine.with(
               (reason, cause) -> {
