@@ -1,8 +1,10 @@
 package io.sandstore.s3;
 
+import org.eclipse.jetty.http.HttpFields;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.HttpHeaderValue;
 import org.eclipse.jetty.server.Handler;
+import org.eclipse.jetty.server.HttpStream;
 import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.server.handler.GracefulHandler;
@@ -26,9 +28,17 @@ final class DrainingHandler extends GracefulHandler {
 
   @Override
   public boolean handle(Request request, Response response, Callback callback) throws Exception {
-    if (draining) {
-      response.getHeaders().put(HttpHeader.CONNECTION, HttpHeaderValue.CLOSE.asString());
-    }
+    request.addHttpStreamWrapper(
+        stream ->
+            new HttpStream.Wrapper(stream) {
+              @Override
+              public void prepareResponse(HttpFields.Mutable headers) {
+                if (draining) {
+                  headers.put(HttpHeader.CONNECTION, HttpHeaderValue.CLOSE.asString());
+                }
+                super.prepareResponse(headers);
+              }
+            });
     return super.handle(request, response, callback);
   }
 }

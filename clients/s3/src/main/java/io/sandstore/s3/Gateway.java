@@ -181,7 +181,8 @@ public final class Gateway implements Closeable {
   public void drain(Duration accepting, Duration finishing) throws InterruptedException {
     handler.startDraining();
     Thread.sleep(accepting);
-    connector.close();
+    connector.setShutdownIdleTimeout(connector.getIdleTimeout());
+    var _ = connector.shutdown();
     long start = System.nanoTime();
     while (handler.getCurrentRequestCount() > 0
         && System.nanoTime() - start < finishing.toNanos()) {

@@ -450,7 +450,8 @@ class S3Test {
       assertThat(Thread.ofVirtual().start(stopped).join(Duration.ofMillis(300))).isFalse();
       slow.getOutputStream().write("sand".getBytes(UTF_8));
       assertThat(new String(slow.getInputStream().readAllBytes(), UTF_8))
-          .startsWith("HTTP/1.1 200");
+          .startsWith("HTTP/1.1 200")
+          .contains("Connection: close");
       stopped.get(20, TimeUnit.SECONDS);
     }
     assertThat(get("drain", "slow")).asString(UTF_8).isEqualTo("sand");
