@@ -25,12 +25,15 @@ final class Dashboard {
 
   private final Node node;
   private final NodeConfig config;
+  private final Map<String, String> settings;
   private final HttpLogin login;
   private final Semaphore watchers = new Semaphore(WATCHERS_MAX);
   private final byte[] page;
   private final String policy;
 
-  Dashboard(Node node, NodeConfig config, HttpLogin login) throws IOException {
+  Dashboard(Node node, NodeConfig config, Map<String, String> settings, HttpLogin login)
+      throws IOException {
+    this.settings = settings;
     this.login = login;
     this.node = node;
     this.config = config;
@@ -93,7 +96,7 @@ final class Dashboard {
     message.put("from", config.name());
     message.put("time_ms", System.currentTimeMillis());
     message.put("nodes", StatusJson.nodes(all));
-    message.put("configuration", NodeConfig.values(System.getenv()));
+    message.put("configuration", NodeConfig.values(settings));
     return message;
   }
 }

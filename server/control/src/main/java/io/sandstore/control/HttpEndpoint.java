@@ -66,7 +66,8 @@ final class HttpEndpoint implements Closeable {
   private final HttpServer server;
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
 
-  HttpEndpoint(NodeConfig config, Node node, Metrics metrics) throws IOException {
+  HttpEndpoint(NodeConfig config, Map<String, String> settings, Node node, Metrics metrics)
+      throws IOException {
     String address = config.operations().http();
     URI uri = URI.create("http://" + address);
     if (uri.getHost() == null || uri.getPort() < 0) {
@@ -80,7 +81,7 @@ final class HttpEndpoint implements Closeable {
     PrometheusRegistry registry = metrics.registry();
     NodeMetrics.register(node, registry);
     HttpLogin login = new HttpLogin(node, config.operations().certificates().isEmpty(), metrics);
-    Dashboard dashboard = new Dashboard(node, config, login);
+    Dashboard dashboard = new Dashboard(node, config, settings, login);
     PrometheusTextFormatWriter writer = PrometheusTextFormatWriter.create();
     serve("/livez", exchange -> text(exchange, 200, "ok\n"));
     serve("/readyz", exchange -> ready(exchange, node));

@@ -22,6 +22,7 @@ import java.util.function.Supplier;
 public final class NodeServices implements Closeable {
 
   private final NodeConfig config;
+  private final Map<String, String> settings;
   private final Metrics metrics;
   private final Optional<ControlPlane> controlPlane;
   private final List<Closeable> open = new ArrayList<>();
@@ -31,6 +32,14 @@ public final class NodeServices implements Closeable {
    * @param metrics what the node's host tells its figures
    */
   public NodeServices(NodeConfig config, Metrics metrics) {
+    this(config, System.getenv(), metrics);
+  }
+
+  /**
+   * @param settings the settings that {@code config} was parsed from, for the dashboard
+   */
+  public NodeServices(NodeConfig config, Map<String, String> settings, Metrics metrics) {
+    this.settings = Map.copyOf(settings);
     this.config = config;
     this.metrics = metrics;
     this.controlPlane =
@@ -92,7 +101,7 @@ public final class NodeServices implements Closeable {
       started.believe(new ServiceAccounts());
     }
     if (!config.operations().http().isEmpty()) {
-      open.add(new HttpEndpoint(config, started, metrics));
+      open.add(new HttpEndpoint(config, settings, started, metrics));
     }
     if (!config.operations().podLabel().isEmpty()) {
       open.add(new PodLabel(config.name(), config.operations().podLabel(), started));

@@ -112,7 +112,7 @@ final class NodeCommand implements Callable<Integer> {
         throw new IOException(
             data + " is in use by another node; stop it or set another SANDSTORE_DATA_DIR");
       }
-      run(config, diskWrapper.apply(new FileDisk(data)));
+      run(config, settings, diskWrapper.apply(new FileDisk(data)));
     }
     return 0;
   }
@@ -201,13 +201,14 @@ final class NodeCommand implements Callable<Integer> {
   }
 
   /** Until it is told to stop: one that the others left out begins again, as a new member. */
-  private static void run(NodeConfig config, Disk disk) throws Exception {
+  private static void run(NodeConfig config, Map<String, String> settings, Disk disk)
+      throws Exception {
     AtomicReference<@Nullable Running> running = new AtomicReference<>();
     Runtime.getRuntime()
         .addShutdownHook(
             new Thread(() -> Optional.ofNullable(running.get()).ifPresent(Running::stop)));
     while (true) {
-      Running now = Running.begin(config, disk, running::set);
+      Running now = Running.begin(config, settings, disk, running::set);
       now.leftOut.await();
       log.warn("{} is restarting as a new member with empty state", config.name());
       now.close();
@@ -217,7 +218,9 @@ final class NodeCommand implements Callable<Integer> {
   /** A node with what is around it. */
   private record Running(Node node, NodeServices services, CountDownLatch leftOut) {
 
-    static Running begin(NodeConfig config, Disk disk, Consumer<Running> begun) throws Exception {
+    static Running begin(
+        NodeConfig config, Map<String, String> settings, Disk disk, Consumer<Running> begun)
+        throws Exception {
       Metrics metrics = new Metrics(config.operations().slow());
       Telemetry telemetry = config.operations().metrics() ? metrics : Telemetry.NONE;
       CountDownLatch leftOut = new CountDownLatch(1);
@@ -232,7 +235,7 @@ final class NodeCommand implements Callable<Integer> {
                   machine.halt().halt(reason, cause);
                 }
               });
-      NodeServices services = new NodeServices(config, metrics);
+      NodeServices services = new NodeServices(config, settings, metrics);
       Node node = new Node(host, disk, config, services.discovery(), services.views());
       Running running = new Running(node, services, leftOut);
       begun.accept(running);

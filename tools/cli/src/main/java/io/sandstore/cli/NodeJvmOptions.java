@@ -7,16 +7,18 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/** Prints the memory options with which {@code bin/sandstore node} must start the node's JVM. */
+/** Prints the options with which {@code bin/sandstore node} must start the node's JVM. */
 final class NodeJvmOptions {
 
   private NodeJvmOptions() {}
 
   public static void main(String[] args) {
     try {
-      System.out.println(
-          String.join(" ", of(NodeConfigFile.settings(System.getenv(), configFile(args)))));
+      Map<String, String> settings = NodeConfigFile.settings(System.getenv(), configFile(args));
+      System.out.println(String.join(" ", of(settings)) + logProperties(settings));
     } catch (IllegalArgumentException | IOException e) {
       System.err.println("sandstore: " + ErrorText.of(e));
       System.exit(ExitCode.USAGE.number());
@@ -33,6 +35,14 @@ final class NodeJvmOptions {
       }
     }
     return file;
+  }
+
+  /** Logback starts before the node reads its file. The node itself rejects invalid values. */
+  private static String logProperties(Map<String, String> settings) {
+    return Stream.of("SANDSTORE_NAME", "SANDSTORE_LOG_LEVEL", "SANDSTORE_LOG_FORMAT")
+        .filter(name -> settings.getOrDefault(name, "").matches("[\\w.-]+"))
+        .map(name -> " -D" + name + "=" + settings.get(name))
+        .collect(Collectors.joining());
   }
 
   static List<String> of(Map<String, String> environment) {
