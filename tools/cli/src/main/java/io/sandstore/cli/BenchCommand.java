@@ -59,11 +59,15 @@ final class BenchCommand implements Callable<Integer> {
               + "(default: 0)")
   List<Long> files = List.of(0L);
 
-  @Option(names = "--duration", description = "seconds per phase (default: ${DEFAULT-VALUE})")
+  @Option(
+      names = "--duration",
+      converter = Quantity.Seconds.class,
+      description = "seconds per phase (default: ${DEFAULT-VALUE})")
   int seconds = 10;
 
   @Option(
       names = "--warm-up",
+      converter = Quantity.Seconds.class,
       description =
           "total warm-up in seconds, divided among the phases; a JVM needs about 90 "
               + "(default: ${DEFAULT-VALUE})")
@@ -78,6 +82,7 @@ final class BenchCommand implements Callable<Integer> {
 
   @Option(
       names = "--block-size",
+      converter = Quantity.Bytes.class,
       description = "bytes per read or write (default: ${DEFAULT-VALUE})")
   int blockBytes = 1 << 20;
 

@@ -44,6 +44,7 @@ final class FailoverCommand implements Callable<Integer> {
 
   @Option(
       names = "--fill",
+      converter = Quantity.Mebibytes.class,
       paramLabel = "MB",
       description =
           "MiB of files to write first; above 0, also run a background write load "

@@ -51,7 +51,7 @@ final class MountCommand implements Callable<Integer> {
   @Option(
       names = "--timeout",
       paramLabel = "SECONDS",
-      converter = SecondsConverter.class,
+      converter = Quantity.Seconds.class,
       description =
           "seconds that a system call waits for an unresponsive cluster before it fails "
               + "with EIO (default: 60)")

@@ -134,6 +134,7 @@ final class ReadCommands {
 
     @Option(
         names = "--interval",
+        converter = Quantity.Milliseconds.class,
         paramLabel = "MS",
         description = "with -f, milliseconds between polls (default: ${DEFAULT-VALUE})")
     int intervalMs = 1000;

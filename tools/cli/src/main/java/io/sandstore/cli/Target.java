@@ -16,7 +16,7 @@ final class Target {
   @Option(
       names = "--timeout",
       paramLabel = "SECONDS",
-      converter = SecondsConverter.class,
+      converter = Quantity.Seconds.class,
       description = "time limit per operation, including retries (default: 30)")
   int timeoutSeconds = 30;
 

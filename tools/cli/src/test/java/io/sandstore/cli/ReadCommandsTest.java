@@ -31,5 +31,6 @@ class ReadCommandsTest {
     assertThat(checked("tail").lines).isEqualTo(10);
     assertThat(checked("head -n +3").lines).isEqualTo(3);
     assertThat(checked("tail -c 2KiB").bytes).isEqualTo(2048);
+    assertThat(((ReadCommands.Tail) checked("tail --interval 2s")).intervalMs).isEqualTo(2000);
   }
 }

@@ -249,6 +249,9 @@ public final class Certificates {
           .flatMap(line -> line.words().stream())
           .collect(Collectors.joining(" "));
     } catch (IOException | IllegalArgumentException e) {
+      if (Files.exists(file)) {
+        log.error("cannot read the token: {}", e.getMessage());
+      }
       return "";
     }
   }
