@@ -2,6 +2,7 @@ package io.sandstore.integration.upgrade;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
@@ -121,6 +122,30 @@ class RollingUpgradeTest {
         verifyRightsOfUser(cluster, old);
         assertThat(oldGateway.verifyObjects()).isEqualTo(objects);
       }
+    }
+  }
+
+  @Test
+  void finalizeRaisesTheLevelOnlyAfterEveryNodeIsUpgraded() throws Exception {
+    Release old = Release.of("0.2.0");
+    try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
+      cluster.startAll(old);
+      Load.spawnProgram(cluster, old, "files").awaitSuccess();
+      Map<String, String> data = TreeListing.of(cluster.client(), "/data", false);
+
+      cluster.replace("node-0", Release.CURRENT);
+      cluster.replace("node-1", Release.CURRENT);
+      cluster.makePrimary("node-0");
+      assertThatThrownBy(cluster.client()::finalizeUpgrade).hasMessageContaining("node-2");
+
+      cluster.replace("node-2", Release.CURRENT);
+      cluster.run(Release.CURRENT, "finalize");
+      cluster.takeSnapshots();
+      cluster.restartAll(Release.CURRENT);
+      assertThat(cluster.statuses().values())
+          .allMatch(node -> node.getFeatureLevel() == node.getKnownLevel());
+      assertThat(TreeListing.of(cluster.client(), "/data", false)).isEqualTo(data);
+      cluster.run(old, "ls", "/data");
     }
   }
 
