@@ -56,8 +56,9 @@ man: build ## generate man pages in target/man
 	@echo "read one: man -l target/man/man1/sandstore-put.1"
 
 .PHONY: dist install-client
-dist: man ## build target/dist/sandstore-VERSION-OS-ARCH.tar.gz, which has its own Java runtime
-	@deploy/dist/build.sh
+# Some shells set ARCH for other tools, so only the command line counts.
+dist: man ## build target/dist/sandstore-VERSION-OS-ARCH.tar.gz, which has its own Java runtime; ARCH=arm64 or amd64 builds for Linux, in Docker
+	@deploy/dist/$(if $(and $(ARCH),$(filter command,$(origin ARCH))),build-in-docker.sh '$(ARCH)',build.sh)
 
 install-client: | jdk tools ## install the Java client with sources and Javadoc into the local Maven repository
 	@mkdir -p target && touch target/quick

@@ -19,6 +19,35 @@ require_login() {
   die "not logged in to the registry of $REGISTRY_URL; run: docker login${host:+ $host}"
 }
 
+# Sets image.
+build_and_push() {
+  local digest
+  find_tag
+  step "building $tag"
+  # shellcheck disable=SC2086 # the flags are words
+  DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \
+    --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
+    --build-arg COMMIT="${revision:0:8}$dirty" --label "org.opencontainers.image.revision=$revision$dirty" \
+    --label "org.opencontainers.image.version=$version" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
+    die "the image was not built; the cluster was not touched (full log: target/k8s/build.log)"
+
+  step "pushing $tag"
+  within BUILD_TIMEOUT docker push "$tag" 2>&1 | tee target/k8s/push.log "$scratch/pushed" ||
+    die "the image was not pushed; the cluster was not touched (full log: target/k8s/push.log)"
+  digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' "$scratch/pushed" | tail -1)
+  [ -n "$digest" ] || die "docker push printed no digest (target/k8s/push.log)"
+  image=${tag%:*}@$digest
+}
+
+# push_manifest_list IMAGE...: sets image. Unlike a multi-platform build, this works with Docker's default builder.
+push_manifest_list() {
+  find_tag
+  step "pushing $tag"
+  within BUILD_TIMEOUT docker buildx imagetools create --tag "$tag" "$@" ||
+    die "the manifest list was not pushed; the cluster was not touched"
+  find_pushed_image
+}
+
 require_profile
 require_registry k8s-build
 require_docker
@@ -37,24 +66,17 @@ revision=$(git log -1 --format=%H -- "${inputs[@]}" 2>/dev/null || true)
 dirty=
 [ -z "$revision" ] || git diff --quiet HEAD -- "${inputs[@]}" || dirty=-dirty
 version=$(sed -n 's|^  <version>\(.*\)</version>$|\1|p' pom.xml)
-step "building $tag"
-# shellcheck disable=SC2086 # the flags are words
-DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \
-  --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
-  --build-arg COMMIT="${revision:0:8}$dirty" --label "org.opencontainers.image.revision=$revision$dirty" \
-  --label "org.opencontainers.image.version=$version" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
-  die "the image was not built; the cluster was not touched (full log: target/k8s/build.log)"
-
-step "pushing $tag"
-within BUILD_TIMEOUT docker push "$tag" 2>&1 | tee target/k8s/push.log "$scratch/pushed" ||
-  die "the image was not pushed; the cluster was not touched (full log: target/k8s/push.log)"
-digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' "$scratch/pushed" | tail -1)
-[ -n "$digest" ] || die "docker push printed no digest (target/k8s/push.log)"
-say "pushed ${tag%:*}@$digest"
-printf '%s\n' "${tag%:*}@$digest" >"${1:-target/k8s/$profile.image}"
+images=()
+for architecture in ${ARCH/,/ }; do
+  ARCH=$architecture build_and_push
+  images+=("$image")
+done
+[ ${#images[@]} = 1 ] || push_manifest_list "${images[@]}"
+say "pushed $image"
+printf '%s\n' "$image" >"${1:-target/k8s/$profile.image}"
 if [ $# = 0 ]; then
   # The push has succeeded even if the manifests' variables are incomplete.
-  ARCH=$ARCH "$flows/manifests.sh" "${tag%:*}@$digest" || say "warning: the image was pushed, but manifests/ was not written" >&2
+  ARCH=$ARCH "$flows/manifests.sh" "$image" || say "warning: the image was pushed, but manifests/ was not written" >&2
 elif [ -d manifests ]; then
   say "an update does not change manifests/: run 'make k8s-build' before you apply it again"
 fi

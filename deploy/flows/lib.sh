@@ -147,7 +147,8 @@ find_tag() {
   case ${ARCH:=amd64} in
   amd64) ;;
   arm64) tag=$tag-arm64 ;;
-  *) die "ARCH must be amd64 or arm64, not '$ARCH'" ;;
+  amd64,arm64 | arm64,amd64) tag=$tag-multiarch ;;
+  *) die "ARCH must be amd64 or arm64, or amd64,arm64 for both, not '$ARCH'" ;;
   esac
 }
 

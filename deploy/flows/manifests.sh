@@ -15,8 +15,8 @@ read_profile_of_image() {
   case $PROFILE in
   */* | *.conf) read_profile ;;
   *)
-    find_tag
-    settings=$(within QUERY_TIMEOUT docker run --rm --network none --platform "linux/$ARCH" "$tag" profile env "$PROFILE" 2>"$scratch/words") ||
+    ARCH=${ARCH%,*} find_tag
+    settings=$(within QUERY_TIMEOUT docker run --rm --network none --platform "linux/${ARCH%,*}" "$tag" profile env "$PROFILE" 2>"$scratch/words") ||
       die "cannot read the profile from the image" "$(cat "$scratch/words")"
     ;;
   esac

@@ -74,7 +74,7 @@ require_architecture() {
   local found
   [ -z "$ALLOW_LOCAL_CLUSTER" ] || return 0 # Docker Desktop emulates the other one
   ask found get nodes -o 'jsonpath={.items[*].status.nodeInfo.architecture}'
-  [[ $found = *"$ARCH"* ]] || die "the image is for $ARCH, and the cluster's machines are: $found" \
+  [[ $found =~ ${ARCH/,/|} ]] || die "the image is for $ARCH, and the cluster's machines are: $found" \
     "build and deploy with ARCH=${found%% *}"
 }
 

@@ -127,6 +127,22 @@ class EnvironmentsTest {
   }
 
   @Test
+  void oneManifestListServesBothArchitectures() throws Exception {
+    map(map(machine(), "status"), "nodeInfo").put("architecture", "arm64");
+    run("deploy", "ENVIRONMENT=edge ARCH=amd64,arm64", "deployed");
+    here.pushed = 2;
+    run("update", "", "updated");
+    assertThat(here.calls)
+        .anyMatch(call -> call.matches("docker build --platform linux/amd64 .*-latest .*"))
+        .anyMatch(call -> call.matches("docker build --platform linux/arm64 .*-latest-arm64 .*"))
+        .anyMatch(
+            call ->
+                call.matches(
+                    "docker buildx imagetools create --tag \\S+-multiarch( \\S+@sha256:\\w+){2}"));
+    assertThat(here.images()).containsOnly(StandIns.image(2));
+  }
+
+  @Test
   void twoNodesAreReplacedOnlyOnRequestAndABrokenOneIsNoDeadEnd() throws Exception {
     run("deploy", "ENVIRONMENT=edge REPLICAS=2", "deployed");
     here.pushed = 2;
