@@ -35,8 +35,13 @@ sleep 10
 INIT
 chmod +x "$work/init"
 
-# The guest signals its whole process group when it exits.
-setsid --wait timeout --kill-after 10 $TIMEOUT_SECONDS linux.uml mem=4G quiet rootfstype=hostfs ro "ubda=$work/disk" \
-  "uml_dir=$work" con=null con0=null,fd:1 "init=$work/init" </dev/null | cat || true
+# The guest starts a process group of its own. It cannot write its console to a file.
+linux.uml mem=4G quiet rootfstype=hostfs ro "ubda=$work/disk" "uml_dir=$work" con=null con0=null,fd:1 \
+  "init=$work/init" </dev/null > >(cat) &
+guest=$!
+trap 'kill -KILL -- -$guest 2>/dev/null || true; rm -rf "$work"' EXIT
+# User-mode Linux 6.1 sometimes loses its timer and then idles forever. An extra tick starts it again.
+sleep 5
+while [ $SECONDS -lt $TIMEOUT_SECONDS ] && kill -ALRM $guest 2>/dev/null; do sleep 1; done
 [ -s "$work/status" ] || { echo "guest: the command did not finish" >&2 && exit 1; }
 exit "$(cat "$work/status")"
