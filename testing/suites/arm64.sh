@@ -27,7 +27,7 @@ register_emulator() {
 # import_base NAME PACKAGES: a base image from Debian 13's arm64 packages. QEMU's default CPU is several times slower.
 import_base() {
   docker image inspect "$base:$1-arm64" >/dev/null 2>&1 && return
-  mmdebstrap --quiet --variant=extract --architectures=arm64 --include="?essential,mawk,$2" trixie "$work/$1"
+  mmdebstrap --quiet --variant=extract --architectures=arm64 --include="?essential" --include="mawk,$2" trixie "$work/$1"
   ln -sf mawk "$work/$1/usr/bin/awk"
   tar -C "$work/$1" -c . | docker import --platform linux/arm64 --change 'ENV QEMU_CPU=cortex-a72' \
     --change 'ENV PATH=/usr/lib/jvm/java-25-openjdk-arm64/bin:/usr/bin' - "$base:$1-arm64"
