@@ -29,8 +29,11 @@ import_base() {
   docker image inspect "$base:$1-arm64" >/dev/null 2>&1 && return
   mmdebstrap --quiet --variant=extract --architectures=arm64 --include="?essential" --include="mawk,$2" trixie "$work/$1"
   ln -sf mawk "$work/$1/usr/bin/awk"
-  tar -C "$work/$1" -c . | docker import --platform linux/arm64 --change 'ENV QEMU_CPU=cortex-a72' \
-    --change 'ENV PATH=/usr/lib/jvm/java-25-openjdk-arm64/bin:/usr/bin' - "$base:$1-arm64"
+  # 'docker import' would label it with this machine's architecture.
+  mkdir "$work/$1-context"
+  tar -C "$work/$1" -cf "$work/$1-context/root.tar" .
+  printf 'FROM scratch\nADD root.tar /\nENV QEMU_CPU=cortex-a72 PATH=/usr/lib/jvm/java-25-openjdk-arm64/bin:/usr/bin\n' |
+    DOCKER_BUILDKIT=1 docker build --quiet --platform linux/arm64 --tag "$base:$1-arm64" --file - "$work/$1-context"
 }
 
 # push_base NAME AMD64_IMAGE
