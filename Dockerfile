@@ -5,6 +5,8 @@
 #   node     Debian, that runtime and the jars; no compiler, no package of its own, no root
 ARG TARGETOS=linux
 ARG TARGETARCH=amd64
+ARG JDK_IMAGE=eclipse-temurin:25-jdk
+ARG BASE_IMAGE=debian:bookworm-slim
 
 # This stage runs after every change, but its output, and so the cache of the next stage, changes only with a pom.
 FROM --platform=$BUILDPLATFORM maven:3-eclipse-temurin-25 AS poms
@@ -36,7 +38,7 @@ RUN --mount=type=cache,target=/root/.m2 $BUILD ${COMMIT:+-Dsandstore.commit=$COM
     && cd tools/cli/target/lib && sh /sbom/sbom.sh jars . >/sbom/jars \
     && mv sandstore-cli-*.jar sandstore-cli-current.jar
 
-FROM --platform=$TARGETOS/$TARGETARCH eclipse-temurin:25-jdk AS runtime
+FROM --platform=$TARGETOS/$TARGETARCH $JDK_IMAGE AS runtime
 # The JDK's own archive is made with the native access that a node has: else each start logs errors about it.
 RUN jlink --output /opt/jre --strip-java-debug-attributes --no-header-files --no-man-pages --compress zip-6 \
     --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.unsupported,jdk.jcmd,jdk.jfr \
@@ -61,7 +63,8 @@ RUN export SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS; \
       [ $try -lt 3 ] || exit 1; \
     done
 
-FROM --platform=$TARGETOS/$TARGETARCH debian:bookworm-slim AS node
+FROM --platform=$TARGETOS/$TARGETARCH $BASE_IMAGE AS node
+ARG BASE_IMAGE
 COPY --from=runtime /opt/jre /opt/jre
 RUN --mount=from=build,source=/sbom,target=/sbom sh /sbom/sbom.sh json /sbom/jars >/opt/sbom.cdx.json
 COPY --from=runtime /opt/sandstore /opt/sandstore
@@ -70,7 +73,7 @@ ARG PROFILE_PARTS=
 ENV SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS
 # 'make k8s-build' adds the version and the commit. No time: the same sources would be another image at each build.
 LABEL io.sandstore.profile=$PROFILE io.sandstore.sbom=/opt/sbom.cdx.json org.opencontainers.image.title=sandstore-node \
-  org.opencontainers.image.base.name=debian:bookworm-slim
+  org.opencontainers.image.base.name=$BASE_IMAGE
 USER 10001:10001
 EXPOSE 9070 9080
 # 364 MiB of heap for a million files and 144 MiB of buffers; with what a JVM takes besides they fit

@@ -71,8 +71,7 @@ push_base debian debian:bookworm-slim
 push_base jdk eclipse-temurin:25-jdk
 pass "base images"
 
-make k8s-build ARCH=amd64,arm64 DOCKER_BUILD_FLAGS="--build-context debian:bookworm-slim=docker-image://$base:debian \
-  --build-context eclipse-temurin:25-jdk=docker-image://$base:jdk"
+make k8s-build ARCH=amd64,arm64 DOCKER_BUILD_FLAGS="--build-arg BASE_IMAGE=$base:debian --build-arg JDK_IMAGE=$base:jdk"
 list=$(cat target/k8s/raft.image)
 platforms=$(docker buildx imagetools inspect "$list" | sed -n 's/^ *Platform: *//p' | sort | xargs)
 [ "$platforms" = "linux/amd64 linux/arm64" ] || fail "the manifest list is for '$platforms'"
