@@ -31,6 +31,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -119,6 +120,7 @@ public final class ChainLog implements CommandLog {
   /** The epoch whose members the head has put in the log. */
   private long configuredEpoch;
 
+  private final HeadPromises promises;
   private volatile Shown shown;
   private volatile String trouble = "";
   private volatile boolean running = true;
@@ -146,6 +148,7 @@ public final class ChainLog implements CommandLog {
     this.views = site.views();
     this.members = site.identity().getFounders();
     this.core = new ChainCore(self, name, site.identity().getClusterId(), timing, clock.nanos());
+    this.promises = new HeadPromises(clock, timing);
     this.copies = new Copies(self, traffic, host.memory());
     this.room = new Room(host.memory(), machine, core);
     this.proposals = new Proposals(host, core, room, machine);
@@ -532,6 +535,20 @@ public final class ChainLog implements CommandLog {
 
   @Override
   public void stepAside(String to, Deadline deadline) throws IOException, InterruptedException {
+    try {
+      promises.suspend();
+      handOver(to, deadline);
+    } finally {
+      // After the tasks above, one of which may still start the handover.
+      tell(
+          at -> {
+            show();
+            promises.resume();
+          });
+    }
+  }
+
+  private void handOver(String to, Deadline deadline) throws IOException, InterruptedException {
     while (coordinates()) {
       if (deadline.passed()) {
         tell(at -> core.stay());
@@ -556,8 +573,9 @@ public final class ChainLog implements CommandLog {
   @Override
   public void close() {
     closing = true;
-    Deadline limit = clock.deadline(LEAVE_LIMIT);
     try {
+      promises.suspend();
+      Deadline limit = clock.deadline(LEAVE_LIMIT);
       while (running && shown.view.chain().size() > 1 && shown.view.has(self) && !limit.passed()) {
         tell(core::leave);
         clock.sleep(PAUSE);
@@ -587,6 +605,12 @@ public final class ChainLog implements CommandLog {
     // Order matters: what is shown was so when its leases held.
     Shown now = shown;
     return now.clean && now.readableUntil > clock.nanos();
+  }
+
+  @Override
+  public OptionalLong promise() {
+    Shown now = shown;
+    return now.leads && now.abreast ? promises.promise(now.readableUntil) : OptionalLong.empty();
   }
 
   @Override
@@ -655,7 +679,7 @@ public final class ChainLog implements CommandLog {
         now.last,
         now.applied,
         now.members,
-        now.leads && now.abreast && now.applied == now.commit,
+        now.leads && now.abreast,
         notReady(now));
   }
 

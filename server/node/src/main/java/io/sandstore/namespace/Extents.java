@@ -9,6 +9,9 @@ import java.util.Map;
 /** The map from a file's bytes to blocks. Holes have no entry and read as zeros. */
 final class Extents {
 
+  /** The most extents that one request scans for holes. */
+  private static final int HOLE_SCAN_MAX = 16_384;
+
   final FrozenMap<Keys.Offset, Keys.Run> runs = new FrozenMap<>(Weights::extent);
   private final Blocks blocks;
 
@@ -185,5 +188,38 @@ final class Extents {
       from = before.getKey();
     }
     return runs.live.subMap(from, true, new Keys.Offset(inode, Math.max(start, end)), false);
+  }
+
+  boolean hasAtMost(long inode, int count) {
+    int seen = 0;
+    for (var _ : touching(inode, 0, Long.MAX_VALUE).keySet()) {
+      if (++seen > count) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Returns the bytes of a file that no extent covers. Whatever follows the extents that it has
+   * time to look at counts as data.
+   *
+   * @param files how many files share that time
+   */
+  long holeBytes(Inode inode, int files) {
+    if (!inode.isRegular()) {
+      return 0;
+    }
+    int left = Math.max(1, HOLE_SCAN_MAX / files);
+    long holes = 0;
+    long end = 0;
+    for (Map.Entry<Keys.Offset, Keys.Run> run : touching(inode.id(), 0, inode.size()).entrySet()) {
+      if (left-- == 0) {
+        return holes;
+      }
+      holes += run.getKey().offset() - end;
+      end = run.getKey().offset() + run.getValue().length();
+    }
+    return holes + inode.size() - end;
   }
 }

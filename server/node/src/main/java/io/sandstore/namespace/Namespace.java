@@ -11,6 +11,7 @@ import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Outcome;
@@ -19,6 +20,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -285,6 +287,20 @@ public final class Namespace implements StateMachine, Catalog {
   /** Returns the files that a command may change if it is applied to the current state. */
   public Touched touched(Command command) {
     return reading(n -> Touched.by(command, n.tree));
+  }
+
+  /** Returns the states of inodes and names for a client's cache. */
+  public CacheStates cacheStates(
+      Optional<Credentials> caller, Collection<Long> inodes, Collection<Touched.Name> names) {
+    return reading(n -> CacheStates.of(n, queries, caller, inodes, names));
+  }
+
+  /**
+   * Returns the directories whose leases can cover an inode: its {@code InodeState.scope}, then the
+   * ancestors of that.
+   */
+  public List<Long> scopes(long inode, int limit) {
+    return reading(n -> n.tree.scopes(inode, limit));
   }
 
   /** Returns a future that completes at the next change to a file or directory entry. */

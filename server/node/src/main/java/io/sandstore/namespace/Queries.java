@@ -49,9 +49,9 @@ final class Queries {
         user.check(query);
       }
       return switch (query.getOpCase()) {
-        case LOOKUP -> lookup(ask, caller);
+        case LOOKUP -> withHoles(ask, lookup(ask, caller));
         case READ_DIRECTORY -> readDirectory(query.getReadDirectory(), caller);
-        case LAYOUT -> layout(query.getLayout());
+        case LAYOUT -> withHoles(ask, layout(query.getLayout()));
         case READ_LINK -> readLink(query.getReadLink(), caller);
         case STAT_FS -> statFs();
         case WATCH ->
@@ -67,6 +67,15 @@ final class Queries {
     } catch (Refused refused) {
       return Answer.newBuilder().setFault(refused.fault()).build();
     }
+  }
+
+  private Answer withHoles(Ask ask, Answer answer) {
+    long holes =
+        ask.hasCache()
+            ? namespace.extents.holeBytes(
+                namespace.tree.inode(answer.getAttributes().getInode()), 1)
+            : 0;
+    return holes == 0 ? answer : answer.toBuilder().setHoleBytes(holes).build();
   }
 
   private Answer lookup(Ask ask, Access caller) {
@@ -208,7 +217,7 @@ final class Queries {
     return extents(inode, op.getOffset(), op.getLength());
   }
 
-  private Answer extents(Inode inode, long offset, long length) {
+  Answer extents(Inode inode, long offset, long length) {
     long end = Math.min(inode.size(), offset + Math.min(length, inode.size()));
     Answer.Builder answer = Answer.newBuilder().setAttributes(inode.attributes());
     for (Map.Entry<Keys.Offset, Keys.Run> entry :

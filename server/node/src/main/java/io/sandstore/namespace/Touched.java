@@ -21,11 +21,20 @@ import java.util.Set;
  */
 public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Set<Name> changed) {
 
+  public static final Touched NOTHING = new Touched(false, Set.of(), Set.of(), Set.of());
+
   /** A name in a directory; {@code ..} stands for where the directory is. */
   public record Name(long directory, String name) {}
 
   static Touched by(Command command, Tree tree) {
     return new Builder(tree).of(command);
+  }
+
+  /** What a command does to a name. One that adds it leaves an existing name as it is. */
+  private enum Effect {
+    NONE,
+    ADDS,
+    CHANGES
   }
 
   private static final class Builder {
@@ -55,9 +64,9 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
           content(op.getInode(), op.getLocation());
         }
         case CREATE -> create(command.getCreate());
-        case MKDIR -> name(command.getMkdir().getLocation());
-        case SYMLINK -> name(command.getSymlink().getLocation());
-        case MAKE_NODE -> name(command.getMakeNode().getLocation());
+        case MKDIR -> newName(command.getMkdir().getLocation());
+        case SYMLINK -> newName(command.getSymlink().getLocation());
+        case MAKE_NODE -> newName(command.getMakeNode().getLocation());
         case UNLINK -> name(command.getUnlink().getLocation());
         case RMDIR -> name(command.getRmdir().getLocation());
         case RENAME -> {
@@ -114,25 +123,29 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
       if (id != 0) {
         inode(id);
       } else {
-        place(location, false);
+        place(location, Effect.NONE);
       }
     }
 
     /** A name that comes or goes, and what it names. */
     private void name(Location location) {
-      place(location, true);
+      place(location, Effect.CHANGES);
     }
 
     private void create(Create op) {
-      place(op.getLocation(), !op.getNoCreate());
+      place(op.getLocation(), op.getNoCreate() ? Effect.NONE : Effect.ADDS);
     }
 
-    private void place(Location location, boolean names) {
-      place(location, names, false);
-      place(location, names, true);
+    private void newName(Location location) {
+      place(location, Effect.ADDS);
     }
 
-    private void place(Location location, boolean names, boolean follow) {
+    private void place(Location location, Effect effect) {
+      place(location, effect, false);
+      place(location, effect, true);
+    }
+
+    private void place(Location location, Effect effect, boolean follow) {
       if (location.getBase() >= tree.nextInode) {
         everything = true; // of a directory that may come to be: nobody was told of it
         return;
@@ -141,6 +154,8 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
         Tree.Place place =
             tree.resolve(
                 location, follow, name -> looked.add(new Name(name.parent(), name.name())));
+        boolean names =
+            effect == Effect.CHANGES || (effect == Effect.ADDS && place.inode().isEmpty());
         place
             .inode()
             .ifPresent(

@@ -5,7 +5,9 @@ import io.sandstore.wire.FileType;
 import io.sandstore.wire.Location;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -288,6 +290,23 @@ final class Tree {
     Map.Entry<Keys.Dentry, Long> first =
         dentries.live.ceilingEntry(new Keys.Dentry(directory.id(), ""));
     return first == null || first.getKey().parent() != directory.id();
+  }
+
+  /** Returns the directory whose lease covers an inode. It may have been removed. */
+  static long scope(Inode inode) {
+    return inode.isDirectory() ? inode.id() : inode.parent();
+  }
+
+  /** Returns the scope of an inode and its ancestors, nearest first; empty if it does not exist. */
+  List<Long> scopes(long id, int limit) {
+    List<Long> scopes = new ArrayList<>();
+    Inode inode = inodes.get(id);
+    for (long at = inode == null ? 0 : scope(inode); at != 0 && scopes.size() < limit; ) {
+      scopes.add(at);
+      Inode directory = inodes.get(at);
+      at = directory == null || directory.parent() == at ? 0 : directory.parent();
+    }
+    return scopes;
   }
 
   /** True if {@code ancestor} is {@code directory} or above it. */

@@ -24,6 +24,9 @@ final class ClusterSpace {
 
   private static final Duration ASK_LIMIT = Duration.ofSeconds(1);
 
+  /** The metadata of a file with a short name and one block. */
+  private static final int SMALL_FILE_HEAP_BYTES = 400;
+
   private record Space(String diskId, long totalBytes, long availableBytes) {}
 
   private final Node node;
@@ -64,6 +67,8 @@ final class ClusterSpace {
     // What a degraded node has left is not even enough for the existing data.
     long share = degraded ? 0 : smallestShare(spaces, Space::availableBytes);
     stats.setAvailableBytes(share * members / replicas);
+    long heapBytes = node.memory().stateBytesMax() - parts.namespace().bytes();
+    stats.setAvailableFiles(Math.max(0, heapBytes / SMALL_FILE_HEAP_BYTES));
   }
 
   private static long smallestShare(List<Space> spaces, ToLongFunction<Space> bytes) {

@@ -114,6 +114,9 @@ final class FileRequests {
           .ifPresent(
               issuer -> answer.getAnswerBuilder().getExtentsBuilderList().forEach(issuer::issue));
     }
+    if (ask.hasCredentials() && !effective.getCredentials().equals(ask.getCredentials())) {
+      answer.getAnswerBuilder().setOtherIdentity(true);
+    }
     if (answer.getAnswer().hasStats() && !ask.getForwarded()) {
       space.describe(answer.getAnswerBuilder().getStatsBuilder(), deadline);
     }

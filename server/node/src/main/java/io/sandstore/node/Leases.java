@@ -5,6 +5,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.namespace.Touched;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Route;
 import io.sandstore.rpc.PosixException;
@@ -23,6 +24,7 @@ import io.sandstore.wire.LetGo;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
@@ -35,6 +37,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 
 /**
  * Lets clients keep what they were answered about files, and calls it back before that changes: a
@@ -64,7 +67,8 @@ final class Leases {
   private final Clock clock;
   private final CommandLog log;
   private final Namespace namespace;
-  private final Optional<FeatureLevel> firstLevel;
+  private final FeatureLevel firstLevel;
+  private final CacheLeaseTable cacheTable;
 
   /** Commands are looked at. */
   private volatile boolean watching;
@@ -96,19 +100,23 @@ final class Leases {
   private CompletableFuture<Boolean> moved = new CompletableFuture<>();
 
   /**
-   * @param firstLevel the feature level from which on clients may keep something; empty: they never
-   *     do, and this costs nothing
+   * @param firstLevel the feature level from which on clients may keep something
    */
-  Leases(Host host, CommandLog log, Namespace namespace, Optional<FeatureLevel> firstLevel) {
+  Leases(Host host, CommandLog log, Namespace namespace, FeatureLevel firstLevel) {
     this.host = host;
     this.clock = host.clock();
     this.log = log;
     this.namespace = namespace;
     this.firstLevel = firstLevel;
+    this.cacheTable = new CacheLeaseTable(namespace::scopes, () -> host.random().nextLong());
+  }
+
+  CacheLeaseTable cacheTable() {
+    return cacheTable;
   }
 
   /** A command under way, and when it was looked at. */
-  private record Begun(LeaseTable.Change change, long period) {}
+  private record Begun(LeaseTable.Change change, CacheLeaseTable.Change cached, long period) {}
 
   // --- Changes ---
 
@@ -121,9 +129,14 @@ final class Leases {
    */
   Outcome propose(Command command, Mutate from, Deadline deadline)
       throws IOException, InterruptedException {
-    if (firstLevel.isEmpty()) {
-      return log.propose(command, deadline);
-    }
+    return propose(command, from, deadline, _ -> {});
+  }
+
+  /**
+   * @param touched receives what the command may change, if any client can hold a lease
+   */
+  Outcome propose(Command command, Mutate from, Deadline deadline, Consumer<Touched> touched)
+      throws IOException, InterruptedException {
     if (!watching) {
       unseen.incrementAndGet();
       if (!watching) { // who gives leases looks the other way round
@@ -134,7 +147,9 @@ final class Leases {
     Begun begun = begin(command, from, deadline);
     boolean over = true;
     try {
+      touched.accept(begun.change.touched);
       awaitLeases(begun.change, deadline);
+      awaitCaches(begun.cached, deadline);
       over = false; // from here on it may be in the log
       Outcome outcome = log.propose(command, deadline);
       over = true;
@@ -191,9 +206,13 @@ final class Leases {
         if (isClear()) {
           Optional<LeaseTable.Change> change = table.begin(namespace.touched(command), at);
           if (change.isPresent()) {
-            watching = at - wantedAt < IDLE.toNanos() || table.anyLive(at);
+            watching =
+                at - wantedAt < IDLE.toNanos() || table.anyLive(at) || cacheTable.anyLive(at);
             current++;
-            return new Begun(change.get(), period);
+            CacheLeaseTable.Change cached =
+                cacheTable.begin(
+                    change.get().touched, changesPermissions(command), from.getCache(), at);
+            return new Begun(change.get(), cached, period);
           }
         }
         next = next();
@@ -205,6 +224,11 @@ final class Leases {
       }
       await(next, deadline, PAUSE);
     }
+  }
+
+  private static boolean changesPermissions(Command command) {
+    SetAttributes op = command.getSetAttributes();
+    return op.hasMode() || op.hasUid() || op.hasGid();
   }
 
   /** True if the state is such that what a command touches can be told. The caller has the lock. */
@@ -247,11 +271,21 @@ final class Leases {
     }
   }
 
+  private void awaitCaches(CacheLeaseTable.Change change, Deadline deadline)
+      throws IOException, InterruptedException {
+    for (CacheHolder.Wait wait : change.waits()) {
+      while (!wait.acknowledged().isDone() && wait.until() - clock.nanos() > 0) {
+        await(wait.acknowledged(), deadline, Duration.ofNanos(wait.until() - clock.nanos()));
+      }
+    }
+  }
+
   private void end(Begun begun, boolean over) {
     lock.lock();
     try {
       lost += over ? 0 : 1;
       table.end(begun.change);
+      cacheTable.end(begun.cached);
       if (begun.period == period) {
         current--;
       } else {
@@ -330,9 +364,33 @@ final class Leases {
 
   // --- Leases ---
 
+  /**
+   * Returns until when a directory lease may be granted, or empty if none may be. From now on every
+   * command passes through the {@link #cacheTable}.
+   */
+  OptionalLong grantableUntil() {
+    if (!namespace.level().includes(firstLevel)) {
+      return OptionalLong.empty();
+    }
+    OptionalLong until = log.promise();
+    return until.isPresent() && watch().isPresent() ? until : OptionalLong.empty();
+  }
+
+  /** Returns until when existing directory leases may be extended. */
+  OptionalLong renewableUntil() {
+    OptionalLong until = log.promise();
+    lock.lock();
+    try {
+      wantedAt = clock.nanos();
+      return until;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Answers a question, under a lease if one is asked for and can be given. */
   Answer answer(Ask ask) {
-    if (ask.getKeeper() == 0 || firstLevel.filter(namespace.level()::includes).isEmpty()) {
+    if (ask.getKeeper() == 0 || !namespace.level().includes(firstLevel)) {
       return namespace.ask(ask);
     }
     long came = clock.nanos();

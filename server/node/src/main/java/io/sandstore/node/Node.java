@@ -154,12 +154,7 @@ public final class Node implements Closeable {
     BlockPlane blocks = planes.blocks();
     BlockHolds holds = new BlockHolds(clock());
     CacheUses uses = new CacheUses(clock());
-    Leases leases =
-        new Leases(
-            host,
-            commands,
-            namespace,
-            Optional.of(LEASES_FROM).filter(level -> profile.givesLeases()));
+    Leases leases = new Leases(host, commands, namespace, LEASES_FROM);
     Budget budget = new Budget(config.name(), host.memory(), peers, namespace, blocks);
     UpgradeOutlook outlook = new UpgradeOutlook(clock(), build.grace());
     Router router =

@@ -75,7 +75,11 @@ final class RequestDispatcher {
         node.serving().evictor().makeRoom();
         yield done();
       }
-      case KEEP_LEASES -> Reply.of(node.serving().leases().keep(request.getKeepLeases(), deadline));
+      case KEEP_LEASES ->
+          Reply.of(
+              request.getKeepLeases().hasCache()
+                  ? node.serving().router().renew(request.getKeepLeases().getCache(), deadline)
+                  : node.serving().leases().keep(request.getKeepLeases(), deadline));
       case PING -> done();
       case DOOR -> {
         node.doors().heard(request.getDoor());

@@ -5,6 +5,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.namespace.Touched;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
@@ -15,11 +16,14 @@ import io.sandstore.rpc.RpcClient;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
+import io.sandstore.wire.CacheRenewal;
+import io.sandstore.wire.CacheUse;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compact;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.KeepLeases;
 import io.sandstore.wire.Merge;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.NewExtent;
@@ -30,11 +34,13 @@ import io.sandstore.wire.Watch;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
 /**
@@ -73,6 +79,7 @@ final class Router implements Cluster {
   private final CacheUses uses;
   private final boolean othersAnswer;
   private final Leases leases;
+  private final CacheLeases caches;
 
   /**
    * @param holds told of what clients hold while commands are proposed here
@@ -106,6 +113,7 @@ final class Router implements Cluster {
     this.uses = uses;
     this.othersAnswer = othersAnswer;
     this.leases = leases;
+    this.caches = new CacheLeases(clock, namespace, leases);
   }
 
   @Override
@@ -144,7 +152,8 @@ final class Router implements Cluster {
 
   /** The answer to a client, which is not built before all is in it. */
   Header.Builder askRouted(Ask ask, Deadline deadline) throws IOException, InterruptedException {
-    boolean leased = !ask.getLeaseFrom().isEmpty() && ask.getLeaseFrom().equals(elsewhere());
+    boolean leased =
+        ask.hasCache() || (!ask.getLeaseFrom().isEmpty() && ask.getLeaseFrom().equals(elsewhere()));
     Supplier<Header.Builder> forward =
         () -> {
           Ask.Builder on = ask.toBuilder().setForwarded(true);
@@ -155,6 +164,22 @@ final class Router implements Cluster {
             ? clock.deadline(deadline.leftAtMost(KNOWING_LIMIT))
             : deadline;
     return route(leased ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);
+  }
+
+  /** Renews a client's directory leases on the primary. */
+  Header.Builder renew(CacheRenewal renewal, Deadline deadline)
+      throws IOException, InterruptedException {
+    Local local =
+        () -> {
+          uses.heard(CacheUse.newBuilder().addAllRead(renewal.getReadList()).build());
+          return caches.renew(renewal, deadline);
+        };
+    Supplier<Header.Builder> forward =
+        () ->
+            Header.newBuilder()
+                .setKeepLeases(
+                    KeepLeases.newBuilder().setCache(renewal.toBuilder().setForwarded(true)));
+    return renewal.getForwarded() ? local.run() : route(log::commands, deadline, local, forward);
   }
 
   /** The node that carries commands out; empty if it is this one or nobody knows. */
@@ -228,10 +253,18 @@ final class Router implements Cluster {
               .build();
     }
     proposed = withCaller(toppedUp(proposed, deadline), mutate, deadline);
+    AtomicReference<Touched> touched = new AtomicReference<>(Touched.NOTHING);
     Outcome outcome =
         admission.propose(
-            proposed, deadline, admitted -> leases.propose(admitted, mutate, deadline));
-    return Header.newBuilder().setOutcome(outcome);
+            proposed,
+            deadline,
+            admitted -> leases.propose(admitted, mutate, deadline, touched::set));
+    return mutate.hasCache()
+        ? caches.outcome(
+            mutate,
+            outcome,
+            outcome.hasFault() ? Touched.NOTHING : Objects.requireNonNull(touched.get()))
+        : Header.newBuilder().setOutcome(outcome);
   }
 
   /** With its new blocks on all members that must have them by now. */
@@ -286,11 +319,16 @@ final class Router implements Cluster {
     if (ask.getQuery().hasLayout()) {
       uses.read(ask.getQuery().getLayout().getInode());
     }
+    return ask.hasCache()
+        ? caches.answer(ask, () -> answer(ask))
+        : Header.newBuilder().setAnswer(answer(ask));
+  }
+
+  private Answer answer(Ask ask) {
     Answer answer = leases.answer(ask);
-    if (answer.getFault().getErrno() == Errno.EPROTO) {
-      answer = answer.toBuilder().setFault(outlook.explain(answer.getFault())).build();
-    }
-    return Header.newBuilder().setAnswer(answer);
+    return answer.getFault().getErrno() == Errno.EPROTO
+        ? answer.toBuilder().setFault(outlook.explain(answer.getFault())).build()
+        : answer;
   }
 
   /** Answers when there is something to tell, or as if nothing had happened when the time is up. */

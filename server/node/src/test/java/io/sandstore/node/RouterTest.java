@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sandstore.block.HolderMask;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
@@ -24,7 +25,6 @@ import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
@@ -81,7 +81,7 @@ class RouterTest {
         new UpgradeOutlook(host.clock(), Duration.ofHours(1)),
         new CacheUses(host.clock()),
         false,
-        new Leases(host, log, namespace, Optional.empty()));
+        new Leases(host, log, namespace, FeatureLevel.newest()));
   }
 
   @Test

@@ -100,7 +100,7 @@ class LeasesUnderWayTest {
                   machine.memory(),
                   machine.telemetry(),
                   machine.halt());
-          leases = new Leases(host, log(), namespace, Optional.of(from));
+          leases = new Leases(host, log(), namespace, from);
           namespace.configure(
               Configuration.newBuilder()
                   .addMembers(Member.newBuilder().setId(7).setName("n"))
