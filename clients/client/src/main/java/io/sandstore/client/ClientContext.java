@@ -5,6 +5,8 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +23,8 @@ final class ClientContext {
   private final WriteBuffers writeBuffers;
   private final Semaphore readAheadPermits;
   private final KeptFiles metadataCache;
+  private volatile @Nullable CacheSession cache;
+  private final List<DoorSign> doors = new CopyOnWriteArrayList<>();
   private volatile boolean closed;
 
   /**
@@ -64,6 +68,21 @@ final class ClientContext {
     return metadataCache;
   }
 
+  /** Returns null unless an {@link InodeCache} is enabled. It replaces {@link #metadataCache}. */
+  @Nullable CacheSession cache() {
+    return cache;
+  }
+
+  synchronized CacheSession enableCache(InodeCache.Listener listener, int capacity) {
+    if (cache != null) {
+      throw new IllegalStateException("this client already has an inode cache");
+    }
+    CacheSession enabled = new CacheSession(host, clusterClient, listener, capacity);
+    session.sendThrough(enabled);
+    cache = enabled;
+    return enabled;
+  }
+
   /** One permit for each receive buffer that holds data which no reader has consumed yet. */
   Semaphore readAheadPermits() {
     return readAheadPermits;
@@ -88,6 +107,15 @@ final class ClientContext {
     }
   }
 
+  void show(DoorSign door) {
+    doors.add(door);
+    door.start(this);
+  }
+
+  List<DoorSign> doors() {
+    return List.copyOf(doors);
+  }
+
   boolean isClosed() {
     return closed;
   }
@@ -101,6 +129,10 @@ final class ClientContext {
   void disconnect() {
     try {
       metadataCache.close();
+      CacheSession enabled = cache;
+      if (enabled != null) {
+        enabled.close();
+      }
       session.close();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

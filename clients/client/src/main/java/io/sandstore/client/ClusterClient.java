@@ -52,6 +52,7 @@ final class ClusterClient implements Closeable {
 
   private volatile RpcClient preferred;
   private volatile String clusterId = "";
+  private volatile boolean replaced;
 
   ClusterClient(Host host, ClientConfig config) {
     this.host = host;
@@ -66,6 +67,11 @@ final class ClusterClient implements Closeable {
   /** Whose nodes these are; empty before the first of them has answered. */
   String clusterId() {
     return clusterId;
+  }
+
+  /** Returns true once a seed has responded as a member of another cluster. */
+  boolean isReplaced() {
+    return replaced;
   }
 
   Transfers uploads() {
@@ -116,7 +122,10 @@ final class ClusterClient implements Closeable {
 
   private RpcClient first(Header.Builder request) {
     Ask ask = request.getAsk();
-    boolean anyone = request.hasAsk() && (ask.getKeeper() == 0 || !ask.getLeaseFrom().isEmpty());
+    boolean anyone =
+        request.hasAsk()
+            && !ask.hasCache()
+            && (ask.getKeeper() == 0 || !ask.getLeaseFrom().isEmpty());
     if (!anyone || !Readers.answers(preferred)) {
       return preferred;
     }
@@ -304,6 +313,9 @@ final class ClusterClient implements Closeable {
         boolean elsewhere = e.errno() == Errno.MISMATCH && routes.forget(peer);
         boolean open = mayHaveHappened && e.isOfOneNode();
         if (!elsewhere && !isTransient(e.errno()) && !open) {
+          if (e.errno() == Errno.MISMATCH) {
+            replaced = true;
+          }
           throw e.errno() == Errno.MISMATCH ? otherCluster(e) : e;
         }
         if (request.hasAsk()) {

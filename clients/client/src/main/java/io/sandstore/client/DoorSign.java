@@ -11,26 +11,24 @@ final class DoorSign {
 
   private static final Duration EVERY = Duration.ofSeconds(10);
 
-  private final ClientContext context;
   private final String kind;
   private final String name;
   private final IntSupplier users;
 
-  DoorSign(ClientContext context, String kind, String name, IntSupplier users) {
-    this.context = context;
+  DoorSign(String kind, String name, IntSupplier users) {
     this.kind = kind;
     this.name = name;
     this.users = users;
   }
 
-  void start() {
-    context.host().threads().start("door " + kind, this::loop);
+  void start(ClientContext context) {
+    context.host().threads().start("door " + kind, () -> loop(context));
   }
 
-  private void loop() {
+  private void loop(ClientContext context) {
     try {
       while (!context.isClosed()) {
-        say();
+        say(context);
         context.clock().sleep(EVERY);
       }
     } catch (InterruptedException e) {
@@ -38,7 +36,7 @@ final class DoorSign {
     }
   }
 
-  private void say() throws InterruptedException {
+  private void say(ClientContext context) throws InterruptedException {
     Door door = Door.newBuilder().setKind(kind).setName(name).setClients(users.getAsInt()).build();
     try {
       context

@@ -70,7 +70,7 @@ public final class Handover {
   private static final VarHandle LONGS =
       MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
 
-  private final ByteBuffer memory;
+  private volatile ByteBuffer memory;
   private final Places requestPlaces = new Places(2 * REQUESTS_MAX);
   private final Places filePlaces = new Places(OpenFileTable.OPEN_MAX);
   private final List<Request> requests = new ArrayList<>();
@@ -113,6 +113,20 @@ public final class Handover {
       }
     }
     files.sort(Comparator.comparingLong(Open::id));
+  }
+
+  /**
+   * Takes the memory away from this object, whose client may still write to it.
+   *
+   * @param stop ends that client, which also lets a store complete that has already begun
+   * @return an empty handover in the same memory
+   */
+  Handover reset(Runnable stop) {
+    ByteBuffer shared = memory;
+    memory = ByteBuffer.allocateDirect(BYTES).put(0, shared, 0, BYTES);
+    stop.run();
+    shared.put(0, new byte[BYTES]);
+    return new Handover(shared);
   }
 
   private long load(int index) {

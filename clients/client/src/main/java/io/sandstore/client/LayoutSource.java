@@ -22,12 +22,15 @@ final class LayoutSource {
 
   private static final Duration QUERY_GAP = Duration.ofMillis(50);
 
+  private static final int SHORT_LAYOUT_EXTENTS = 32;
+
   private final MetadataClient metadata;
   private final long inode;
 
   /** Whether the full layout proved uncacheable, so that only ranges are queried. */
   private boolean uncacheable;
 
+  private int lastExtents;
   private int recentQueries;
   private long lastQueryNanos;
 
@@ -38,17 +41,40 @@ final class LayoutSource {
 
   /** Returns a layout that covers the range, or its start if the response has {@code more} set. */
   Answer get(long offset, long length) throws IOException {
-    Optional<Answer> full = metadata.context().metadataCache().find(inode);
-    if (full.isEmpty() && !uncacheable) {
-      full = metadata.leaseLayout(inode, countQuery());
-      uncacheable = full.isPresent() && !KeptFiles.mayBeKept(full.get());
-    }
+    CacheSession cache = metadata.context().cache();
+    Optional<Answer> full = cache == null ? underFileLease() : underDirectoryLease(cache);
     if (full.isPresent() && !full.get().getMore()) {
       return full.get();
     }
     return metadata.query(
         Query.newBuilder()
             .setLayout(Layout.newBuilder().setInode(inode).setOffset(offset).setLength(length)));
+  }
+
+  private Optional<Answer> underFileLease() throws IOException {
+    Optional<Answer> full = metadata.context().metadataCache().find(inode);
+    if (full.isEmpty() && !uncacheable) {
+      full = metadata.leaseLayout(inode, countQuery());
+      uncacheable = full.isPresent() && !KeptFiles.mayBeKept(full.get());
+    }
+    return full;
+  }
+
+  private Optional<Answer> underDirectoryLease(CacheSession cache) throws IOException {
+    cache.reportRead(inode);
+    Optional<Answer> full = metadata.cached(MetadataClient.wholeLayoutQuery(inode).build());
+    if (full.isPresent() || uncacheable) {
+      return full;
+    }
+    // A long layout of a file that keeps changing is not worth sending for every read.
+    if (lastExtents > SHORT_LAYOUT_EXTENTS && !countQuery()) {
+      return Optional.empty();
+    }
+    recentQueries = 0;
+    Answer layout = metadata.wholeLayout(inode);
+    lastExtents = layout.getExtentsCount();
+    uncacheable = layout.getMore();
+    return Optional.of(layout);
   }
 
   /** Counts a query and returns whether queries are frequent enough to justify a lease. */
@@ -67,6 +93,10 @@ final class LayoutSource {
   /** Drops the cached layout. */
   void invalidate() {
     metadata.context().metadataCache().drop(inode);
+    CacheSession cache = metadata.context().cache();
+    if (cache != null) {
+      cache.drop(inode);
+    }
   }
 
   /**

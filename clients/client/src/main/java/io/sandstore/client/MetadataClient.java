@@ -29,6 +29,7 @@ import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Symlink;
 import io.sandstore.wire.Unlink;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +67,10 @@ final class MetadataClient {
 
   ClientContext context() {
     return context;
+  }
+
+  Optional<Credentials> credentials() {
+    return credentials;
   }
 
   int applyUmask(int mode) {
@@ -197,8 +202,17 @@ final class MetadataClient {
     if (lease.isEmpty()) {
       return Optional.empty();
     }
-    Layout all = Layout.newBuilder().setInode(inode).setLength(Long.MAX_VALUE).build();
-    return Optional.of(queryAndCache(Query.newBuilder().setLayout(all), lease.get()));
+    return Optional.of(queryAndCache(wholeLayoutQuery(inode), lease.get()));
+  }
+
+  /** Returns the layout of a file, or its first part if the response has {@code more} set. */
+  Answer wholeLayout(long inode) throws IOException {
+    return query(wholeLayoutQuery(inode));
+  }
+
+  static Query.Builder wholeLayoutQuery(long inode) {
+    return Query.newBuilder()
+        .setLayout(Layout.newBuilder().setInode(inode).setLength(Long.MAX_VALUE));
   }
 
   private Answer queryAndCache(Query.Builder query, KeptFiles.Asked lease) throws IOException {
@@ -230,14 +244,34 @@ final class MetadataClient {
 
   private Answer send(Query.Builder query, long leaseHolder)
       throws IOException, InterruptedException {
+    Query built = query.build();
+    Optional<Answer> cached = cached(built);
+    if (cached.isPresent()) {
+      return cached.get();
+    }
     context.session().settle(context.deadline());
-    Ask.Builder ask = Ask.newBuilder().setQuery(query).setKeeper(leaseHolder);
+    Ask.Builder ask = Ask.newBuilder().setQuery(built).setKeeper(leaseHolder);
     credentials.ifPresent(ask::setCredentials);
-    return throwIfFault(
-        context
-            .clusterClient()
-            .call(Header.newBuilder().setAsk(ask), context.deadline())
-            .getAnswer());
+    Header.Builder request = Header.newBuilder().setAsk(ask);
+    CacheSession cache = context.cache();
+    Header response =
+        cache == null || built.hasWatch()
+            ? context.clusterClient().call(request, context.deadline())
+            : cache.call(request, context.deadline());
+    return throwIfFault(response.getAnswer());
+  }
+
+  /** Returns the answer to a query if the {@link InodeCache} has it. */
+  Optional<Answer> cached(Query query) throws PosixException {
+    CacheSession cache = context.cache();
+    if (cache == null) {
+      return Optional.empty();
+    }
+    Optional<Answer> answer =
+        cache.read(
+            Duration.ZERO,
+            store -> CachedQueries.answer(store, query, credentials, context.clock().nanos()));
+    return answer.isPresent() ? Optional.of(throwIfFault(answer.get())) : answer;
   }
 
   private static Answer throwIfFault(Answer response) throws PosixException {

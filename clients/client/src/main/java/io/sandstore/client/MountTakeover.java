@@ -27,6 +27,15 @@ final class MountTakeover {
     this.handover = handover;
   }
 
+  /** Stops the client, and returns an empty handover for its replacement if it had one. */
+  @Nullable Handover reset(Runnable stop) {
+    if (handover == null) {
+      stop.run();
+      return null;
+    }
+    return handover.reset(stop);
+  }
+
   /** Runs a request that a successor can repeat under the same ID without applying it twice. */
   <T> T run(long requestId, SandstoreClient.Request<T> request) throws IOException {
     try {

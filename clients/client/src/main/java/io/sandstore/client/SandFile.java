@@ -144,6 +144,11 @@ public final class SandFile implements Closeable {
     return append;
   }
 
+  /** Returns whether the file was opened with O_WRONLY or O_RDWR. */
+  public boolean isWritable() {
+    return writable;
+  }
+
   public long inode() {
     return inode;
   }

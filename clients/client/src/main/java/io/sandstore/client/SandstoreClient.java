@@ -102,6 +102,17 @@ public final class SandstoreClient implements Closeable {
     return new SandstoreClient(this, who, who.credentials());
   }
 
+  /**
+   * Returns false if the cluster ignores the identities of {@link #as}, because this client is a
+   * user or a reader, or because the nodes treat every caller as nobody.
+   */
+  public boolean mayActForOthers() throws IOException {
+    MetadataClient anyone = metadata.as(Credentials.newBuilder().setUid(1).setGid(1).build(), 0);
+    return !anyone
+        .query(Query.newBuilder().setStatFs(StatFs.getDefaultInstance()))
+        .getOtherIdentity();
+  }
+
   // --- Files ---
 
   /**
@@ -413,7 +424,7 @@ public final class SandstoreClient implements Closeable {
    * @param users returns its current number of users
    */
   public void showAsDoor(String kind, String name, IntSupplier users) {
-    new DoorSign(context, kind, name, users).start();
+    context.show(new DoorSign(kind, name, users));
   }
 
   /**
@@ -475,6 +486,39 @@ public final class SandstoreClient implements Closeable {
     if (failure != null) {
       throw failure;
     }
+  }
+
+  /**
+   * Returns true if this client's cluster kept its data in memory, lost it, and has been replaced
+   * by a new one at the same addresses. Every call of this client then fails with ESTALE.
+   */
+  public boolean isClusterReplaced() throws IOException {
+    if (!context.clusterClient().isReplaced()) {
+      return false;
+    }
+    try (SandstoreClient probe = new SandstoreClient(context.host(), context.config())) {
+      probe.inode(1).stat();
+      return !probe.context.clusterClient().clusterId().equals(context.clusterClient().clusterId())
+          && probe.status().getNodesList().stream()
+              .anyMatch(node -> node.getStatus().getGeneration() > 0);
+    }
+  }
+
+  /**
+   * Closes this client, discarding what it cannot flush, and returns a new one with the same
+   * configuration. Inode numbers of a replaced cluster mean other files in the new one.
+   */
+  public SandstoreClient reconnect() {
+    Handover handover =
+        takeover.reset(
+            () -> {
+              context.markClosed();
+              var _ = openFiles.closeAll();
+              context.disconnect();
+            });
+    SandstoreClient next = new SandstoreClient(context.host(), context.config(), handover);
+    context.doors().forEach(next.context::show);
+    return next;
   }
 
   // --- Takeover by another process ---

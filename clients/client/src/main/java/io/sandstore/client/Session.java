@@ -63,6 +63,8 @@ final class Session {
 
   private boolean closed;
 
+  private volatile @Nullable CacheSession cache;
+
   /**
    * @param handover where it is noted, and what the client before this one left; null: nowhere
    */
@@ -74,6 +76,11 @@ final class Session {
     this.inherited = handover == null ? 0 : handover.session();
     this.id = inherited;
     this.nonce = handover == null ? 0 : handover.nonce();
+  }
+
+  /** Has all further commands update this cache. */
+  void sendThrough(CacheSession newCache) {
+    cache = newCache;
   }
 
   Numbers numbers() {
@@ -217,7 +224,10 @@ final class Session {
 
   private Outcome send(Mutate.Builder request, Deadline deadline)
       throws IOException, InterruptedException {
-    return clusterClient.call(Header.newBuilder().setMutate(request), deadline).getOutcome();
+    Header.Builder header = Header.newBuilder().setMutate(request);
+    CacheSession through = cache;
+    return (through == null ? clusterClient.call(header, deadline) : through.call(header, deadline))
+        .getOutcome();
   }
 
   private static Mutate.Builder request(Command.Builder command) {

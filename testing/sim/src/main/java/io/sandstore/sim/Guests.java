@@ -11,7 +11,8 @@ import java.util.Random;
  * Clients that not every run has, beside those with a directory of their own: in a third of all
  * runs some that lock the same files, in a fifth one that changes things and one that watches it,
  * in half of those where clients have leases some that keep a file open, or list a directory, while
- * others change it, and in a seventh one that copies the tree.
+ * others change it, in a seventh one that copies the tree, and in an eleventh some that cache as
+ * mounts do.
  */
 final class Guests {
 
@@ -26,6 +27,9 @@ final class Guests {
 
   /** Seeds that it divides have little memory on every profile, and a client that copies trees. */
   static final int COPYING = 7;
+
+  /** Seeds that it divides have clients that cache under directory leases. */
+  static final int CACHING = 11;
 
   private static final int LOCKERS = 4;
   private static final int KEEPERS = 2;
@@ -80,6 +84,15 @@ final class Guests {
       loads.add(
           new TreeCopier(
               simulation, process, simulation.client(process), new Random(random.nextLong())));
+    }
+    if (seed % CACHING == 0) {
+      CachingClient.Registers registers = new CachingClient.Registers(simulation);
+      for (int capacity : new int[] {1000, 1000, 8}) {
+        SimProcess process = simulation.keeper("caching-" + loads.size());
+        loads.add(
+            new CachingClient(
+                simulation, process, registers, capacity, new Random(random.nextLong())));
+      }
     }
     if (seed % KEEPING == 0 && simulation.givesLeases()) {
       Register bytes = new Register(simulation);

@@ -369,7 +369,9 @@ public final class Simulation {
   }
 
   private Duration transferTimeout() {
-    return givesLeases() ? TRANSFER_TIMEOUT_OF_LEASES : TRANSFER_TIMEOUT;
+    return givesLeases() || seed % Guests.CACHING == 0
+        ? TRANSFER_TIMEOUT_OF_LEASES
+        : TRANSFER_TIMEOUT;
   }
 
   private void sent(SimNetwork.Sent sent) {

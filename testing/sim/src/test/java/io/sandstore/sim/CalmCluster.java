@@ -9,6 +9,7 @@ import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
 import io.sandstore.node.Node;
 import io.sandstore.replication.Views;
+import io.sandstore.replication.ViewsInMemory;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,6 +35,7 @@ final class CalmCluster {
     void run(Host host) throws Exception;
   }
 
+  private final Views views = new ViewsInMemory();
   private final World world;
   private final SimNetwork network;
   private final Map<String, SimDisk> disks = new LinkedHashMap<>();
@@ -93,8 +95,10 @@ final class CalmCluster {
     environment.put("SANDSTORE_NAME", name);
     environment.put("SANDSTORE_LISTEN", address(name));
     environment.put("SANDSTORE_DATA_DIR", "/");
-    environment.put("SANDSTORE_RESERVE_MB", "96");
-    environment.put("SANDSTORE_SEGMENT_MB", "4");
+    if (!NodeConfig.profile(settings).needsViews()) {
+      environment.put("SANDSTORE_RESERVE_MB", "96");
+      environment.put("SANDSTORE_SEGMENT_MB", "4");
+    }
     environment.put(
         "SANDSTORE_MEMBERS",
         String.join(",", NAMES.stream().map(n -> n + "=" + address(n)).toList()));
@@ -139,7 +143,12 @@ final class CalmCluster {
       NAMES.forEach(name -> addresses.put(name, address(name)));
       Node node =
           new Node(
-              process.host, disks.get(config.name()), config, () -> addresses, Views.none(), build);
+              process.host,
+              disks.get(config.name()),
+              config,
+              () -> addresses,
+              config.profile().needsViews() ? views : Views.none(),
+              build);
       nodes.put(config.name(), node);
       node.start();
     } catch (IOException e) {
@@ -158,6 +167,14 @@ final class CalmCluster {
   void cutOff(String name) {
     network.cut("client", name);
     network.cut(name, "client");
+  }
+
+  /** Another process and these nodes do not hear each other any more. */
+  void cutOff(String process, List<String> names) {
+    for (String name : names) {
+      network.cut(process, name);
+      network.cut(name, process);
+    }
   }
 
   /** A node and the others do not hear each other any more; the test's process hears all. */

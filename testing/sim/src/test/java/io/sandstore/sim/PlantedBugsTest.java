@@ -164,6 +164,9 @@ class PlantedBugsTest {
             "if (number(middle).at.compareTo(position) >= 0) {")),
     A_LEASE_OF_WHAT_IS_BEING_CHANGED(
         "read", Guests.KEEPING, edit("node", "node/LeaseTable", "if (changes || full", "if (full")),
+    A_CHANGING_INODE_IS_LEASED_WITH_ITS_DIRECTORY(
+        Guests.CACHING,
+        edit("node", "node/CacheLeaseTable", "return !changing.containsKey(inode) && ", "return ")),
     A_LIST_RESTS_ON_THE_DIRECTORY_ALONE(
         "read",
         Guests.KEEPING,

@@ -305,6 +305,12 @@ class PlantedInTestsTest {
             "node/LeaseTable",
             "change.awaited.merge(one.keeper, callBack(one.keeper, one.about), Math::max);",
             "callBack(one.keeper, one.about);")),
+    A_COMMAND_DOES_NOT_WAIT_FOR_CACHES(
+        "sim.InodeCacheTest",
+        edit("node", "node/Leases", "      awaitCaches(begun.cached, deadline);\n", "")),
+    A_HEAD_HANDS_OVER_BEFORE_ITS_LEASES_END(
+        "sim.InodeCacheTest",
+        edit("chain", "chain/HeadPromises", "if (until > now) {", "if (clock == null) {")),
     A_CLIENT_RELIES_ON_A_LEASE_THAT_RAN_OUT(
         "sim.LeasesTest",
         edit(

@@ -1,0 +1,192 @@
+package io.sandstore.client;
+
+import io.sandstore.host.Clock;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Lookup;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A coherent cache for programs that address files by inode, as a mount does. Once it is enabled, a
+ * client caches names, missing names, attributes, permissions, symbolic links, layouts and the
+ * absence of extended attributes. Another client's change waits until this client has dropped what
+ * it affects, or for at most one lease period, so every call still sees all completed changes.
+ *
+ * <p>Until one of its own commands returns, this client may still see the files and names that the
+ * command changes as they were before.
+ *
+ * <p>Only queries by inode, or by one name in a directory, are served from the cache. A cluster
+ * that grants no directory leases serves all. Thread-safe.
+ */
+public final class InodeCache {
+
+  /**
+   * Keeps a further cache, such as the kernel's, coherent. Other clients wait while a method runs,
+   * and the leases are lost if it takes more than about 300 ms.
+   */
+  public interface Listener {
+
+    Listener NONE = new Listener() {};
+
+    /**
+     * Another client is about to change these inodes.
+     *
+     * @param directories those of them that move, are removed or get other permissions
+     */
+    default void invalidate(List<Long> inodes, List<Long> directories)
+        throws InterruptedException {}
+
+    /** No more invalidations will arrive for these directories and their entries. */
+    default void release(List<Long> directories) throws InterruptedException {}
+
+    /** No more invalidations will arrive for anything that was leased before this call. */
+    default void awaitExpiry() throws InterruptedException {}
+  }
+
+  /**
+   * An inode at one moment.
+   *
+   * @param holeBytes the part of a file's size that no block stores
+   * @param version changes whenever a file's content does; 0 if it is not known
+   */
+  public record Inode(FileStat stat, long holeBytes, long version) {
+
+    private static Inode of(Answer answer, long version) {
+      return new Inode(FileStat.of(answer.getAttributes()), answer.getHoleBytes(), version);
+    }
+  }
+
+  private static final int PAGE = 1000;
+
+  private final MetadataClient metadata;
+  private final CacheSession session;
+
+  private InodeCache(MetadataClient metadata, CacheSession session) {
+    this.metadata = metadata;
+    this.session = session;
+  }
+
+  /**
+   * Enables caching for a client and all its identities, until the client is closed.
+   *
+   * @throws IllegalStateException if it is already enabled
+   */
+  public static InodeCache enable(SandstoreClient client, Listener listener) {
+    return enable(client, listener, CacheStore.WEIGHT_MAX);
+  }
+
+  /**
+   * As {@link #enable(SandstoreClient, Listener)}.
+   *
+   * @param capacity the most inodes, extents and names to cache; a small file has one of each
+   */
+  public static InodeCache enable(SandstoreClient client, Listener listener, int capacity) {
+    if (capacity < 1) {
+      throw new IllegalArgumentException("the capacity must be at least 1, not " + capacity);
+    }
+    return new InodeCache(client.metadata(), client.context().enableCache(listener, capacity));
+  }
+
+  /** Looks up one name for a caller, without following a symbolic link. */
+  public Inode lookup(SandstoreClient caller, long directory, String name) throws IOException {
+    Location location = Location.newBuilder().setBase(directory).setPath(name).build();
+    Query query =
+        Query.newBuilder()
+            .setLookup(Lookup.newBuilder().setLocation(location).setNoFollow(true))
+            .build();
+    Optional<Answer> cached = caller.metadata().cached(query);
+    if (cached.isPresent()) {
+      return Inode.of(cached.get(), 0);
+    }
+    Optional<String> after =
+        session.read(Duration.ZERO, store -> store.countMiss(directory).orElse(null));
+    if (after.isPresent()) {
+      prefetch(caller, directory, after.get());
+    }
+    return Inode.of(caller.metadata().query(query.toBuilder()), 0);
+  }
+
+  private static void prefetch(SandstoreClient caller, long directory, String after)
+      throws IOException {
+    try {
+      caller.metadata().readdir(MetadataClient.location(directory), after, PAGE);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES) { // The caller may still be allowed to search.
+        throw e;
+      }
+    }
+  }
+
+  /** Returns the clock by which leases are measured. */
+  public Clock clock() {
+    return metadata.context().clock();
+  }
+
+  public Inode stat(long inode) throws IOException {
+    return Inode.of(
+        metadata.query(Query.newBuilder().setLookup(Lookup.newBuilder().setInode(inode))), 0);
+  }
+
+  /** As {@link #stat}, for a regular file and with its version. */
+  public Inode statWithVersion(long inode) throws IOException {
+    Optional<Inode> cached = leased(inode, Duration.ZERO).filter(found -> found.version != 0);
+    if (cached.isPresent()) {
+      session.reportRead(inode);
+      return cached.get();
+    }
+    Answer layout = metadata.wholeLayout(inode);
+    return Inode.of(layout, CachedInode.versionOf(layout));
+  }
+
+  /**
+   * Returns a page of a directory. The entries' attributes may have only the inode and the type.
+   */
+  public DirectoryPage list(SandstoreClient caller, long directory, String after)
+      throws IOException {
+    Optional<DirectoryPage> cached =
+        session.read(
+            Duration.ZERO,
+            store -> {
+              CachedNames names =
+                  store.names(directory, caller.metadata().credentials(), SandstoreClient.READ);
+              return names == null ? null : names.page(after, PAGE).orElse(null);
+            });
+    return cached.isPresent()
+        ? cached.get()
+        : caller.metadata().readdir(MetadataClient.location(directory), after, PAGE);
+  }
+
+  /**
+   * Returns an inode if it is cached and its lease lasts at least this long. Within that time the
+   * {@link Listener} is called before another client changes it.
+   */
+  public Optional<Inode> leased(long inode, Duration atLeast) {
+    return session.read(
+        atLeast,
+        store -> {
+          CachedInode cached = store.inode(inode);
+          return cached == null ? null : Inode.of(cached.answer(), cached.version());
+        });
+  }
+
+  /**
+   * Returns true if a name is cached with this inode, under a lease that lasts at least this long.
+   */
+  public boolean isLeased(long directory, String name, long inode, Duration atLeast) {
+    return session
+        .read(
+            atLeast,
+            store -> {
+              CachedNames names = store.names(directory, Optional.empty(), 0);
+              return names == null || store.inode(inode) == null ? null : names.find(name);
+            })
+        .filter(target -> target.inode() == inode)
+        .isPresent();
+  }
+}
