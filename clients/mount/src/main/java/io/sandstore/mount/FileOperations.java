@@ -1,6 +1,5 @@
 package io.sandstore.mount;
 
-import io.sandstore.client.FileStat;
 import io.sandstore.client.LockHolder;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
@@ -9,10 +8,10 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,33 +20,24 @@ import java.util.Set;
 /** What the kernel asks of open files: to open them, their bytes, their locks. */
 final class FileOperations {
 
-  /** Files of which it is known what they were when they were opened last. */
-  private static final int SEEN_MAX = 4096;
-
-  /** So old a change is not followed by another one of the same date. */
-  private static final long SETTLED_MS = 2_000;
-
   private final SandstoreClient client;
   private final Callers callers;
-  private final Replies replies;
-  private final boolean cache;
-  private final OpenFiles files = new OpenFiles();
+  private final NodeIds ids;
+  private final KernelCache kernel;
+  private final OpenFiles files;
   private final RangeLocks ranges;
-  private final Map<Long, FileStat> seen =
-      new LinkedHashMap<>(16, 0.75f, true) {
-        private static final long serialVersionUID = 1;
 
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Long, FileStat> eldest) {
-          return size() > SEEN_MAX;
-        }
-      };
-
-  FileOperations(SandstoreClient client, Callers callers, Replies replies, boolean cache) {
+  FileOperations(
+      SandstoreClient client,
+      Callers callers,
+      NodeIds ids,
+      KernelCache kernel,
+      boolean cachesWriters) {
     this.client = client;
     this.callers = callers;
-    this.replies = replies;
-    this.cache = cache;
+    this.ids = ids;
+    this.kernel = kernel;
+    this.files = new OpenFiles(kernel.pages(), cachesWriters);
     this.ranges = new RangeLocks(client);
   }
 
@@ -63,7 +53,7 @@ final class FileOperations {
       if (file.markedKind() == OpenFile.OPENED) {
         OpenFile open = new OpenFile(file, this::openAgain);
         opened.put(files.add(open), open);
-      } else if (file.markedKind() == RangeLocks.LOCKS) {
+      } else if (RangeLocks.isHolder(file)) {
         ranges.inherit(file);
       } else {
         others.add(file);
@@ -106,7 +96,12 @@ final class FileOperations {
         yield Replies.NOTHING;
       }
       case Fuse.RELEASE -> {
-        files.close(request.nextLong());
+        long handle = request.nextLong();
+        try {
+          files.close(handle);
+        } finally {
+          ranges.releaseOpenFile(handle);
+        }
         yield Replies.NOTHING;
       }
       case Fuse.FALLOCATE -> allocate(request);
@@ -158,8 +153,17 @@ final class FileOperations {
         client.inode(request.node()).setattr(io.sandstore.client.AttributeChange.NONE, 0);
       }
     }
-    FileStat stat = file.statWhenOpened();
-    return Replies.opened(opened(file, request), flagsOf(stat, flags));
+    long handle = opened(file, request);
+    if (truncates || !files.usesPageCache(file)) {
+      return Replies.opened(handle, flagsOf(file));
+    }
+    try {
+      kernel.pages().validate(kernel.inodes().statWithVersion(file.inode()));
+    } catch (IOException e) {
+      files.close(handle);
+      throw e;
+    }
+    return Replies.opened(handle, Fuse.FOPEN_KEEP_CACHE);
   }
 
   private long opened(SandFile file, FuseRequest request) throws IOException {
@@ -178,18 +182,9 @@ final class FileOperations {
     return client.open(file.inode(), how);
   }
 
-  /**
-   * Past the kernel's cache, or with what it has of the file if that is the file still. Where an
-   * append goes the kernel does not know, so it must not keep one.
-   */
-  private int flagsOf(FileStat stat, int flags) {
-    if (!cache || (flags & Fuse.O_APPEND) != 0) {
-      return Fuse.FOPEN_DIRECT_IO | Fuse.FOPEN_PARALLEL_DIRECT_WRITES;
-    }
-    boolean settled = System.currentTimeMillis() - stat.ctimeMs() > SETTLED_MS;
-    synchronized (seen) {
-      return stat.equals(seen.put(stat.inode(), stat)) && settled ? Fuse.FOPEN_KEEP_CACHE : 0;
-    }
+  /** With these flags the kernel drops the pages that it has. */
+  private int flagsOf(SandFile file) {
+    return files.usesPageCache(file) ? 0 : Fuse.FOPEN_DIRECT_IO | Fuse.FOPEN_PARALLEL_DIRECT_WRITES;
   }
 
   private ByteBuffer create(FuseRequest request) throws IOException {
@@ -207,22 +202,23 @@ final class FileOperations {
     }
     SandDirectory directory = callers.of(request).directory(request.node());
     try {
-      return created(directory.open(name, how, mode & 07777), request, flags);
+      return created(directory.open(name, how, mode & 07777), request);
     } catch (PosixException e) {
       throw Operations.withoutDirectory(e);
     }
   }
 
   private ByteBuffer createUnnamed(FuseRequest request) throws IOException {
-    int flags = request.nextInt();
-    int mode = request.nextInt();
+    int mode = request.skip(4).nextInt();
     SandDirectory directory = callers.of(request).directory(request.node());
-    return created(directory.createUnnamed(mode & 07777), request, flags & ~Fuse.O_APPEND);
+    return created(directory.createUnnamed(mode & 07777), request);
   }
 
-  private ByteBuffer created(SandFile file, FuseRequest request, int flags) throws IOException {
-    FileStat stat = file.statWhenOpened();
-    return replies.created(stat, opened(file, request), flagsOf(stat, flags));
+  private ByteBuffer created(SandFile file, FuseRequest request) throws IOException {
+    long handle = opened(file, request);
+    Replies.Attributes attributes = kernel.attributes(file.statWhenOpened(), 0);
+    ByteBuffer entry = Replies.entry(ids.node(file.inode()), attributes, Duration.ZERO);
+    return Replies.created(entry, handle, flagsOf(file));
   }
 
   // --- Bytes ---
@@ -252,6 +248,10 @@ final class FileOperations {
     }
     files.settle(file.inode(), file);
     int count = file.write(data, offset, (flags & Fuse.O_APPEND) != 0);
+    kernel.pages().extended(file.inode(), offset + count);
+    if ((writeFlags & Fuse.WRITE_CACHE) == 0 && !files.usesPageCache(file.file())) {
+      kernel.pages().writtenDirectly(file.inode());
+    }
     if ((flags & Fuse.O_DSYNC) != 0) {
       file.flush();
     }
@@ -288,6 +288,7 @@ final class FileOperations {
           throw new KernelException(
               KernelException.EOPNOTSUPP, "unsupported fallocate mode " + mode);
     }
+    kernel.pages().extended(file.inode(), keepSize ? 0 : offset + length);
     return Replies.NOTHING;
   }
 
@@ -309,14 +310,17 @@ final class FileOperations {
   private ByteBuffer copyRange(FuseRequest request) throws IOException {
     OpenFile from = files.get(request.nextLong());
     long fromOffset = request.nextOffset();
-    OpenFile to = files.get(request.skip(8).nextLong());
+    request.nextNode(); // Rejects a target of an earlier cluster, whose handle may be in use again.
+    OpenFile to = files.get(request.nextLong());
     long toOffset = request.nextOffset();
     long length = request.nextOffset();
     files.settle(from.inode(), null);
     files.settle(to.inode(), null);
     // The answer's number has 32 bits.
     long most = Math.min(length, Integer.MAX_VALUE & -4096);
-    return Replies.count((int) to.file().copyFrom(from.file(), fromOffset, toOffset, most));
+    long copied = to.file().copyFrom(from.file(), fromOffset, toOffset, most);
+    kernel.pages().extended(to.inode(), toOffset + copied);
+    return Replies.count((int) copied);
   }
 
   // --- Locks ---
@@ -339,9 +343,7 @@ final class FileOperations {
     }
     boolean shared = type == Fuse.LOCK_READ;
     boolean locked =
-        whole
-            ? file.flock(shared, wait)
-            : ranges.lock(file.inode(), process, start, last, shared, wait);
+        whole ? file.flock(shared, wait) : ranges.lock(file, process, start, last, shared, wait);
     if (!locked) {
       throw new KernelException(KernelException.EAGAIN, "locked by another owner");
     }

@@ -58,7 +58,6 @@ final class Fuse {
   static final int IOCTL = 39;
   static final int BATCH_FORGET = 42;
   static final int FALLOCATE = 43;
-  static final int READDIRPLUS = 44;
   static final int RENAME2 = 45;
   static final int LSEEK = 46;
   static final int COPY_FILE_RANGE = 47;
@@ -70,15 +69,14 @@ final class Fuse {
   /** In place of an error, and without a request: the kernel is to send what has no answer. */
   static final int NOTIFY_RESEND = 7;
 
+  static final int NOTIFY_INVAL_INODE = 2;
+
   // Flags of INIT.
-  static final long ASYNC_READ = 1;
   static final long POSIX_LOCKS = 1 << 1;
   static final long ATOMIC_O_TRUNC = 1 << 3;
   static final long BIG_WRITES = 1 << 5;
   static final long FLOCK_LOCKS = 1 << 10;
   static final long AUTO_INVAL_DATA = 1 << 12;
-  static final long DO_READDIRPLUS = 1 << 13;
-  static final long READDIRPLUS_AUTO = 1 << 14;
   static final long ASYNC_DIO = 1 << 15;
   static final long PARALLEL_DIROPS = 1 << 18;
   static final long MAX_PAGES = 1 << 22;
@@ -103,6 +101,7 @@ final class Fuse {
   static final int FATTR_ATIME_NOW = 1 << 7;
   static final int FATTR_MTIME_NOW = 1 << 8;
 
+  static final int WRITE_CACHE = 1;
   static final int WRITE_LOCKOWNER = 1 << 1;
   static final int LK_FLOCK = 1;
   static final int LOCK_READ = 0;

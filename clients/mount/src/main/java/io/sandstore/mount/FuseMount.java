@@ -5,6 +5,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.function.BiFunction;
 
 /**
  * A cluster that is mounted by this process. What programs do below the directory goes to the
@@ -16,18 +17,33 @@ public final class FuseMount implements Closeable {
    * @param source what mount(8) and df(1) show, the cluster's addresses for instance
    * @param allowOther others than the user who mounts may use it
    * @param readOnly nothing may be changed
-   * @param cache the kernel may keep bytes, names and attributes for a second
+   * @param cache files that are open for writing use the page cache too
    */
   public record Options(String source, boolean allowOther, boolean readOnly, boolean cache) {}
 
   private static final String DEVICE = "/dev/fuse";
 
+  /** Without ASYNC_READ the kernel reads in order, which lets the client read ahead of it. */
+  private static final long INIT_FLAGS =
+      Fuse.POSIX_LOCKS
+          | Fuse.FLOCK_LOCKS
+          | Fuse.ATOMIC_O_TRUNC
+          | Fuse.BIG_WRITES
+          | Fuse.ASYNC_DIO
+          | Fuse.PARALLEL_DIROPS
+          | Fuse.MAX_PAGES
+          | Fuse.HANDLE_KILLPRIV_V2
+          | Fuse.INIT_EXT
+          | Fuse.HAS_RESEND
+          | Fuse.DIRECT_IO_ALLOW_MMAP
+          | Fuse.AUTO_INVAL_DATA;
+
   private final MountPoint point;
-  private final Operations operations;
+  private final Reconnecting operations;
   private final FuseSession session;
   private final long mountId;
 
-  private FuseMount(MountPoint point, Operations operations, FuseSession session)
+  private FuseMount(MountPoint point, Reconnecting operations, FuseSession session)
       throws IOException {
     this.point = point;
     this.operations = operations;
@@ -53,11 +69,13 @@ public final class FuseMount implements Closeable {
           "cannot open %s (errno %d): run 'modprobe fuse'; in a container, add the device"
               .formatted(DEVICE, -fd));
     }
-    attach(kernel, fd, point, options);
-    Operations operations = new Operations(client, options.cache, new ShownPlaces());
-    FuseSession session = new FuseSession(kernel, fd, wanted(options.cache), operations);
-    operations.start();
+    attach(kernel, fd, client, point, options);
+    Reconnecting operations =
+        new Reconnecting(
+            client, new NodeIds(0), _ -> {}, factory(kernel, fd, options, new ShownPlaces()));
+    FuseSession session = new FuseSession(kernel, fd, INIT_FLAGS, operations);
     session.start();
+    point.raiseReadAhead();
     return new FuseMount(point, operations, session);
   }
 
@@ -73,18 +91,29 @@ public final class FuseMount implements Closeable {
     boolean goesOn = kept.isMounted();
     if (!goesOn) {
       check(client, point);
-      attach(kernel, Kept.DEVICE, point, options);
+      attach(kernel, Kept.DEVICE, client, point, options);
       kept.mounted();
     }
-    Operations operations = new Operations(client, options.cache, kept.places());
-    FuseSession session = new FuseSession(kernel, Kept.DEVICE, wanted(options.cache), operations);
-    operations.start();
+    Reconnecting operations =
+        new Reconnecting(
+            client,
+            new NodeIds(kept.generation()),
+            kept::setGeneration,
+            factory(kernel, Kept.DEVICE, options, kept.places()));
+    FuseSession session = new FuseSession(kernel, Kept.DEVICE, INIT_FLAGS, operations);
     if (goesOn) {
       session.takeOver();
     } else {
       session.start();
+      point.raiseReadAhead();
     }
     return new FuseMount(point, operations, session);
+  }
+
+  private static BiFunction<SandstoreClient, NodeIds, Operations> factory(
+      FuseKernel kernel, int fd, Options options, ShownPlaces places) {
+    KernelNotifier notifier = KernelNotifier.of(kernel, fd);
+    return (client, ids) -> new Operations(client, options.cache, ids, notifier, places);
   }
 
   /** No mount of nothing, nor on nothing. */
@@ -100,11 +129,17 @@ public final class FuseMount implements Closeable {
   }
 
   /** Mounts a descriptor of the device; who may not is helped by the system. */
-  private static void attach(FuseKernel kernel, int fd, MountPoint point, Options options)
+  private static void attach(
+      FuseKernel kernel, int fd, SandstoreClient client, MountPoint point, Options options)
       throws IOException {
+    // The kernel follows cached names and opens sockets and FIFOs by itself, so it must keep users
+    // apart too. It cannot if their local uids are not the ones that count in the cluster.
+    boolean checks = options.allowOther && client.mayActForOthers();
     String common =
-        "max_read=%d%s"
-            .formatted(FuseSession.IO_BYTES_MAX, options.allowOther ? ",allow_other" : "");
+        "max_read="
+            + FuseSession.IO_BYTES_MAX
+            + (options.allowOther ? ",allow_other" : "")
+            + (checks ? ",default_permissions" : "");
     // What lies in a cluster is not trusted to give anybody rights on this machine.
     long flags = FuseKernel.MS_NOSUID | FuseKernel.MS_NODEV;
     flags |= options.readOnly ? FuseKernel.MS_RDONLY : 0;
@@ -123,25 +158,6 @@ public final class FuseMount implements Closeable {
     if (result < 0) {
       throw new IOException("cannot mount on %s: errno %d".formatted(directory, -result));
     }
-  }
-
-  private static long wanted(boolean cache) {
-    long always =
-        Fuse.ASYNC_READ
-            | Fuse.POSIX_LOCKS
-            | Fuse.FLOCK_LOCKS
-            | Fuse.ATOMIC_O_TRUNC
-            | Fuse.BIG_WRITES
-            | Fuse.ASYNC_DIO
-            | Fuse.PARALLEL_DIROPS
-            | Fuse.MAX_PAGES
-            | Fuse.HANDLE_KILLPRIV_V2
-            | Fuse.INIT_EXT
-            | Fuse.HAS_RESEND
-            | Fuse.DIRECT_IO_ALLOW_MMAP;
-    return cache
-        ? always | Fuse.AUTO_INVAL_DATA | Fuse.DO_READDIRPLUS | Fuse.READDIRPLUS_AUTO
-        : always;
   }
 
   /** Waits until somebody unmounts it, and what was written is in the cluster. */

@@ -22,6 +22,8 @@ final class FuseRequest {
   private final int pid;
   private final ByteBuffer body;
   private final @Nullable MemorySegment memory;
+  private NodeIds ids = new NodeIds(0);
+  private long inode;
 
   private FuseRequest(ByteBuffer in, @Nullable MemorySegment memory) throws KernelException {
     in.order(ByteOrder.nativeOrder());
@@ -33,6 +35,7 @@ final class FuseRequest {
     opcode = in.getInt();
     unique = in.getLong();
     node = in.getLong();
+    inode = node;
     uid = in.getInt();
     gid = in.getInt();
     pid = in.getInt();
@@ -72,7 +75,28 @@ final class FuseRequest {
 
   /** The inode that it is about; the root is 1. */
   long node() {
-    return node;
+    return inode;
+  }
+
+  /**
+   * Translates the request's node IDs from now on.
+   *
+   * @throws KernelException ESTALE if it is about a node of an earlier cluster
+   */
+  void translate(NodeIds newIds) throws KernelException {
+    ids = newIds;
+    inode = newIds.inode(node);
+  }
+
+  /** Reads a node ID and returns its inode. */
+  long nextNode() throws KernelException {
+    return ids.inode(nextLong());
+  }
+
+  /** Makes the body readable again. */
+  FuseRequest rewind() {
+    body.rewind();
+    return this;
   }
 
   int uid() {

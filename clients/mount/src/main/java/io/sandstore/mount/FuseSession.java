@@ -62,7 +62,6 @@ final class FuseSession {
           Fuse.LISTXATTR,
           Fuse.OPENDIR,
           Fuse.READDIR,
-          Fuse.READDIRPLUS,
           Fuse.GETLK,
           Fuse.ACCESS,
           Fuse.LSEEK);

@@ -90,6 +90,15 @@ public final class Kept {
     header.put(0, (byte) 1);
   }
 
+  /** See {@link NodeIds}. */
+  int generation() {
+    return header.getInt(4);
+  }
+
+  void setGeneration(int generation) {
+    header.putInt(4, generation);
+  }
+
   ShownPlaces places() {
     return places;
   }

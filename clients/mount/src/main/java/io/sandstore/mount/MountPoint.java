@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
@@ -43,15 +44,33 @@ public final class MountPoint {
 
   /** Numbers the mount that is on top; empty if what is there is no cluster. */
   public OptionalLong mounted() throws IOException {
+    return mountInfo()
+        .map(words -> OptionalLong.of(Long.parseLong(words.getFirst())))
+        .orElse(OptionalLong.empty());
+  }
+
+  /** Lets the kernel read ahead one whole request instead of 128 KiB. Only root may set this. */
+  void raiseReadAhead() {
+    try {
+      Files.getLastModifiedTime(directory); // Waits for INIT, which would reset the value.
+      Optional<List<String>> info = mountInfo();
+      if (info.isPresent()) {
+        Path setting = Path.of("/sys/class/bdi", info.get().get(2), "read_ahead_kb");
+        Files.writeString(setting, Integer.toString(FuseSession.IO_BYTES_MAX >> 10));
+      }
+    } catch (IOException e) {
+      // Reads are smaller, but work.
+    }
+  }
+
+  private Optional<List<String>> mountInfo() throws IOException {
     // Others may be mounted under names that are no UTF-8.
     return new String(Files.readAllBytes(MOUNTS), StandardCharsets.UTF_8)
         .lines()
         .map(line -> List.of(line.split(" ", -1)))
         .filter(words -> words.size() > 9 && unescaped(words.get(4)).equals(directory.toString()))
         .reduce((lower, upper) -> upper)
-        .filter(words -> words.get(words.indexOf("-") + 1).equals(TYPE))
-        .map(words -> OptionalLong.of(Long.parseLong(words.getFirst())))
-        .orElse(OptionalLong.empty());
+        .filter(words -> words.get(words.indexOf("-") + 1).equals(TYPE));
   }
 
   /** Blanks and the like are three octal digits there. */

@@ -1,7 +1,6 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.DirectoryPage;
-import io.sandstore.client.SandDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -17,7 +16,9 @@ import java.util.Optional;
  */
 final class OpenDirectory {
 
-  private static final int PAGE = 1000;
+  interface Pages {
+    DirectoryPage after(String name) throws IOException;
+  }
 
   /** Of "." and "..". */
   private static final int DOTS = 2;
@@ -25,7 +26,8 @@ final class OpenDirectory {
   /** For "..", whose number nobody asks for: FUSE's word for not known. */
   private static final long UNKNOWN = 0xffffffffL;
 
-  private final SandDirectory directory;
+  private final long inode;
+  private final Pages pages;
   private final long handle;
   private final ShownPlaces places;
 
@@ -36,8 +38,9 @@ final class OpenDirectory {
   private int pageStart;
   private boolean more = true;
 
-  OpenDirectory(SandDirectory directory, long handle, ShownPlaces places) {
-    this.directory = directory;
+  OpenDirectory(long inode, Pages pages, long handle, ShownPlaces places) {
+    this.inode = inode;
+    this.pages = pages;
     this.handle = handle;
     this.places = places;
   }
@@ -46,22 +49,13 @@ final class OpenDirectory {
   synchronized void resume(long offset) throws IOException {
     long shown = offset - DOTS;
     Optional<String> last = places.before(handle, offset);
-    if (last.isPresent()) {
-      names.addAll(Collections.nCopies((int) shown, last.get())); // only the last one counts
-    } else {
-      while (names.size() < shown && load(names.size())) {
-        // Behind as many as were shown: nothing better is known.
-      }
-    }
+    // Only the last name counts. Without it, the offset is counted from the first entry.
+    last.ifPresent(name -> names.addAll(Collections.nCopies((int) shown, name)));
+    pageStart = names.size();
   }
 
-  /**
-   * Entries from an offset on, as many as fit.
-   *
-   * @param plus with their attributes
-   */
-  synchronized ByteBuffer read(long offset, int bytes, boolean plus, Replies replies)
-      throws IOException {
+  /** Entries from an offset on, as many as fit. */
+  synchronized ByteBuffer read(long offset, int bytes) throws IOException {
     if (bytes < 0 || bytes > FuseSession.IO_BYTES_MAX) {
       throw new KernelException(
           KernelException.EINVAL, "invalid readdir buffer size of %d bytes".formatted(bytes));
@@ -76,13 +70,9 @@ final class OpenDirectory {
     long at = offset;
     while (at < DOTS) {
       String dots = at == 0 ? "." : "..";
-      long inode = at == 0 ? directory.inode() : UNKNOWN;
+      long number = at == 0 ? inode : UNKNOWN;
       at++;
-      boolean put =
-          plus
-              ? Replies.putUnknown(out, inode, at, dots)
-              : Replies.putName(out, inode, at, Fuse.S_IFDIR, dots);
-      if (!put) {
+      if (!Replies.putName(out, number, at, Fuse.S_IFDIR, dots)) {
         return out.flip();
       }
     }
@@ -90,12 +80,8 @@ final class OpenDirectory {
     for (; load(i); i++) {
       DirectoryPage.Entry entry = page.get((int) i - pageStart);
       long next = i + DOTS + 1;
-      boolean put =
-          plus
-              ? replies.putEntry(out, entry.stat(), next, entry.name())
-              : Replies.putName(
-                  out, entry.stat().inode(), next, Replies.mode(entry.stat()), entry.name());
-      if (!put) {
+      if (!Replies.putName(
+          out, entry.stat().inode(), next, Replies.mode(entry.stat()), entry.name())) {
         break;
       }
     }
@@ -107,8 +93,10 @@ final class OpenDirectory {
 
   /** Makes sure that an entry is in the page; false if there are no more. */
   private boolean load(long index) throws IOException {
-    if (index > names.size()) {
-      throw new KernelException(KernelException.EINVAL, "unknown readdir offset");
+    while (index > names.size()) { // The offset is from another descriptor.
+      if (!load(names.size())) {
+        return false;
+      }
     }
     int place = (int) index;
     if (place >= pageStart && place < pageStart + page.size()) {
@@ -118,7 +106,7 @@ final class OpenDirectory {
       return false;
     }
     names.subList(place, names.size()).clear();
-    DirectoryPage next = directory.readdir(place == 0 ? "" : names.getLast(), PAGE);
+    DirectoryPage next = pages.after(place == 0 ? "" : names.getLast());
     page = next.entries();
     pageStart = place;
     more = next.more();

@@ -1,5 +1,6 @@
 package io.sandstore.mount;
 
+import io.sandstore.client.SandFile;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
@@ -40,6 +41,22 @@ final class OpenFiles {
 
   private final Thread flusher = Thread.ofVirtual().name("flush").unstarted(this::flushOld);
 
+  private final KernelPages pages;
+  private final boolean cachesWriters;
+
+  /**
+   * @param cachesWriters whether files that are open for writing use the page cache too
+   */
+  OpenFiles(KernelPages pages, boolean cachesWriters) {
+    this.pages = pages;
+    this.cachesWriters = cachesWriters;
+  }
+
+  /** The kernel does not know where an append lands, so it must not cache one. */
+  boolean usesPageCache(SandFile file) {
+    return !file.appends() && (cachesWriters || !file.isWritable());
+  }
+
   void start() {
     flusher.start();
   }
@@ -48,6 +65,9 @@ final class OpenFiles {
   long add(OpenFile file) {
     long handle = file.file().id();
     byHandle.put(handle, file);
+    if (usesPageCache(file.file())) {
+      pages.opened(file.inode(), file.file().statWhenOpened().size());
+    }
     byInode.compute(
         file.inode(),
         (inode, files) -> {
@@ -73,6 +93,9 @@ final class OpenFiles {
     OpenFile file = byHandle.remove(handle);
     if (file == null) {
       return;
+    }
+    if (usesPageCache(file.file())) {
+      pages.closed(file.inode());
     }
     if (file.isUnseen()) {
       flushOne(file);

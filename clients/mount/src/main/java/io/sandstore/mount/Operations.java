@@ -1,7 +1,9 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
@@ -11,6 +13,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumSet;
 import java.util.Map;
@@ -20,8 +23,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * What the kernel asks of a file system, as calls of a cluster. All is asked on behalf of the
- * process that asks; the cluster says whether it may. A node of the kernel is an inode: nothing is
- * remembered of those that are not open.
+ * process that asks; the cluster says whether it may.
  */
 final class Operations implements FuseSession.Handler {
 
@@ -52,7 +54,10 @@ final class Operations implements FuseSession.Handler {
 
   private final SandstoreClient client;
   private final Callers callers;
-  private final Replies replies;
+  private final NodeIds ids;
+  private final KernelCache kernel;
+  private final InodeCache inodes;
+  private final RemovedDirectories removed = new RemovedDirectories();
   private final FileOperations files;
   private final Map<Long, OpenDirectory> directories = new ConcurrentHashMap<>();
   private final ShownPlaces places;
@@ -61,15 +66,22 @@ final class Operations implements FuseSession.Handler {
   private final AtomicLong handles = new AtomicLong(System.currentTimeMillis() << 20);
 
   /**
-   * @param cache whether the kernel may keep bytes, names and attributes for a second
+   * @param cachesWriters whether files that are open for writing use the page cache too
    * @param places where readers of directories are
    */
-  Operations(SandstoreClient client, boolean cache, ShownPlaces places) {
+  Operations(
+      SandstoreClient client,
+      boolean cachesWriters,
+      NodeIds ids,
+      KernelNotifier notifier,
+      ShownPlaces places) {
     this.client = client;
+    this.ids = ids;
     this.places = places;
     this.callers = new Callers(client);
-    this.replies = new Replies(cache ? 1 : 0);
-    this.files = new FileOperations(client, callers, replies, cache);
+    this.kernel = new KernelCache(client, ids, notifier);
+    this.inodes = kernel.inodes();
+    this.files = new FileOperations(client, callers, ids, kernel, cachesWriters);
   }
 
   void start() {
@@ -82,6 +94,7 @@ final class Operations implements FuseSession.Handler {
 
   @Override
   public ByteBuffer handle(FuseRequest request) throws IOException {
+    request.translate(ids);
     return CHANGES.contains(request.opcode())
         ? client.asked(request.name(), () -> carryOut(request))
         : carryOut(request);
@@ -102,7 +115,7 @@ final class Operations implements FuseSession.Handler {
 
   private ByteBuffer carryOut(FuseRequest request) throws IOException {
     return switch (request.opcode()) {
-      case Fuse.LOOKUP -> inDirectory(request, this::lookup);
+      case Fuse.LOOKUP -> lookup(request);
       case Fuse.GETATTR -> getAttributes(request);
       case Fuse.SETATTR -> setAttributes(request);
       case Fuse.READLINK -> Replies.text(callers.of(request).inode(request.node()).readlink());
@@ -112,11 +125,11 @@ final class Operations implements FuseSession.Handler {
       case Fuse.LINK -> inDirectory(request, this::link);
       case Fuse.UNLINK -> remove(request, false);
       case Fuse.RMDIR -> remove(request, true);
-      case Fuse.RENAME -> rename(request, request.nextLong(), 0);
+      case Fuse.RENAME -> rename(request, request.nextNode(), 0);
       case Fuse.RENAME2 -> rename2(request);
       case Fuse.STATFS -> statFileSystem();
       case Fuse.OPENDIR -> openDirectory(request);
-      case Fuse.READDIR, Fuse.READDIRPLUS -> readDirectory(request);
+      case Fuse.READDIR -> readDirectory(request);
       case Fuse.RELEASEDIR -> {
         long handle = request.nextLong();
         directories.remove(handle);
@@ -124,7 +137,7 @@ final class Operations implements FuseSession.Handler {
         yield Replies.NOTHING;
       }
       case Fuse.ACCESS -> {
-        callers.of(request).inode(request.node()).access(request.nextInt());
+        access(request, request.nextInt());
         yield Replies.NOTHING;
       }
       // Names are durable when a call returns; and what the kernel says at the end changes nothing.
@@ -146,7 +159,8 @@ final class Operations implements FuseSession.Handler {
   private ByteBuffer inDirectory(FuseRequest request, Named operation) throws IOException {
     SandDirectory directory = callers.of(request).directory(request.node());
     try {
-      return replies.entry(operation.make(request, directory));
+      FileStat stat = operation.make(request, directory);
+      return Replies.entry(ids.node(stat.inode()), attributes(stat, 0), Duration.ZERO);
     } catch (PosixException e) {
       throw withoutDirectory(e);
     }
@@ -154,18 +168,29 @@ final class Operations implements FuseSession.Handler {
 
   /** In a directory that is gone nothing is, as on Linux. */
   static PosixException withoutDirectory(PosixException e) {
+    return isRemoved(e) ? new PosixException(Errno.ENOENT, String.valueOf(e.getMessage())) : e;
+  }
+
+  /** Returns true if an inode is gone, but not its whole cluster. */
+  private static boolean isRemoved(PosixException e) {
     return e.errno() == Errno.ESTALE
-        ? new PosixException(Errno.ENOENT, String.valueOf(e.getMessage()))
-        : e;
+        && !(e.getCause() instanceof PosixException cause && cause.errno() == Errno.MISMATCH);
   }
 
-  private FileStat lookup(FuseRequest request, SandDirectory directory) throws IOException {
-    return fresh(directory.lstat(request.nextName()));
-  }
-
-  /** With what programs here have written and not flushed. */
-  private FileStat fresh(FileStat stat) throws IOException {
-    return files.settle(stat.inode()) ? client.inode(stat.inode()).stat() : stat;
+  private ByteBuffer lookup(FuseRequest request) throws IOException {
+    String name = request.nextName();
+    try {
+      InodeCache.Inode found = inodes.lookup(callers.of(request), request.node(), name);
+      long inode = found.stat().inode();
+      // Includes what programs here have written and not flushed.
+      found = files.settle(inode) ? inodes.stat(inode) : found;
+      return Replies.entry(
+          ids.node(inode),
+          attributes(found.stat(), found.holeBytes()),
+          kernel.nameTimeout(request.node(), name, found.stat()));
+    } catch (PosixException e) {
+      throw withoutDirectory(e);
+    }
   }
 
   private static FileStat symlink(FuseRequest request, SandDirectory directory) throws IOException {
@@ -203,8 +228,9 @@ final class Operations implements FuseSession.Handler {
   }
 
   private FileStat link(FuseRequest request, SandDirectory directory) throws IOException {
-    long existing = request.nextLong();
-    return fresh(callers.of(request).inode(existing).link(directory, request.nextName()));
+    long existing = request.nextNode();
+    files.settle(existing);
+    return callers.of(request).inode(existing).link(directory, request.nextName());
   }
 
   private ByteBuffer remove(FuseRequest request, boolean isDirectory) throws IOException {
@@ -223,7 +249,7 @@ final class Operations implements FuseSession.Handler {
   }
 
   private ByteBuffer rename2(FuseRequest request) throws IOException {
-    long directory = request.nextLong();
+    long directory = request.nextNode();
     int flags = request.nextInt();
     return rename(request.skip(4), directory, flags);
   }
@@ -249,9 +275,48 @@ final class Operations implements FuseSession.Handler {
 
   // --- Attributes ---
 
+  private Replies.Attributes attributes(FileStat stat, long holeBytes) {
+    if (stat.isDirectory()) {
+      removed.remember(stat);
+    }
+    return kernel.attributes(stat, holeBytes);
+  }
+
   private ByteBuffer getAttributes(FuseRequest request) throws IOException {
-    files.settle(request.node());
-    return replies.attributes(client.inode(request.node()).stat());
+    long inode = request.node();
+    files.settle(inode);
+    try {
+      boolean hasPages = kernel.pages().isOpen(inode);
+      InodeCache.Inode found = hasPages ? statOpenFile(inode) : inodes.stat(inode);
+      return Replies.attributes(attributes(found.stat(), found.holeBytes()));
+    } catch (PosixException e) {
+      FileStat last = removed.stat(inode).filter(_ -> isRemoved(e)).orElseThrow(() -> e);
+      return Replies.attributes(attributes(last, 0));
+    }
+  }
+
+  private InodeCache.Inode statOpenFile(long inode) throws IOException {
+    try {
+      InodeCache.Inode found = inodes.statWithVersion(inode);
+      kernel.pages().validateForAttributes(found);
+      return found;
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      return inodes.stat(inode); // A user has lost the right to read it, but may still stat it.
+    }
+  }
+
+  /** Checks the caller's permissions. A removed directory has nothing left to protect. */
+  private void access(FuseRequest request, int mask) throws IOException {
+    try {
+      callers.of(request).inode(request.node()).access(mask);
+    } catch (PosixException e) {
+      if (!isRemoved(e) || removed.stat(request.node()).isEmpty()) {
+        throw e;
+      }
+    }
   }
 
   private ByteBuffer setAttributes(FuseRequest request) throws IOException {
@@ -294,7 +359,11 @@ final class Operations implements FuseSession.Handler {
     files.settle(request.node());
     SandstoreClient caller = callers.of(request);
     if (!sized) {
-      return replies.attributes(caller.inode(request.node()).setattr(change));
+      FileStat stat = caller.inode(request.node()).setattr(change);
+      if (change.mode().isPresent() || change.uid().isPresent() || change.gid().isPresent()) {
+        enforceSearchPermission(stat, request);
+      }
+      return Replies.attributes(attributes(stat, 0));
     }
     if (size < 0) {
       throw new KernelException(KernelException.EINVAL, "invalid file size " + size);
@@ -304,18 +373,36 @@ final class Operations implements FuseSession.Handler {
     } else {
       caller.inode(request.node()).access(SandstoreClient.WRITE);
     }
-    return replies.attributes(caller.inode(request.node()).setattr(change, size));
+    return Replies.attributes(attributes(caller.inode(request.node()).setattr(change, size), 0));
+  }
+
+  /** Unless the kernel checks permissions, it would follow the names that it has cached. */
+  private void enforceSearchPermission(FileStat stat, FuseRequest request) throws IOException {
+    if (!stat.isDirectory()) {
+      return;
+    }
+    try {
+      access(request, SandstoreClient.EXECUTE);
+    } catch (PosixException denied) {
+      try {
+        kernel.awaitNames(directory -> directory == stat.inode(), false);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    }
   }
 
   private ByteBuffer statFileSystem() throws IOException {
     FileSystemStats stats = client.statfs();
-    long names = stats.getFiles() + stats.getDirectories();
+    // A total of 0 means that the limit is unknown, as it is with nodes of release 0.2.0.
+    long free = stats.getAvailableFiles();
+    long total = stats.hasAvailableFiles() ? stats.getFiles() + stats.getDirectories() + free : 0;
     ByteBuffer out = Replies.buffer(80);
     out.putLong(stats.getCapacityBytes() / STATFS_BLOCK)
         .putLong(stats.getAvailableBytes() / STATFS_BLOCK)
         .putLong(stats.getAvailableBytes() / STATFS_BLOCK)
-        .putLong(names)
-        .putLong(0)
+        .putLong(total)
+        .putLong(free)
         .putInt(STATFS_BLOCK)
         .putInt(NAME_BYTES_MAX)
         .putInt(STATFS_BLOCK);
@@ -325,14 +412,29 @@ final class Operations implements FuseSession.Handler {
   // --- Lists ---
 
   private ByteBuffer openDirectory(FuseRequest request) throws IOException {
-    callers.of(request).inode(request.node()).access(SandstoreClient.READ);
+    access(request, SandstoreClient.READ);
     long handle = handles.incrementAndGet();
     directories.put(handle, opened(request, handle));
     return Replies.opened(handle, 0);
   }
 
   private OpenDirectory opened(FuseRequest request, long handle) {
-    return new OpenDirectory(client.directory(request.node()), handle, places);
+    long inode = request.node();
+    SandstoreClient opener = callers.of(request);
+    return new OpenDirectory(inode, after -> list(opener, inode, after), handle, places);
+  }
+
+  /** Lists as the caller, which caches its permissions. Having opened it is permission enough. */
+  private DirectoryPage list(SandstoreClient opener, long directory, String after)
+      throws IOException {
+    try {
+      return inodes.list(opener, directory, after);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      return inodes.list(client, directory, after);
+    }
   }
 
   private ByteBuffer readDirectory(FuseRequest request) throws IOException {
@@ -346,7 +448,7 @@ final class Operations implements FuseSession.Handler {
       directories.put(handle, directory);
     }
     try {
-      return directory.read(offset, bytes, request.opcode() == Fuse.READDIRPLUS, replies);
+      return directory.read(offset, bytes);
     } catch (PosixException e) {
       throw withoutDirectory(e);
     }

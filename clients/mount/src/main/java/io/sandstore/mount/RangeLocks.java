@@ -18,12 +18,17 @@ import java.util.concurrent.ConcurrentHashMap;
 final class RangeLocks {
 
   /** Marks a handle that has a process's locks; with the process. */
-  static final long LOCKS = 3;
+  private static final long LOCKS = 3;
+
+  /** Above these bits, the mark has the open file through which the last lock was requested. */
+  private static final int KIND_BITS = 8;
+
+  private record Holder(SandFile file, long through) {}
 
   private record Owner(long inode, long process) {}
 
   private final SandstoreClient client;
-  private final Map<Owner, SandFile> holders = new ConcurrentHashMap<>();
+  private final Map<Owner, Holder> holders = new ConcurrentHashMap<>();
 
   RangeLocks(SandstoreClient client) {
     this.client = client;
@@ -34,48 +39,70 @@ final class RangeLocks {
    * @param last offset of the last byte, or the highest there is
    * @return false if somebody else has it
    */
-  boolean lock(long inode, long process, long start, long last, boolean shared, boolean wait)
+  boolean lock(OpenFile through, long process, long start, long last, boolean shared, boolean wait)
       throws IOException {
-    SandFile holder = holder(new Owner(inode, process));
+    SandFile holder = holder(new Owner(through.inode(), process), through.file().id());
     return holder.lock(start, length(start, last), shared, wait ? SandFile.FOREVER : Duration.ZERO);
   }
 
-  private SandFile holder(Owner owner) throws IOException {
-    SandFile known = holders.get(owner);
+  private SandFile holder(Owner owner, long through) throws IOException {
+    // The kernel reuses an OFD's owner ID, even before it has reported the release of the last one.
+    Holder known = holders.computeIfPresent(owner, (_, was) -> new Holder(was.file, through));
     if (known != null) {
-      return known;
+      known.file.mark(LOCKS | through << KIND_BITS, owner.process);
+      return known.file;
     }
     // The kernel has looked whether the program may: here it is asked for nobody.
     SandFile opened = client.open(owner.inode, EnumSet.of(OpenFlag.O_RDWR));
-    opened.mark(LOCKS, owner.process);
+    opened.mark(LOCKS | through << KIND_BITS, owner.process);
     opened.waitForLocksAs(owner.process);
-    SandFile first = holders.putIfAbsent(owner, opened);
+    Holder first = holders.putIfAbsent(owner, new Holder(opened, through));
     if (first != null) {
       opened.close();
     }
-    return first == null ? opened : first;
+    return first == null ? opened : first.file;
+  }
+
+  static boolean isHolder(SandFile file) {
+    return (file.markedKind() & ((1 << KIND_BITS) - 1)) == LOCKS;
   }
 
   void inherit(SandFile holder) throws IOException {
     holder.waitForLocksAs(holder.markedValue());
-    SandFile other = holders.put(new Owner(holder.inode(), holder.markedValue()), holder);
+    Holder other =
+        holders.put(
+            new Owner(holder.inode(), holder.markedValue()),
+            new Holder(holder, holder.markedKind() >>> KIND_BITS));
     if (other != null) {
-      other.close(); // opened at the same time, and never used
+      other.file.close(); // opened at the same time, and never used
+    }
+  }
+
+  /**
+   * Releases the locks that an open file still has after its last descriptor was closed. These are
+   * its OFD locks: the kernel reports only processes when a descriptor is closed.
+   */
+  void releaseOpenFile(long handle) throws IOException {
+    for (Map.Entry<Owner, Holder> holder : Map.copyOf(holders).entrySet()) {
+      if (holder.getValue().through == handle
+          && holders.remove(holder.getKey(), holder.getValue())) {
+        holder.getValue().file.close();
+      }
     }
   }
 
   void unlock(long inode, long process, long start, long last) throws IOException {
-    SandFile holder = holders.get(new Owner(inode, process));
+    Holder holder = holders.get(new Owner(inode, process));
     if (holder != null) {
-      holder.unlock(start, length(start, last));
+      holder.file.unlock(start, length(start, last));
     }
   }
 
   /** A process closed the file: all its locks of it go, as POSIX has it. */
   void release(long inode, long process) throws IOException {
-    SandFile holder = holders.remove(new Owner(inode, process));
+    Holder holder = holders.remove(new Owner(inode, process));
     if (holder != null) {
-      holder.close();
+      holder.file.close();
     }
   }
 
@@ -85,16 +112,17 @@ final class RangeLocks {
    * @throws io.sandstore.rpc.PosixException ESTALE
    */
   void check(long inode, long process) throws IOException {
-    SandFile holder = holders.isEmpty() ? null : holders.get(new Owner(inode, process));
+    Holder holder = holders.isEmpty() ? null : holders.get(new Owner(inode, process));
     if (holder != null) {
-      holder.checkLocks();
+      holder.file.checkLocks();
     }
   }
 
   /** A lock of somebody else's that is in the way. */
   Optional<LockHolder> inTheWay(OpenFile asks, long process, long start, long last, boolean shared)
       throws IOException {
-    SandFile holder = holders.getOrDefault(new Owner(asks.inode(), process), asks.file());
+    Holder own = holders.get(new Owner(asks.inode(), process));
+    SandFile holder = own == null ? asks.file() : own.file;
     return holder.locks(start, length(start, last)).stream()
         .filter(lock -> !lock.own() && !lock.waiting() && !lock.whole())
         .filter(lock -> !(shared && lock.shared()))

@@ -4,13 +4,15 @@ import io.sandstore.client.FileStat;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 
-/**
- * What the kernel is answered, behind the header.
- *
- * @param validSeconds how long it may believe in names and attributes without asking
- */
-record Replies(int validSeconds) {
+/** Encodes the responses to the kernel, without their header. */
+final class Replies {
+
+  /**
+   * @param timeout for how long the kernel may cache them; less than a second
+   */
+  record Attributes(FileStat stat, long holeBytes, Duration timeout) {}
 
   static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
 
@@ -18,6 +20,8 @@ record Replies(int validSeconds) {
 
   /** What reads and writes are best made of, as programs ask. */
   private static final int PREFERRED_BYTES = 128 << 10;
+
+  private Replies() {}
 
   static ByteBuffer buffer(int bytes) {
     return ByteBuffer.allocate(bytes).order(ByteOrder.nativeOrder());
@@ -38,10 +42,11 @@ record Replies(int validSeconds) {
   }
 
   /** fuse_attr. */
-  private static void put(ByteBuffer out, FileStat stat) {
+  private static void put(ByteBuffer out, Attributes attributes) {
+    FileStat stat = attributes.stat;
     out.putLong(stat.inode())
         .putLong(stat.size())
-        .putLong((stat.size() + BLOCK - 1) / BLOCK)
+        .putLong((stat.size() - attributes.holeBytes + BLOCK - 1) / BLOCK)
         .putLong(Math.floorDiv(stat.atimeMs(), 1000L))
         .putLong(Math.floorDiv(stat.mtimeMs(), 1000L))
         .putLong(Math.floorDiv(stat.ctimeMs(), 1000L))
@@ -62,27 +67,23 @@ record Replies(int validSeconds) {
   }
 
   /** fuse_entry_out. */
-  private void putEntry(ByteBuffer out, FileStat stat) {
-    out.putLong(stat.inode())
-        .putLong(0) // no number is used twice
-        .putLong(validSeconds)
-        .putLong(validSeconds)
-        .putInt(0)
-        .putInt(0);
-    put(out, stat);
-  }
-
-  ByteBuffer entry(FileStat stat) {
+  static ByteBuffer entry(long node, Attributes attributes, Duration nameTimeout) {
     ByteBuffer out = buffer(Fuse.ENTRY_BYTES);
-    putEntry(out, stat);
+    out.putLong(node)
+        .putLong(0) // no number is used twice
+        .putLong(0)
+        .putLong(0)
+        .putInt((int) nameTimeout.toNanos())
+        .putInt((int) attributes.timeout.toNanos());
+    put(out, attributes);
     return out.flip();
   }
 
   /** fuse_attr_out. */
-  ByteBuffer attributes(FileStat stat) {
+  static ByteBuffer attributes(Attributes attributes) {
     ByteBuffer out = buffer(16 + Fuse.ATTR_BYTES);
-    out.putLong(validSeconds).putInt(0).putInt(0);
-    put(out, stat);
+    out.putLong(0).putInt((int) attributes.timeout.toNanos()).putInt(0);
+    put(out, attributes);
     return out.flip();
   }
 
@@ -90,10 +91,8 @@ record Replies(int validSeconds) {
     return buffer(16).putLong(handle).putInt(flags).putInt(0).flip();
   }
 
-  ByteBuffer created(FileStat stat, long handle, int flags) {
-    ByteBuffer out = buffer(Fuse.ENTRY_BYTES + 16);
-    putEntry(out, stat);
-    return out.put(opened(handle, flags)).flip();
+  static ByteBuffer created(ByteBuffer entry, long handle, int flags) {
+    return buffer(Fuse.ENTRY_BYTES + 16).put(entry).put(opened(handle, flags)).flip();
   }
 
   static ByteBuffer number(long value) {
@@ -129,26 +128,6 @@ record Replies(int validSeconds) {
       out.put((byte) 0);
     }
     return true;
-  }
-
-  /** The same with attributes, so that nobody needs to ask for them. */
-  boolean putEntry(ByteBuffer out, FileStat stat, long next, String name) {
-    int bytes = name.getBytes(StandardCharsets.UTF_8).length;
-    if (out.remaining() < Fuse.ENTRY_BYTES + aligned(Fuse.DIRENT_BYTES + bytes)) {
-      return false;
-    }
-    putEntry(out, stat);
-    return putName(out, stat.inode(), next, mode(stat), name);
-  }
-
-  /** One of which nothing is known but its name: the kernel asks when it needs more. */
-  static boolean putUnknown(ByteBuffer out, long inode, long next, String name) {
-    int bytes = name.getBytes(StandardCharsets.UTF_8).length;
-    if (out.remaining() < Fuse.ENTRY_BYTES + aligned(Fuse.DIRENT_BYTES + bytes)) {
-      return false;
-    }
-    out.put(new byte[Fuse.ENTRY_BYTES]);
-    return putName(out, inode, next, Fuse.S_IFDIR, name);
   }
 
   private static int aligned(int bytes) {

@@ -7,14 +7,27 @@ rm -f "$notes" # before anything can fail: nobody else would
 exec 3<>/dev/fuse
 trap '' HUP INT
 trap 'kill "$server"' TERM
+trap 'stuck=yes' USR1
+# A killed process is not reaped while one of its threads waits in the kernel for a page, which only its
+# successor can read. Its main thread is then a zombie.
+watch() {
+  exec 3>&- 4>&- >/dev/null 2>&1
+  before=
+  while sleep 2 && read -r _ _ state _ <"/proc/$1/stat"; do
+    [ "$before$state" != ZZ ] || { kill -USR1 $$; exit; }
+    before=$state
+  done
+}
 deaths=0
 while :; do
+  stuck=
   began=$(date +%s)
   "$@" &
   server=$!
+  watch "$server" &
   wait "$server"
   status=$?
-  while kill -0 "$server" 2>/dev/null; do # a signal to this process ends a wait, too
+  while [ -z "$stuck" ] && kill -0 "$server" 2>/dev/null; do # a signal to this process ends a wait, too
     wait "$server"
     status=$?
   done

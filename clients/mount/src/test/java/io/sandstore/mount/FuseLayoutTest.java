@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.sandstore.client.FileStat;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
@@ -55,14 +56,15 @@ class FuseLayoutTest {
 
   @Test
   void attributesAreEightyEightBytes() {
-    ByteBuffer attributes = new Replies(1).attributes(STAT);
+    ByteBuffer attributes =
+        Replies.attributes(new Replies.Attributes(STAT, 0, Duration.ofNanos(258)));
     assertThat(hex(attributes))
         .isEqualTo(
             HexFormat.of()
                 .formatHex(
                     bytes(
                         """
-                        0100000000000000 00000000 00000000
+                        0000000000000000 02010000 00000000
                         0700000000000000 0102000000000000 0200000000000000
                         0100000000000000 ffffffffffffffff 0300000000000000
                         45420f00 ff c9 9a 3b 00000000
@@ -72,12 +74,13 @@ class FuseLayoutTest {
 
   @Test
   void anEntryIsThatBehindItsNumberAndTimes() {
-    ByteBuffer entry = new Replies(0).entry(STAT);
+    ByteBuffer entry =
+        Replies.entry(7, new Replies.Attributes(STAT, 0, Duration.ZERO), Duration.ZERO);
     assertThat(entry.remaining()).isEqualTo(128);
     assertThat(entry.getLong(0)).isEqualTo(7);
     assertThat(entry.getLong(16)).isZero();
     assertThat(entry.getLong(40)).isEqualTo(7);
-    assertThat(new Replies(0).created(STAT, 3, 1).remaining()).isEqualTo(144);
+    assertThat(Replies.created(entry, 3, 1).remaining()).isEqualTo(144);
   }
 
   @Test
@@ -92,8 +95,6 @@ class FuseLayoutTest {
                     bytes(
                         "0700000000000000 0300000000000000 03000000 08000000 66c3a4 0000000000")));
     assertThat(Replies.putName(Replies.buffer(31), 7, 3, 0100644, "fä")).isFalse();
-    assertThat(new Replies(1).putEntry(Replies.buffer(160), STAT, 3, "fä")).isTrue();
-    assertThat(new Replies(1).putEntry(Replies.buffer(159), STAT, 3, "fä")).isFalse();
   }
 
   @Test

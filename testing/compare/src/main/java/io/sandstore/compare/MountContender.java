@@ -28,8 +28,8 @@ final class MountContender extends DirectoryContender {
     return "FUSE, nodes on ext4 on loop devices: "
         + nodes.guarantees()
         + (cached
-            ? "; but --cache: names and attributes up to 1 s old, bytes as of the last open"
-            : "; nothing cached by the kernel");
+            ? "; --cache: writers use the page cache too"
+ : "; coherent caching in the kernel");
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.config.NodeConfig;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.wire.ClusterStatus;
@@ -89,18 +90,23 @@ public final class TestCluster implements AutoCloseable {
             + (int) (ProcessHandle.current().pid() % 1800) * 10
             + 4 * (PORTS.getAndIncrement() % 2);
     Map<String, String> environment = new TreeMap<>(more);
-    environment.putIfAbsent("SANDSTORE_SNAPSHOT_MB", "1");
-    environment.putIfAbsent("SANDSTORE_SEGMENT_MB", "4");
-    int snapshot = Integer.parseInt(environment.get("SANDSTORE_SNAPSHOT_MB"));
-    int segment = Integer.parseInt(environment.get("SANDSTORE_SEGMENT_MB"));
-    environment.putIfAbsent("SANDSTORE_RESERVE_MB", Integer.toString(snapshot + 3 * segment));
+    boolean inMemory = NodeConfig.profile(environment).needsViews();
+    if (!inMemory) {
+      environment.putIfAbsent("SANDSTORE_SNAPSHOT_MB", "1");
+      environment.putIfAbsent("SANDSTORE_SEGMENT_MB", "4");
+      int snapshot = Integer.parseInt(environment.get("SANDSTORE_SNAPSHOT_MB"));
+      int segment = Integer.parseInt(environment.get("SANDSTORE_SEGMENT_MB"));
+      environment.putIfAbsent("SANDSTORE_RESERVE_MB", Integer.toString(snapshot + 3 * segment));
+    }
     environment.putIfAbsent("SANDSTORE_ORPHAN_GRACE_S", "30");
     environment.putIfAbsent("SANDSTORE_BLOCK_GRACE_S", "600");
     environment.putIfAbsent("SANDSTORE_COLLECT_S", "5");
     environment.putIfAbsent("SANDSTORE_SCRUB_MS", "50");
     // These nodes live for seconds: the thorough compiler would only take their cores.
     LocalCluster plain =
-        new LocalCluster(directory, base, environment).withOptions("-XX:TieredStopAtLevel=1");
+        new LocalCluster(directory, base, environment)
+            .withOptions("-XX:TieredStopAtLevel=1")
+            .withEtcd(inMemory);
     nodes = pages ? plain.withPages() : plain;
     certificates = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
     try {

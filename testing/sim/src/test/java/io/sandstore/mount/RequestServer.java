@@ -19,7 +19,8 @@ public final class RequestServer {
   private final Operations operations;
 
   public RequestServer(SandstoreClient client) {
-    this.operations = new Operations(client, false, new ShownPlaces());
+    this.operations =
+        new Operations(client, false, new NodeIds(0), (_, _) -> true, new ShownPlaces());
   }
 
   public void takeOver(Set<Long> unanswered) throws IOException {

@@ -91,7 +91,7 @@ final class Commands {
                       "mount",
                       "Mount the cluster on a local directory (Linux, FUSE).",
                       "sandstore mount /mnt/sand --target host:9070",
-                      "sandstore mount --cache --allow-other /mnt/sand"),
+                      "sandstore mount --allow-other /mnt/sand"),
                   new Entry("umount", "Unmount a mounted cluster.", "sandstore umount /mnt/sand"),
                   new Entry(
                       "s3",

@@ -71,8 +71,8 @@ final class MountCommand implements Callable<Integer> {
   @Option(
       names = "--cache",
       description =
-          "use the kernel page cache, and cache directory entries and attributes for one "
-              + "second; changes by other clients become visible when a file is reopened")
+          "use the page cache also for files that are open for writing; shared writable mmap "
+              + "needs this before Linux 6.6")
   boolean cache;
 
   @Option(

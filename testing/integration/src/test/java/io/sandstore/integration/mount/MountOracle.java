@@ -4,6 +4,7 @@ import static io.sandstore.integration.mount.SystemCalls.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.File;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -11,30 +12,44 @@ import java.lang.foreign.ValueLayout;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Makes the same random system calls in a mounted directory and in one of this machine's own, as
- * root and as a user, and wants the same errors and the same trees.
+ * Makes the same random system calls in a directory, through any of its mounts, and in one of this
+ * machine's own, as root and as a user, and wants the same errors and the same trees.
  */
-final class MountOracle {
+final class MountOracle implements AutoCloseable {
 
   private static final int USER = 4711;
   private static final int EEXIST = 17;
   private static final int[] ALLOCATE_MODES = {0, 1, 3, 3, 16};
   private static final String[] NAMES = {"a", "b", "c", "d"};
 
-  private final Path mounted;
+  private final List<Path> mounts;
+  private final boolean withUser;
   private final Path local;
   private final Random random;
   private final StringBuilder story = new StringBuilder();
 
-  MountOracle(Path mounted, Path local, long seed) {
-    this.mounted = mounted;
+  /** A file that stays open for reading across steps. The key is true for the local one. */
+  private final Map<Boolean, Integer> held = new HashMap<>();
+
+  private String heldName = "/a";
+
+  /**
+   * @param mounts the same directory through different mounts
+   * @param withUser whether another user than root takes part
+   */
+  MountOracle(List<Path> mounts, boolean withUser, Path local, long seed) {
+    this.mounts = mounts;
+    this.withUser = withUser;
     this.local = local;
     this.random = new Random(seed);
   }
@@ -60,11 +75,13 @@ final class MountOracle {
 
   void run(int steps) throws IOException {
     // Both belong to everybody, so that the user has something to do.
-    for (Path root : List.of(mounted, local)) {
+    for (Path root : List.of(mounts.getFirst(), local)) {
       assertThat(call("chmod", root.toString(), 0777)).isZero();
     }
     for (int i = 0; i < steps; i++) {
-      boolean user = random.nextInt(3) == 0;
+      boolean user = random.nextInt(3) == 0 && withUser;
+      Path mounted = mounts.get(random.nextInt(mounts.size()));
+      story.append("mount ").append(mounts.indexOf(mounted)).append(": ");
       Step step = step();
       long there = as(user, () -> step.run(mounted));
       long here = as(user, () -> step.run(local));
@@ -74,6 +91,11 @@ final class MountOracle {
         assertThat(tree(mounted)).as(() -> "step by step:\n" + last()).isEqualTo(tree(local));
       }
     }
+  }
+
+  @Override
+  public void close() {
+    held.values().forEach(fd -> call("close", fd));
   }
 
   private String last() {
@@ -121,7 +143,7 @@ final class MountOracle {
               SystemCalls.O_RDWR
             }
             [random.nextInt(6)];
-    int which = random.nextInt(22);
+    int which = random.nextInt(28);
     story.append(
         "%d %s %s mode %o number %d flags %o:".formatted(which, one, two, mode, number, flags));
     return switch (which) {
@@ -141,6 +163,12 @@ final class MountOracle {
       case 18 -> root -> setxattr(root + one, "user.x" + number % 3, number % 3 - 1);
       case 19 -> root -> getxattr(root + one, "user.x" + number % 3);
       case 20 -> root -> call("removexattr", root + one, "user.x" + number % 3);
+      case 21 -> root -> list(root + one.substring(0, one.length() - 2));
+      case 22 -> root -> writeListAndSeek(root + one, number);
+      case 23 -> root -> hold(root, one);
+      case 24 -> root -> write(root + heldName, flags, mode, number) + readHeld(root);
+      case 25 -> root -> call("truncate", root + heldName, (long) number) + readHeld(root);
+      case 26 -> root -> call("access", root + one, 0);
       default -> root -> allocate(root + one, ALLOCATE_MODES[number % 5], number);
     };
   }
@@ -160,6 +188,47 @@ final class MountOracle {
       long first = back > 0 ? data.get(ValueLayout.JAVA_BYTE, 0) : 0;
       long closed = call("close", (int) fd);
       return closed != 0 ? closed : result * 31 + back * 7 + first;
+    }
+  }
+
+  private static long list(String path) {
+    String[] names = new File(path).list();
+    return names == null ? -1 : Set.of(names).hashCode();
+  }
+
+  private static long writeListAndSeek(String path, int number) {
+    long fd = call("open", path, SystemCalls.O_RDWR | SystemCalls.O_NONBLOCK, 0);
+    if (fd < 0) {
+      return fd;
+    }
+    try (Arena arena = Arena.ofConfined()) {
+      call("pwrite", (int) fd, arena.allocate(100).fill((byte) number), 100L, 2L * number);
+      list(new File(path).getParent());
+      return call("lseek", (int) fd, 0L, 2);
+    } finally {
+      call("close", (int) fd);
+    }
+  }
+
+  private long hold(Path root, String name) {
+    if (!Files.isRegularFile(Path.of(root + name))) {
+      return 0;
+    }
+    long fd = call("open", root + name, SystemCalls.O_RDONLY, 0);
+    heldName = name;
+    Integer before = fd < 0 ? null : held.put(root.equals(local), (int) fd);
+    if (before != null) {
+      call("close", before);
+    }
+    return fd < 0 ? fd : readHeld(root);
+  }
+
+  private long readHeld(Path root) {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment data = arena.allocate(64 << 10);
+      int fd = held.getOrDefault(root.equals(local), -1);
+      long count = call("pread", fd, data, data.byteSize(), 0L);
+      return Objects.hash(count, call("lseek", fd, 0L, 2), data.asByteBuffer());
     }
   }
 

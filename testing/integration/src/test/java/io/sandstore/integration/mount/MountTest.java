@@ -115,19 +115,6 @@ class MountTest {
   // --- What one mount shows ---
 
   @Test
-  void theSameCallsComeToTheSameAsOnALocalDirectory() throws Exception {
-    int seeds = Integer.getInteger("oracle.seeds", 3);
-    int steps = Integer.getInteger("oracle.steps", 400);
-    long from = Long.getLong("oracle.from", 1);
-    MountOracle.assumeComparable(Files.createDirectory(directory.resolve("local")));
-    for (long seed = from; seed < from + seeds; seed++) {
-      Path local = Files.createDirectory(directory.resolve("local" + seed));
-      Path mounted = Files.createDirectory(here.resolve("seed" + seed));
-      new MountOracle(mounted, local, seed).run(steps);
-    }
-  }
-
-  @Test
   @Timeout(value = 1, unit = TimeUnit.DAYS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void bytesAreWhatWasWrittenWhateverTheOrder() throws Exception {
     Path path = here.resolve("exercised");
@@ -563,6 +550,7 @@ class MountTest {
       cluster.nodes.kill(node);
     }
     try {
+      Thread.sleep(1000); // The mount's leases expire.
       long result = call("open", third.resolve("alive").toString(), SystemCalls.O_RDONLY, 0);
       assertThat(result).isEqualTo(-SystemCalls.EIO);
       unmount(third);

@@ -52,8 +52,12 @@ final class MountedCluster implements AutoCloseable {
   }
 
   MountedCluster(Path directory) throws Exception {
+    this(directory, TestCluster.locked(directory.resolve("cluster")));
+  }
+
+  MountedCluster(Path directory, TestCluster nodes) {
     this.directory = directory;
-    this.nodes = TestCluster.locked(directory.resolve("cluster"));
+    this.nodes = nodes;
   }
 
   /** Mounts it with processes of its own, which log to NAME.log. */

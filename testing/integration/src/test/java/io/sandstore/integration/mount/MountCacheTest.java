@@ -1,0 +1,384 @@
+package io.sandstore.integration.mount;
+
+import static io.sandstore.integration.mount.SystemCalls.call;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.integration.TestCluster;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.net.StandardProtocolFamily;
+import java.net.URI;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The mount's caches with a real kernel: what they show, and which requests they save. */
+@Tag("slow")
+@Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class MountCacheTest {
+
+  private static final int USER = 4711;
+  private static final int EACCES = 13;
+  private static final int SIGCONT = 18;
+  private static final int SIGSTOP = 19;
+
+  @TempDir static Path directory;
+  private static MountedCluster mounted;
+  private static Path shared;
+  private static Path cached;
+  private static Path own;
+  private static int tests;
+
+  /** The test's directory through {@link #own} and through {@link #shared}. */
+  private Path here;
+
+  private Path there;
+
+  @BeforeAll
+  @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  static void start() throws Exception {
+    MountedCluster.assumeMountsAreAllowed(directory);
+    call("chmod", directory.toString(), 0755);
+    mounted =
+        new MountedCluster(
+            directory, new TestCluster(directory.resolve("cluster"), Map.of(), true));
+    shared = mounted.mount("shared", "--allow-other");
+    cached = mounted.mount("cached", "--allow-other", "--cache");
+    own = mounted.mount("own");
+  }
+
+  @AfterAll
+  @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  static void stop() throws Exception {
+    if (mounted != null) {
+      mounted.close();
+    }
+  }
+
+  @BeforeEach
+  void newDirectory() throws IOException {
+    here = Files.createDirectory(own.resolve("test" + tests++));
+    there = shared.resolve(here.getFileName());
+  }
+
+  private static String shell(Path in, String script) throws Exception {
+    Process process =
+        new ProcessBuilder("sh", "-ec", script)
+            .directory(in.toFile())
+            .redirectErrorStream(true)
+            .start();
+    String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertThat(process.waitFor()).as(output).isZero();
+    return output.strip();
+  }
+
+  private static <T> T asUser(Callable<T> action) throws Exception {
+    call("setfsgid", USER);
+    call("setfsuid", USER);
+    try {
+      return action.call();
+    } finally {
+      call("setfsuid", 0);
+      call("setfsgid", 0);
+    }
+  }
+
+  // --- Coherence ---
+
+  @ParameterizedTest
+  @ValueSource(strings = {"two users", "root on a private mount"})
+  void randomCallsThroughTwoMountsMatchALocalDirectory(String mode) throws Exception {
+    boolean withUser = mode.equals("two users");
+    MountOracle.assumeComparable(Files.createTempDirectory(directory, "probe"));
+    long from = Long.getLong("oracle.from", withUser ? 1 : 101);
+    for (long seed = from; seed < from + Integer.getInteger("oracle.seeds", 2); seed++) {
+      Path name = own.relativize(Files.createDirectory(here.resolve("seed" + seed)));
+      List<Path> mounts = List.of(shared.resolve(name), (withUser ? cached : own).resolve(name));
+      Path local = Files.createTempDirectory(directory, "local");
+      try (MountOracle oracle = new MountOracle(mounts, withUser, local, seed)) {
+        oracle.run(Integer.getInteger("oracle.steps", 400));
+      }
+    }
+  }
+
+  @Test
+  void openFileShowsAnotherMountsChangeThatKeepsSizeAndTime() throws Exception {
+    Path written = Files.write(there.resolve("file"), new byte[] {0});
+    try (FileChannel reader = FileChannel.open(here.resolve("file"))) {
+      for (byte i = 1; i < 20; i++) {
+        Files.write(written, new byte[] {i}, StandardOpenOption.WRITE);
+        Files.setLastModifiedTime(written, FileTime.fromMillis(0));
+        for (int again = 0; again < 3; again++) {
+          ByteBuffer read = ByteBuffer.allocate(2);
+          assertThat(reader.read(read, 0)).isEqualTo(1);
+          assertThat(read.get(0)).isEqualTo(i);
+        }
+      }
+    }
+  }
+
+  @Test
+  void readerOfAFileThatAnotherMountAppendsToSeesEveryByte() throws Exception {
+    Path log = Files.createFile(there.resolve("log"));
+    try (FileChannel reader = FileChannel.open(here.resolve("log"))) {
+      FutureTask<String> writer =
+          new FutureTask<>(() -> shell(there, "for i in $(seq 200); do printf x >>log; done"));
+      Thread.ofPlatform().start(writer);
+      ByteBuffer all = ByteBuffer.allocate(300);
+      while (!writer.isDone()) {
+        reader.read(all);
+      }
+      writer.get();
+      reader.read(all);
+      assertThat(new String(all.array(), 0, all.position(), StandardCharsets.UTF_8))
+          .isEqualTo(Files.readString(log))
+          .hasSize(200);
+    }
+  }
+
+  @Test
+  void endOfAFileIsRightAfterAnotherMountCutsOffALocalWrite() throws Exception {
+    Path path = Files.write(here.resolve("file"), new byte[100]);
+    int reader = (int) call("open", path.toString(), SystemCalls.O_RDONLY, 0);
+    try (FileChannel writer = FileChannel.open(path, StandardOpenOption.WRITE)) {
+      writer.write(ByteBuffer.allocate(100), 100);
+      writer.force(false);
+      call("truncate", there.resolve("file").toString(), 100L);
+      assertThat(call("lseek", reader, 0L, 2)).isEqualTo(100);
+    } finally {
+      call("close", reader);
+    }
+  }
+
+  @Test
+  void directoryThatAnotherMountMovedIsGoneAtOnce() throws Exception {
+    Files.createDirectories(there.resolve("0/sub"));
+    for (int i = 0; i < 3; i++) {
+      assertThat(here.resolve(i + "/sub")).isDirectory();
+      Files.move(there.resolve("" + i), there.resolve("" + (i + 1)));
+      assertThat(here.resolve(i + "/sub")).doesNotExist();
+    }
+  }
+
+  @Test
+  void pausedMountDelaysAWriterAndThenShowsItsChange() throws Exception {
+    Files.writeString(there.resolve("file"), "old");
+    try (FileChannel reader = FileChannel.open(here.resolve("file"))) {
+      reader.read(ByteBuffer.allocate(3), 0);
+      int server = (int) mounted.server(own).pid();
+      call("kill", server, SIGSTOP);
+      try {
+        Files.writeString(there.resolve("file"), "new");
+      } finally {
+        call("kill", server, SIGCONT);
+      }
+      ByteBuffer read = ByteBuffer.allocate(3);
+      reader.read(read, 0);
+      assertThat(read.array()).asString().isEqualTo("new");
+    }
+  }
+
+  // --- Permissions ---
+
+  @Test
+  void anotherUserCannotFollowCachedNamesIntoAPrivateDirectory() throws Exception {
+    for (Path mount : List.of(shared, cached)) {
+      Path home = mount.resolve(here.getFileName()).resolve(mount.getFileName());
+      Path notes = Files.createDirectories(home.resolve("sub")).resolve("notes");
+      Files.writeString(notes, "private");
+      call("chmod", home.toString(), 0700);
+      assertThat(notes).hasContent("private");
+      assertThat(asUser(() -> call("open", notes.toString(), SystemCalls.O_RDONLY, 0)))
+          .isEqualTo(-EACCES);
+    }
+  }
+
+  @Test
+  void anotherUserCannotConnectToAPrivateSocket() throws Exception {
+    UnixDomainSocketAddress address = UnixDomainSocketAddress.of(there.resolve("s"));
+    Callable<Boolean> connects =
+        () -> {
+          try (SocketChannel client = SocketChannel.open(address)) {
+            return client.isConnected();
+          } catch (IOException e) {
+            return false;
+          }
+        };
+    try (ServerSocketChannel _ =
+        ServerSocketChannel.open(StandardProtocolFamily.UNIX).bind(address)) {
+      call("chmod", address.getPath().toString(), 0666);
+      assertThat(asUser(connects)).isTrue();
+      call("chmod", address.getPath().toString(), 0600);
+      assertThat(asUser(connects)).isFalse();
+    }
+  }
+
+  // --- As on a local file system ---
+
+  @Test
+  void ofdLockEndsWithItsOpenFile() throws Exception {
+    String path = Files.createFile(here.resolve("disk")).toString();
+    int holder = (int) call("open", path, SystemCalls.O_RDWR, 0);
+    int other = (int) call("open", path, SystemCalls.O_RDWR, 0);
+    try (Arena arena = Arena.ofConfined()) {
+      int setOfdLock = 37;
+      MemorySegment wholeFile = arena.allocate(32, 8);
+      wholeFile.set(ValueLayout.JAVA_SHORT, 0, (short) 1);
+      assertThat(call("fcntl", holder, setOfdLock, wholeFile)).isZero();
+      call("close", (int) call("dup", holder));
+      assertThat(call("fcntl", other, setOfdLock, wholeFile)).isNegative();
+      call("close", holder);
+      TestCluster.await(() -> call("fcntl", other, setOfdLock, wholeFile) == 0);
+    } finally {
+      call("close", other);
+    }
+  }
+
+  @Test
+  void holesTakeNoBlocksAndInodesAreFree() throws Exception {
+    try (RandomAccessFile file = new RandomAccessFile(here.resolve("sparse").toFile(), "rw")) {
+      file.seek(8 << 20);
+      file.write(new byte[1024]);
+      file.setLength(16 << 20);
+    }
+    assertThat(shell(here, "stat -c %b sparse")).isEqualTo("2");
+    assertThat(shell(there, "stat -c %b sparse")).isEqualTo("2");
+    assertThat(Long.parseLong(shell(here, "stat -f -c %d ."))).isBetween(100_000L, 2_000_000L);
+  }
+
+  @Test
+  void removedDirectoryIsEmptyForAProcessInIt() throws Exception {
+    for (Path in : List.of(here, there)) {
+      assertThat(
+              shell(in, "mkdir gone; cd gone; rmdir ../gone; ls -A; stat -c %h .; ! touch x 2>&1"))
+          .startsWith("0\n")
+          .contains("No such file");
+    }
+  }
+
+  @Test
+  void readdirOffsetWorksOnANewDescriptor() throws Exception {
+    shell(here, "touch a b c");
+    int fd = (int) call("open", here.toString(), SystemCalls.O_RDONLY, 0);
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment entries = arena.allocate(4096, 8);
+      call("lseek", fd, 4L, 0);
+      assertThat(call("getdents64", fd, entries, 4096L)).isEqualTo(24);
+      assertThat(entries.getString(19)).isEqualTo("c");
+    } finally {
+      call("close", fd);
+    }
+  }
+
+  // --- Requests ---
+
+  /** Returns the number of queries, commands and block transfers that clients have sent. */
+  private static long requests() throws IOException {
+    long sum = 0;
+    for (String node : mounted.nodes.nodes.names()) {
+      URI metrics = URI.create(mounted.nodes.nodes.dashboard(node).replace("/ui", "/metrics"));
+      try (InputStream in = metrics.toURL().openStream()) {
+        sum +=
+            new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                .lines()
+                .filter(line -> line.startsWith("sandstore_request_duration_seconds_count"))
+                .filter(
+                    line -> line.contains("origin=\"client\"") && !line.contains("retain_orphans"))
+                .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
+                .sum();
+      }
+    }
+    return sum;
+  }
+
+  /**
+   * Returns the requests of the second script. On a busy machine a mount can miss a renewal and
+   * lose its cache, so this takes the best of three attempts.
+   */
+  private long requestsOf(String preparation, String script, long goal) throws Exception {
+    long fewest = Long.MAX_VALUE;
+    for (int attempt = 0; attempt < 3 && fewest > goal; attempt++) {
+      shell(here, preparation);
+      Thread.sleep(Duration.ofMillis(100)); // The kernel's own timeouts expire.
+      long before = requests();
+      shell(here, script);
+      fewest = Math.min(fewest, requests() - before);
+    }
+    return fewest;
+  }
+
+  @Test
+  void firstReadOfASmallFileTakesOneRequestAndRepeatedCallsTakeNone() throws Exception {
+    Files.createDirectories(there.resolve("a/b/c/d/e"));
+    String file = "a/b/c/d/e/file";
+    String replace = "head -c 100000 /dev/urandom >%s/%s; stat %s".formatted(there, file, file);
+    assertThat(requestsOf(replace, "cat " + file + " >/dev/null", 1)).isEqualTo(1);
+    String again = "stat %s; cat %s >/dev/null; ls -lR; ! stat missing".formatted(file, file);
+    assertThat(requestsOf(again, again, 0)).isZero();
+  }
+
+  @Test
+  @Tag("long")
+  @Tag("programs")
+  void secondGitStatusOfAThousandFilesTakesAtMostTwentyRequests() throws Exception {
+    shell(
+        there,
+        """
+        export HOME=$PWD
+        for d in $(seq 50); do mkdir $d; for f in $(seq 20); do echo $((f % 3)) >$d/$f; done; done
+        sleep 1; git init -q .; git add .; git -c user.name=test -c user.email=test@example.org commit -qm all
+        """);
+    assertThat(requestsOf("git status", "git status", 20)).isLessThanOrEqualTo(20);
+  }
+
+  @Test
+  @Tag("long")
+  @Tag("etcd")
+  void mountContinuesAfterAnInMemoryClusterRestarts() throws Exception {
+    Path chain = Files.createDirectory(directory.resolve("chain"));
+    try (MountedCluster memory =
+        new MountedCluster(
+            chain,
+            new TestCluster(chain.resolve("cluster"), Map.of("SANDSTORE_PROFILE", "chain")))) {
+      Path mount = memory.mount("mount");
+      Files.writeString(mount.resolve("old"), "old");
+      int old = (int) call("open", mount.resolve("old").toString(), SystemCalls.O_RDWR, 0);
+      for (String node : memory.nodes.nodes.names()) {
+        memory.nodes.nodes.kill(node);
+      }
+      memory.nodes.nodes.startAll();
+      memory.nodes.awaitAll();
+
+      Files.writeString(mount.resolve("new"), "new");
+      assertThat(call("write", old, "xxx", 3L)).isEqualTo(-116);
+      call("close", old);
+      memory.server(mount).destroyForcibly();
+      assertThat(shell(mount, "ls; cat new")).isEqualTo("new\nnew");
+    }
+  }
+}
