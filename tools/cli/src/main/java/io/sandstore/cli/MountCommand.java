@@ -19,6 +19,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -117,26 +123,36 @@ final class MountCommand implements Callable<Integer> {
         keeps.isPresent()
             ? SandstoreClient.continued(host, config, keeps.get().handover())
             : new SandstoreClient(host, config)) {
-      FuseMount mount =
-          keeps.isPresent()
-              ? FuseMount.mount(client, point, options, keeps.get())
-              : FuseMount.mount(client, point, options);
-      Thread ending = new Thread(() -> end(mount, Thread.currentThread()), "end");
-      Runtime.getRuntime().addShutdownHook(ending);
+      // Registered first: a signal may arrive as soon as the mount is visible.
+      CompletableFuture<FuseMount> mounted = new CompletableFuture<>();
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted), "end"));
+      FuseMount mount;
+      try {
+        mount =
+            keeps.isPresent()
+                ? FuseMount.mount(client, point, options, keeps.get())
+                : FuseMount.mount(client, point, options);
+        mounted.complete(mount);
+      } finally {
+        mounted.cancel(false);
+      }
       Doors.show(client, "mount", point.directory(), () -> 1);
       mount.awaitEnd();
     }
   }
 
   /** Told to stop: whoever serves has a little time to write what it has. */
-  private static void end(FuseMount mount, Thread self) {
+  private static void end(Future<FuseMount> mounted) {
     try {
+      FuseMount mount = mounted.get(ENDS_WITHIN.toSeconds(), TimeUnit.SECONDS);
       mount.close();
       mount.awaitEnd(ENDS_WITHIN);
     } catch (IOException e) {
       System.err.println("sandstore: " + ErrorText.of(e));
+    } catch (CancellationException | ExecutionException | TimeoutException e) {
+      // Nothing was mounted.
     } catch (InterruptedException e) {
-      self.interrupt();
+      Thread.currentThread().interrupt();
     }
   }
 
