@@ -326,7 +326,7 @@ class PlantedInTestsTest {
             "Math.min(now.untilNanos, at + timing.leaseNanos(0));",
             "at + timing.leaseNanos(0);")),
     A_CHAIN_TAKES_MORE_THAN_IT_HAS_ROOM_FOR(
-        "sim.StateRoomTest",
+        "chain.RoomTest",
         edit("chain", "chain/Room", "    if (!suffices(all)) {", "    if (all < 0) {")),
     SESSION_BEGUN_AGAIN(
         "client.SessionTest",
@@ -469,7 +469,7 @@ class PlantedInTestsTest {
 
   /** Returns the directories with the test classes of other modules that a mutation may name. */
   static List<Path> testClasses() {
-    return Stream.of("base", "raft", "node", "client")
+    return Stream.of("base", "raft", "chain", "node", "client")
         .map(module -> Planted.module(module).resolve("target/test-classes"))
         .toList();
   }
