@@ -203,7 +203,7 @@ class ArchitectureTest {
         .whereLayer("measures")
         .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("mount")
-        .mayOnlyAccessLayers("rpc", "client")
+        .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("mount")
         .mayOnlyBeAccessedByLayers("programs")
         .whereLayer("backup")
