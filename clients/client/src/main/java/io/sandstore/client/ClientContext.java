@@ -22,6 +22,7 @@ final class ClientContext {
   private final Session session;
   private final WriteBuffers writeBuffers;
   private final Semaphore readAheadPermits;
+  private final Semaphore readCopyPermits = new Semaphore(ReadAhead.COPIES_MAX);
   private final KeptFiles metadataCache;
   private volatile @Nullable CacheSession cache;
   private final List<DoorSign> doors = new CopyOnWriteArrayList<>();
@@ -86,6 +87,11 @@ final class ClientContext {
   /** One permit for each receive buffer that holds data which no reader has consumed yet. */
   Semaphore readAheadPermits() {
     return readAheadPermits;
+  }
+
+  /** One permit for each chunk that a reader keeps on the heap between two reads. */
+  Semaphore readCopyPermits() {
+    return readCopyPermits;
   }
 
   /** The total number of read-ahead permits. Half of the receive buffers stay free for replies. */

@@ -31,6 +31,9 @@ final class ReadAhead {
   /** Measured: 1 MiB gives two thirds of the rate. */
   private static final int CHUNK_BYTES = 512 << 10;
 
+  /** The most chunks that all readers of a client keep on the heap between reads: 32 MiB. */
+  static final int COPIES_MAX = 64;
+
   /** A part of a block that is fetched as one. */
   private record Chunk(long block, ByteString capability, int from, int to) {
 
@@ -88,12 +91,16 @@ final class ReadAhead {
     for (int at = from; at < to; ) {
       lookAhead(extent, at, following);
       Chunk chunk = chunk(extent, at);
+      if (!parts.containsKey(chunk) && context.readCopyPermits().availablePermits() == 0) {
+        // The rest of the chunk could not be kept for the next read.
+        chunk = new Chunk(chunk.block, chunk.capability, at, Math.min(to, chunk.to));
+      }
       Part part = parts.computeIfAbsent(chunk, c -> new Part(c, null));
       ByteBuffer bytes = part.bytes(extent.getHoldersList());
       int count = Math.min(to, chunk.to) - at;
       into.put(bytes.slice(at - chunk.from, count));
       at += count;
-      if (at == chunk.to) {
+      if (at == chunk.to || !part.retain()) {
         drop(chunk);
       }
     }
@@ -180,6 +187,7 @@ final class ReadAhead {
     private @Nullable HedgedRead call;
     private @Nullable Frame answer;
     private @Nullable ByteBuffer bytes;
+    private boolean hasCopyPermit;
 
     /**
      * @param call under way, for which an "ahead" was taken; null: none
@@ -202,6 +210,14 @@ final class ReadAhead {
       } catch (InterruptedException e) {
         throw ClientContext.interrupted(e);
       }
+    }
+
+    /** Returns true if the bytes may be kept until the next read. */
+    boolean retain() {
+      if (answer == null && !hasCopyPermit) {
+        hasCopyPermit = context.readCopyPermits().tryAcquire();
+      }
+      return answer != null || hasCopyPermit;
     }
 
     /** What was asked for ahead; null if that did not work. */
@@ -251,6 +267,10 @@ final class ReadAhead {
       }
       if (begun != null || came != null) {
         giveBack();
+      }
+      if (hasCopyPermit) {
+        hasCopyPermit = false;
+        context.readCopyPermits().release();
       }
     }
   }

@@ -7,7 +7,9 @@ import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.wire.Header;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -103,6 +105,31 @@ class ReadTest {
       assertThat(first.readAheadHeld()).isZero();
       assertThat(second.readAheadHeld()).isEqualTo(BLOCKS);
     }
+  }
+
+  @Test
+  void twoThousandSequentialReadersKeepABoundedNumberOfChunks() throws Exception {
+    List<SandFile> readers = new ArrayList<>();
+    long before = RetainedHeap.bytes();
+    for (int i = 0; i < 2000; i++) {
+      readers.add(client.open("/hot", EnumSet.of(OpenFlag.O_RDONLY), 0));
+      readInOrder(readers.getLast());
+    }
+    long bytesPerReader = 4 << 10;
+    assertThat(RetainedHeap.bytes() - before)
+        .isLessThan(2L * ReadAhead.COPIES_MAX * BLOCK_BYTES + readers.size() * bytesPerReader);
+    assertThat(client.context().readCopyPermits().availablePermits()).isZero();
+
+    for (SandFile reader : List.of(readers.get(20), readers.getLast())) {
+      ByteBuffer next = ByteBuffer.allocate(BLOCK_BYTES + 7);
+      assertThat(reader.read(next)).isEqualTo(next.capacity());
+      assertThat(next.flip()).isEqualTo(ByteBuffer.wrap(content, 2000, next.capacity()));
+    }
+    for (SandFile reader : readers) {
+      reader.close();
+    }
+    assertThat(client.context().readCopyPermits().availablePermits())
+        .isEqualTo(ReadAhead.COPIES_MAX);
   }
 
   @Test
