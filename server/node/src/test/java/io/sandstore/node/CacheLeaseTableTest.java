@@ -163,6 +163,19 @@ class CacheLeaseTableTest {
   }
 
   @Test
+  void numberOfLeasesIsBounded() {
+    CacheLeaseTable.Ticket ticket = table.ticket(UNTIL);
+    for (int lease = 0; lease <= CacheLeaseTable.LEASES_MAX; lease++) {
+      int client = 1 + lease / CacheLeaseTable.DIRECTORIES_MAX;
+      CacheRequest request = CacheRequest.newBuilder().setClient(client).build();
+      long directory = 1L + lease % CacheLeaseTable.DIRECTORIES_MAX;
+      int granted = grant(request, directory, ticket, false).orElseThrow().getInodesCount();
+      assertThat(granted).isEqualTo(lease < CacheLeaseTable.LEASES_MAX ? 1 : 0);
+    }
+    assertThat(table.size()).isEqualTo(CacheLeaseTable.LEASES_MAX);
+  }
+
+  @Test
   void numberOfHoldersIsBounded() {
     for (int client = 1; client <= CacheLeaseTable.HOLDERS_MAX + 1; client++) {
       CacheRequest request = CacheRequest.newBuilder().setClient(client).build();
