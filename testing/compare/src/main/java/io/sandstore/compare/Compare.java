@@ -29,6 +29,7 @@ import picocli.CommandLine.Option;
         "Measures Sand Store and peers on this machine in turns: each is started with empty disks, "
             + "warmed up, measured and removed, and then the next; all again for each round. "
             + "'sandstore ratios' compares what is in the CSV.",
+    subcommands = CompareMounts.class,
     mixinStandardHelpOptions = true)
 public final class Compare implements Callable<Integer> {
 
@@ -44,6 +45,7 @@ public final class Compare implements Callable<Integer> {
     GLUSTERFS_CACHED,
     CEPHFS,
     CEPHFS_CACHED,
+    SEAWEEDFS,
     LOCAL;
 
     private Contender peer(String profile) {
@@ -55,6 +57,7 @@ public final class Compare implements Callable<Integer> {
         case MOUNT, MOUNT_CACHED -> new MountContender(profile, this == MOUNT_CACHED);
         case GLUSTERFS, GLUSTERFS_CACHED -> new GlusterContender(this == GLUSTERFS_CACHED);
         case CEPHFS, CEPHFS_CACHED -> new CephContender(this == CEPHFS_CACHED);
+        case SEAWEEDFS -> new SeaweedContender(true);
         case LOCAL -> new LocalContender();
       };
     }
@@ -77,7 +80,7 @@ public final class Compare implements Callable<Integer> {
       description =
           "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}); unmeasured is sandstore without "
               + "its metrics, mount is sandstore through FUSE, local a plain directory; if none of "
-              + "ours is named, glusterfs and cephfs bring the mount that caches as they do")
+              + "ours is named, glusterfs, cephfs and seaweedfs bring the mount")
   List<Who> peers = List.of(Who.SANDSTORE, Who.ETCD, Who.HDFS);
 
   @Option(
@@ -189,7 +192,9 @@ public final class Compare implements Callable<Integer> {
   private List<Who> peersAndOurs() {
     List<Who> all = new ArrayList<>(peers);
     if (peers.stream().noneMatch(Who::hasProfile)) {
-      if (peers.contains(Who.GLUSTERFS) || peers.contains(Who.CEPHFS)) {
+      if (peers.contains(Who.GLUSTERFS)
+          || peers.contains(Who.CEPHFS)
+          || peers.contains(Who.SEAWEEDFS)) {
         all.add(Who.MOUNT);
       }
       if (peers.contains(Who.GLUSTERFS_CACHED) || peers.contains(Who.CEPHFS_CACHED)) {

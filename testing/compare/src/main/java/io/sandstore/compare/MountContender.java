@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 /** Sand Store through 'sandstore mount', its nodes on disks like those of GlusterFS's bricks. */
 final class MountContender extends DirectoryContender {
 
-  private static final Pattern KEEPER = Pattern.compile("kept by process (\\d+)");
+  private static final Pattern KEEPER = Pattern.compile("supervised by process (\\d+)");
 
   private final SandstoreContender nodes;
   private final boolean cached;
@@ -29,7 +29,7 @@ final class MountContender extends DirectoryContender {
         + nodes.guarantees()
         + (cached
             ? "; --cache: writers use the page cache too"
- : "; coherent caching in the kernel");
+            : "; coherent caching in the kernel");
   }
 
   @Override
@@ -67,11 +67,15 @@ final class MountContender extends DirectoryContender {
             seeds,
             rig.path("mount.log"),
             point);
-    keeper =
-        KEEPER
-            .matcher(said)
-            .results()
-            .findFirst()
-            .flatMap(pid -> ProcessHandle.of(Long.parseLong(pid.group(1))));
+    keeper = keeper(said);
+  }
+
+  /** Returns the supervising process that the output of 'sandstore mount' names. */
+  static Optional<ProcessHandle> keeper(String output) {
+    return KEEPER
+        .matcher(output)
+        .results()
+        .findFirst()
+        .flatMap(pid -> ProcessHandle.of(Long.parseLong(pid.group(1))));
   }
 }

@@ -67,12 +67,16 @@ final class Rig implements AutoCloseable {
 
   /** Fails with what to do unless the programs of some Debian packages are there. */
   static void requireInstalled(String packages, String... programs) throws IOException {
-    List<String> path = List.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator));
     for (String program : programs) {
-      if (path.stream().noneMatch(place -> Files.isExecutable(Path.of(place, program)))) {
-        throw new IOException(
-            "'%s' is missing: apt install %s (no service has to run)".formatted(program, packages));
-      }
+      requireOnPath(program, "apt install %s (no service has to run)".formatted(packages));
+    }
+  }
+
+  /** Fails with the remedy unless the program is on the PATH. */
+  static void requireOnPath(String program, String remedy) throws IOException {
+    List<String> path = List.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator));
+    if (path.stream().noneMatch(place -> Files.isExecutable(Path.of(place, program)))) {
+      throw new IOException("'%s' is missing: %s".formatted(program, remedy));
     }
   }
 
@@ -216,12 +220,12 @@ final class Rig implements AutoCloseable {
     String words = ("setsid " + command).replace(' ', '\0').formatted(values);
     ProcessBuilder builder = new ProcessBuilder(words.split("\0"));
     // They would speak of somebody's real cluster.
-    builder.environment().keySet().removeIf(name -> name.matches("(CEPH|SANDSTORE)_.*"));
+    builder.environment().keySet().removeIf(name -> name.matches("(CEPH|SANDSTORE|WEED)_.*"));
     return builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
   }
 
   /** For messages: the log itself goes with the directory. */
-  private static String end(Path log) throws IOException {
+  static String end(Path log) throws IOException {
     List<String> lines = Files.readAllLines(log);
     return String.join("\n", lines.subList(Math.max(0, lines.size() - LAST_LINES), lines.size()));
   }

@@ -1,0 +1,54 @@
+package io.sandstore.compare;
+
+import io.sandstore.testkit.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** A cluster and its mounts, started through {@code bin/sandstore} with its defaults and TLS. */
+final class DefaultCluster {
+
+  private static final Path SANDSTORE = Path.of("bin/sandstore").toAbsolutePath();
+
+  private final Rig rig;
+  private final Path directory;
+
+  /** Starts three nodes, which run until the rig is closed. */
+  DefaultCluster(Rig rig, String profile) throws IOException, InterruptedException {
+    this.rig = rig;
+    directory = rig.path("sandstore");
+    rig.setUp(
+        () -> rig.run("%s cluster up --dir %s --profile %s", SANDSTORE, directory, profile),
+        () -> rig.run("%s cluster down --dir %s", SANDSTORE, directory));
+  }
+
+  /** Returns the directory that holds the data of all nodes. */
+  Path storage() {
+    return directory;
+  }
+
+  /** Mounts the cluster until the rig is closed, and returns the mount point. */
+  Path mount(String name, boolean writeback) throws IOException, InterruptedException {
+    Path point = Files.createDirectory(rig.path(name));
+    List<ProcessHandle> supervisors = new ArrayList<>();
+    rig.setUp(
+        () -> {
+          String output =
+              rig.run(
+                  "%s mount --target %s --certs %s --log %s %s" + (writeback ? " --writeback" : ""),
+                  SANDSTORE,
+                  LocalCluster.SEEDS,
+                  LocalCluster.clientCertificates(directory).orElseThrow(),
+                  rig.path(name + ".log"),
+                  point);
+          MountContender.keeper(output).ifPresent(supervisors::add);
+        },
+        () -> {
+          rig.unmount(point);
+          supervisors.forEach(Rig::awaitEnd);
+        });
+    return point;
+  }
+}
