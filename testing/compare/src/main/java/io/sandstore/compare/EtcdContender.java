@@ -76,10 +76,10 @@ final class EtcdContender implements Contender {
               "--initial-cluster=" + members,
               "--quota-backend-bytes=" + (8L << 30)));
     }
-    endpoints = leaderFirst();
+    endpoints = primaryFirst();
   }
 
-  private static List<String> leaderFirst() throws IOException, InterruptedException {
+  private static List<String> primaryFirst() throws IOException, InterruptedException {
     long end = System.nanoTime() + Duration.ofSeconds(60).toNanos();
     try (HttpClient http = HttpClient.newHttpClient()) {
       while (System.nanoTime() < end) {
