@@ -205,6 +205,7 @@ public final class Chaos implements Callable<Integer> {
     verdict.put("without_an_answer", load.unknown.get());
     verdict.put("histories", load.partitions.get());
     verdict.put("wrong_content", load.wrong.get());
+    verdict.put("reads_from_cache", load.cacheHits.counts());
     verdict.put("locks_lost_by_silence", load.silent.lost());
     verdict.put("rates", load.rates);
     verdict.put("faults", happened.size());

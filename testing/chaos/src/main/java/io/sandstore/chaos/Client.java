@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /** Does one operation after the other, and says what came back. */
 final class Client {
@@ -29,10 +30,23 @@ final class Client {
 
   private final int number;
   private final SandstoreClient store;
+  private final @Nullable CachedReads cached;
 
   Client(int number, SandstoreClient store) {
     this.number = number;
     this.store = store;
+    this.cached = null;
+  }
+
+  /** Creates a client that reads contents, and the top level of a tree, through a cache. */
+  Client(int number, CachedReads cached) {
+    this.number = number;
+    this.store = cached.store();
+    this.cached = cached;
+  }
+
+  boolean caches() {
+    return cached != null;
   }
 
   /**
@@ -86,7 +100,8 @@ final class Client {
                 case GET_ATTRIBUTE ->
                     Operation.saw(
                         new String(store.xattrs(full).get(ATTRIBUTE), StandardCharsets.US_ASCII));
-                case STAT -> Operation.saw(node(store.stat(full)));
+                case STAT -> Operation.saw(node(stat(base, path)));
+                case NAMES -> Operation.saw(names(base));
                 case LIST -> Operation.saw(list(full));
                 case SET -> set(full, value, fileBytes);
                 case PUNCH -> punch(full, fileBytes);
@@ -113,6 +128,21 @@ final class Client {
 
   private static String node(FileStat stat) {
     return TreeModel.text(stat.isDirectory(), stat.mode(), stat.links());
+  }
+
+  /** A path of two names takes two lookups in a cache, between which the first name may move. */
+  private FileStat stat(String base, String path) throws IOException {
+    return cached == null || path.contains("/")
+        ? store.stat(base + "/" + path)
+        : cached.stat(base, path);
+  }
+
+  private String names(String path) throws IOException {
+    StringBuilder names = new StringBuilder();
+    for (DirectoryPage.Entry entry : cached == null ? store.readdir(path) : cached.list(path)) {
+      names.append(TreeModel.name(entry.name(), entry.stat().isDirectory()));
+    }
+    return names.toString();
   }
 
   private String list(String path) throws IOException {
@@ -242,12 +272,19 @@ final class Client {
   }
 
   private byte[] read(String path) throws IOException {
-    try (SandFile file = store.open(path, EnumSet.of(OpenFlag.O_RDONLY), 0)) {
-      ByteBuffer all = ByteBuffer.allocate(Math.toIntExact(file.stat().size()));
-      while (all.hasRemaining() && file.read(all) > 0) {
-        // Until all is there.
-      }
-      return all.array();
+    if (cached != null) {
+      return cached.read(path);
     }
+    try (SandFile file = store.open(path, EnumSet.of(OpenFlag.O_RDONLY), 0)) {
+      return readAll(file);
+    }
+  }
+
+  static byte[] readAll(SandFile file) throws IOException {
+    ByteBuffer all = ByteBuffer.allocate(Math.toIntExact(file.stat().size()));
+    while (all.hasRemaining() && file.read(all) > 0) {
+      // Until all is there.
+    }
+    return all.array();
   }
 }

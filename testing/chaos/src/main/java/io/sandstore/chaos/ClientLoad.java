@@ -1,5 +1,6 @@
 package io.sandstore.chaos;
 
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -30,6 +31,9 @@ import org.jspecify.annotations.Nullable;
  * four of it at the same names, then the history of the directory is judged and the next one
  * begins. Everything is read once more and judged again: in the end, or before it is removed, for
  * only so many bytes are kept, or a long run would measure how long it takes to fill a new disk.
+ *
+ * <p>The last client of each group caches under directory leases, and so does a further client per
+ * group that only reads (see {@link Poller}).
  */
 final class ClientLoad implements AutoCloseable {
 
@@ -39,6 +43,9 @@ final class ClientLoad implements AutoCloseable {
 
   /** Numbers of the clients that read everything in the end begin here. */
   private static final int LAST = 100;
+
+  /** The number of the first group's polling client. */
+  private static final int POLLER = 50;
 
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Duration PINNED_TIMEOUT = Duration.ofSeconds(1);
@@ -62,6 +69,8 @@ final class ClientLoad implements AutoCloseable {
   private final long beginNanos = System.nanoTime();
   private final List<SandstoreClient> stores = new ArrayList<>();
   private final List<SandstoreClient> pinned = new ArrayList<>();
+  private final List<CachedReads> cachingWriters = new ArrayList<>();
+  private final List<CachedReads> cachingPollers = new ArrayList<>();
   private final List<Thread> threads = new ArrayList<>();
   private final ConcurrentLinkedQueue<File> all = new ConcurrentLinkedQueue<>();
   private final AtomicLong waitingBytes = new AtomicLong();
@@ -81,6 +90,7 @@ final class ClientLoad implements AutoCloseable {
   final AtomicLong unknown = new AtomicLong();
   final AtomicLong wrong = new AtomicLong();
   final AtomicInteger partitions = new AtomicInteger();
+  final CachedReads.Hits cacheHits = new CachedReads.Hits();
 
   /** Acknowledged operations and unknown outcomes in each second of the run. */
   final List<int[]> perSecond = new CopyOnWriteArrayList<>();
@@ -100,13 +110,18 @@ final class ClientLoad implements AutoCloseable {
     for (Lab.LabNode machine : lab.machines) {
       pinned.add(
           new SandstoreClient(
-              lab.host(),
-              io.sandstore.client.ClientConfig.of(machine.endpoint()).withTimeout(PINNED_TIMEOUT)));
+              lab.host(), ClientConfig.of(machine.endpoint()).withTimeout(PINNED_TIMEOUT)));
     }
     measured = lab.client(TIMEOUT);
     silent = new SilentHolder(lab, measured, () -> running, violations::add);
-    for (int i = 0; i < GROUPS * GROUP; i++) {
-      stores.add(lab.client(TIMEOUT));
+    ClientConfig config = ClientConfig.of(lab.seeds()).withTimeout(TIMEOUT);
+    for (int group = 0; group < GROUPS; group++) {
+      for (int i = 0; i < GROUP - 1; i++) {
+        stores.add(lab.client(TIMEOUT));
+      }
+      cachingWriters.add(new CachedReads(lab.host(), config, cacheHits));
+      cachingPollers.add(new CachedReads(lab.host(), config, cacheHits));
+      stores.add(cachingWriters.getLast().store());
     }
   }
 
@@ -216,9 +231,13 @@ final class ClientLoad implements AutoCloseable {
   private void tree(int group, int round) throws IOException {
     Partition<?> partition = new Partition<>(directory(group, round), new TreeModel());
     AtomicInteger modes = new AtomicInteger(1);
+    List<Poller.Read> polled = new ArrayList<>();
+    polled.add(new Poller.Read(partition, Operation.Kind.NAMES, "", 0));
+    TOP.forEach(name -> polled.add(new Poller.Read(partition, Operation.Kind.STAT, name, 0)));
     together(
         group,
         round,
+        polled,
         (hands, random) -> {
           String path = random.nextBoolean() ? top(random) : top(random) + "/x";
           boolean nested = path.contains("/");
@@ -248,6 +267,10 @@ final class ClientLoad implements AutoCloseable {
               record(hands, partition, Operation.Kind.LIST, where, "", null, 0);
             }
           }
+          if (hands.looking.caches()) { // Its own command must have updated its cache.
+            Poller.Read read = polled.get(random.nextInt(polled.size()));
+            record(hands, partition, read.kind(), read.path(), "", null, 0);
+          }
         });
     retire(reader(group), new File(partition, 0));
   }
@@ -264,6 +287,9 @@ final class ClientLoad implements AutoCloseable {
     together(
         group,
         round,
+        files.stream()
+            .map(file -> new Poller.Read(file.partition, Operation.Kind.GET, "", file.bytes))
+            .toList(),
         (hands, random) -> {
           File file = files.get(random.nextInt(10) < 6 ? 0 : 1 + random.nextInt(2));
           Operation.Kind kind =
@@ -286,6 +312,7 @@ final class ClientLoad implements AutoCloseable {
     together(
         group,
         round,
+        List.of(new Poller.Read(partition, Operation.Kind.GET, "", 0)),
         (hands, random) -> {
           boolean append = random.nextInt(5) < 3;
           Operation.Kind kind = append ? Operation.Kind.APPEND : Operation.Kind.GET;
@@ -301,6 +328,7 @@ final class ClientLoad implements AutoCloseable {
     together(
         group,
         round,
+        List.of(),
         (hands, random) -> {
           if (!partition.isHard()) {
             Duration patience = Duration.ofMillis(random.nextBoolean() ? 0 : random.nextInt(2000));
@@ -330,6 +358,7 @@ final class ClientLoad implements AutoCloseable {
     together(
         group,
         round,
+        List.of(),
         (hands, random) -> {
           String old = random.nextInt(3) == 0 ? there.poll() : null;
           String name = old == null ? "n" + names.getAndIncrement() : old;
@@ -385,8 +414,8 @@ final class ClientLoad implements AutoCloseable {
     void take(Hands hands, Random random);
   }
 
-  /** All clients of a group take turns at their own pace. */
-  private void together(int group, int round, Turn turn) {
+  /** All clients of a group take turns at their own pace, while its poller repeats some reads. */
+  private void together(int group, int round, List<Poller.Read> polled, Turn turn) {
     List<Thread> clients = new ArrayList<>();
     for (int i = 0; i < GROUP; i++) {
       int number = group * GROUP + i;
@@ -395,7 +424,10 @@ final class ClientLoad implements AutoCloseable {
           Thread.ofVirtual()
               .start(
                   () -> {
-                    Client own = new Client(number, stores.get(number));
+                    Client own =
+                        number % GROUP == GROUP - 1
+                            ? new Client(number, cachingWriters.get(group))
+                            : new Client(number, stores.get(number));
                     for (int n = 0; n < OPERATIONS && running; n++) {
                       while (held && running) {
                         LockSupport.parkNanos(THINK_MAX.toNanos());
@@ -407,6 +439,11 @@ final class ClientLoad implements AutoCloseable {
                     }
                   }));
     }
+    new Poller(polled)
+        .run(
+            new Client(POLLER + group, cachingPollers.get(group)),
+            () -> clients.stream().anyMatch(Thread::isAlive),
+            () -> held);
     for (Thread client : clients) {
       try {
         client.join();
@@ -541,6 +578,9 @@ final class ClientLoad implements AutoCloseable {
     for (Thread reader : readers) {
       reader.join();
     }
+    if (cacheHits.counts().isEmpty()) {
+      violations.add("no read was served from a cache, so directory leases were not checked");
+    }
   }
 
   private @Nullable File next() {
@@ -581,6 +621,7 @@ final class ClientLoad implements AutoCloseable {
       close(store);
     }
     pinned.forEach(ClientLoad::close);
+    cachingPollers.forEach(poller -> close(poller.store()));
     close(measured);
   }
 

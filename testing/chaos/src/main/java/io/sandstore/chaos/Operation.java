@@ -42,12 +42,15 @@ public record Operation(
     APPEND,
     GET,
     LOCK,
-    UNLOCK;
+    UNLOCK,
+
+    /** Lists the partition's directory with names and types only. */
+    NAMES;
 
     /** False if it only looks. */
     public boolean changes() {
       return switch (this) {
-        case STAT, LIST, GET, GET_ATTRIBUTE -> false;
+        case STAT, LIST, NAMES, GET, GET_ATTRIBUTE -> false;
         default -> true;
       };
     }

@@ -29,6 +29,11 @@ final class TreeModel implements Model<Map<String, TreeModel.Node>> {
     return directory ? "d" + mode : "f" + mode + "*" + links;
   }
 
+  /** Formats an entry of a listing without attributes. */
+  static String name(String name, boolean directory) {
+    return name + (directory ? "/ " : " ");
+  }
+
   private static String text(Map<String, Node> tree, Node node) {
     int links = (int) tree.values().stream().filter(node::is).count();
     return text(node.directory, node.mode, links);
@@ -105,6 +110,12 @@ final class TreeModel implements Model<Map<String, TreeModel.Node>> {
             names.append(name).append('=').append(text(tree, entry.getValue())).append(' ');
           }
         }
+        return Operation.saw(names);
+      }
+      case NAMES -> {
+        StringBuilder names = new StringBuilder();
+        tree.forEach(
+            (name, each) -> names.append(name.contains("/") ? "" : name(name, each.directory)));
         return Operation.saw(names);
       }
       case SET, PUNCH, APPEND, GET, LOCK, UNLOCK ->
