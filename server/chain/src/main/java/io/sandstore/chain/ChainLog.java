@@ -1,19 +1,16 @@
 package io.sandstore.chain;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
 import io.sandstore.replication.CommandLog;
-import io.sandstore.replication.Configurations;
 import io.sandstore.replication.LeftOutException;
 import io.sandstore.replication.Route;
 import io.sandstore.replication.Site;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.replication.Traffic;
-import io.sandstore.replication.Views;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.ChainMessage;
@@ -21,7 +18,6 @@ import io.sandstore.wire.ChainRoom;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
@@ -36,10 +32,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,11 +50,6 @@ public final class ChainLog implements CommandLog {
   private static final Duration PAUSE = Duration.ofMillis(20);
   private static final Duration LEAVE_LIMIT = Duration.ofSeconds(2);
 
-  /**
-   * Who is alone has nobody to hear it from that an operator gave it up, and looks into the record.
-   */
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(2);
-
   private sealed interface Event {}
 
   private record Proposed(Proposals.Proposal proposal) implements Event {}
@@ -69,25 +58,6 @@ public final class ChainLog implements CommandLog {
 
   private record Task(LongConsumer action) implements Event {}
 
-  /**
-   * What other threads see of it.
-   *
-   * @param abreast the state has all that was in the log when this epoch began
-   */
-  private record Shown(
-      ChainCore.Role role,
-      ChainView view,
-      boolean inStep,
-      boolean leads,
-      boolean clean,
-      boolean abreast,
-      long readableUntil,
-      long commit,
-      long last,
-      long applied,
-      Configuration members,
-      List<String> suspected) {}
-
   private final Host host;
   private final Clock clock;
   private final long self;
@@ -95,34 +65,25 @@ public final class ChainLog implements CommandLog {
   private final boolean everyoneReads;
   private final StateMachine machine;
   private final Traffic traffic;
-  private final Views views;
   private final ChainCore core;
   private final Copies copies;
   private final Mailbox<Event> inbox;
   private final Room room;
   private final Proposals proposals;
-  private final Map<Long, CompletableFuture<Boolean>> barriers = new ConcurrentHashMap<>();
+  private final Membership membership;
+  private final ViewRecord viewRecord;
+  private final OutgoingCopy outgoingCopy;
+  private final ReadBarriers barriers = new ReadBarriers();
   private final Map<Long, String> names = new ConcurrentHashMap<>();
-  private final AtomicLong nextBarrier = new AtomicLong();
   private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
-  private Configuration members;
   private long applied;
 
   /** What was in the log when an epoch began: some of it may be committed, and not known to be. */
   private long inherited;
 
   private long inheritedEpoch;
-  private long lookedAt;
-
-  /** The state as it is sent to one that joins. */
-  private StateMachine.@Nullable Frozen copying;
-
-  /** The epoch whose members the head has put in the log. */
-  private long configuredEpoch;
-
   private final HeadPromises promises;
-  private volatile Shown shown;
-  private volatile String trouble = "";
+  private volatile ChainStatus shown;
   private volatile boolean running = true;
   private volatile boolean closing;
 
@@ -145,17 +106,15 @@ public final class ChainLog implements CommandLog {
     this.everyoneReads = everyoneReads;
     this.machine = machine;
     this.traffic = site.traffic();
-    this.views = site.views();
-    this.members = site.identity().getFounders();
     this.core = new ChainCore(self, name, site.identity().getClusterId(), timing, clock.nanos());
     this.promises = new HeadPromises(clock, timing);
     this.copies = new Copies(self, traffic, host.memory());
     this.room = new Room(host.memory(), machine, core);
     this.proposals = new Proposals(host, core, room, machine);
     this.inbox = new Mailbox<>(clock, INBOX_MAX);
-    this.lookedAt = clock.nanos();
-    machine.configure(members);
-    core.admit(Members.admissible(members));
+    this.viewRecord = new ViewRecord(host, site.views(), core, this::tell);
+    this.outgoingCopy = new OutgoingCopy(host, core, machine, copies, this::tell);
+    this.membership = new Membership(core, machine, site.identity().getFounders());
     host.telemetry().queue("log requests", inbox::size);
     this.shown = look();
   }
@@ -192,23 +151,10 @@ public final class ChainLog implements CommandLog {
   }
 
   private void giveUp() {
-    shown =
-        new Shown(
-            ChainCore.Role.OUT,
-            core.view(),
-            false,
-            false,
-            false,
-            false,
-            Long.MIN_VALUE,
-            core.commit(),
-            core.last(),
-            applied,
-            members,
-            List.of());
+    shown = ChainStatus.stopped(core, applied, membership.applied());
     LostException lost = new LostException("this member is no longer in the chain");
     proposals.giveUp(lost);
-    barriers.values().forEach(barrier -> barrier.completeExceptionally(lost));
+    barriers.failAll(lost);
   }
 
   private void round(List<Event> events) throws IOException {
@@ -225,7 +171,7 @@ public final class ChainLog implements CommandLog {
       }
     }
     spareMemory();
-    configure();
+    membership.configure();
     if (proposals.areOfAnotherEpoch()) {
       carryOut(); // the state has all that is committed when what else it will get is counted
       proposals.begin();
@@ -233,10 +179,7 @@ public final class ChainLog implements CommandLog {
     proposals.ordered(core.readableUntil() > at, at);
     proposals.take(proposed, at);
     core.tick(at);
-    if (core.view().chain().size() == 1 && at - lookedAt >= LOOK_EVERY.toNanos()) {
-      lookedAt = at;
-      beside("read the chain's record", this::readRecord);
-    }
+    viewRecord.pollIfAlone(at);
     carryOut();
     show();
   }
@@ -248,7 +191,7 @@ public final class ChainLog implements CommandLog {
       for (Output output : outputs) {
         carryOut(output);
       }
-      configure();
+      membership.configure();
       outputs = core.ready();
     }
   }
@@ -261,23 +204,11 @@ public final class ChainLog implements CommandLog {
           apply(entry);
         }
       }
-      case Output.ReadView() -> beside("read the chain's record", this::readRecord);
-      case Output.Swap(ChainView next) -> beside("change the chain's record", () -> swap(next));
-      case Output.Copy(long to, long index) -> copy(to, index);
-      case Output.Read(long id, long index) -> {
-        CompletableFuture<Boolean> barrier = barriers.remove(id);
-        if (barrier != null) {
-          barrier.complete(applied >= index);
-        }
-      }
-      case Output.ReadFailed(long id) -> {
-        CompletableFuture<Boolean> barrier = barriers.remove(id);
-        if (barrier != null) {
-          barrier.completeExceptionally(
-              new PosixException(
-                  Errno.NOT_PRIMARY, "this member does not hold leases from the other members"));
-        }
-      }
+      case Output.ReadView() -> viewRecord.startRead();
+      case Output.Swap(ChainView next) -> viewRecord.startSwap(next);
+      case Output.Copy(long to, long index) -> outgoingCopy.start(to, index, membership);
+      case Output.Read(long id, long index) -> barriers.complete(id, applied >= index);
+      case Output.ReadFailed(long id) -> barriers.reject(id);
       case Output.Stop(String why) -> {
         running = false;
         if (!closing) {
@@ -294,9 +225,7 @@ public final class ChainLog implements CommandLog {
     String to =
         position >= 0
             ? view.chain().get(position).name()
-            : names.getOrDefault(
-                message.to(),
-                Configurations.byId(members, message.to()).map(Member::getName).orElse(""));
+            : names.getOrDefault(message.to(), membership.name(message.to()));
     if (!to.isEmpty()) {
       traffic.cast(
           to,
@@ -306,43 +235,35 @@ public final class ChainLog implements CommandLog {
     }
   }
 
-  private void beside(String task, Runnable action) {
-    host.threads().start(task, action);
-  }
-
   private void apply(Entry entry) throws IOException {
     switch (entry.kind()) {
-      case CONFIGURATION -> {
-        members = Configuration.parseFrom(entry.data());
-        machine.configure(members);
-        core.admit(Members.admissible(members));
-      }
+      case CONFIGURATION -> membership.apply(Configuration.parseFrom(entry.data()));
       case COMMANDS -> proposals.apply(entry);
     }
     applied = entry.index();
   }
 
   private void show() {
-    Shown before = shown;
+    ChainStatus before = shown;
     shown = look();
-    if (before.role != shown.role) {
-      host.telemetry().role(role(shown.role));
+    if (before.role() != shown.role()) {
+      host.telemetry().role(shown.roleName());
     }
-    if (before.view.epoch() != shown.view.epoch()) {
+    if (before.view().epoch() != shown.view().epoch()) {
       log.info(
           "chain epoch {}: {} of {}",
-          shown.view.epoch(),
-          role(shown.role),
-          shown.view.chain().stream().map(ChainView.Link::name).toList());
+          shown.view().epoch(),
+          shown.roleName(),
+          shown.view().chain().stream().map(ChainView.Link::name).toList());
     }
   }
 
-  private Shown look() {
+  private ChainStatus look() {
     if (core.view().epoch() != inheritedEpoch) {
       inheritedEpoch = core.view().epoch();
       inherited = core.last();
     }
-    return new Shown(
+    return new ChainStatus(
         core.role(),
         core.view(),
         core.inStep(),
@@ -353,46 +274,8 @@ public final class ChainLog implements CommandLog {
         core.commit(),
         core.last(),
         applied,
-        members,
+        membership.applied(),
         core.suspected());
-  }
-
-  /** In the words of all logs where they have one. */
-  private static String role(ChainCore.Role role) {
-    return role == ChainCore.Role.HEAD ? PRIMARY : role.name();
-  }
-
-  // --- The record ---
-
-  private void readRecord() {
-    try {
-      Optional<ChainView> found = ChainView.of(views.read(ChainView.RECORD));
-      trouble = "";
-      if (found.isPresent()) {
-        tell(at -> core.view(found.get(), at));
-        return;
-      }
-      trouble = views.place(ChainView.RECORD) + " does not exist";
-    } catch (IOException | RuntimeException | Error e) { // it would wait for the answer for ever
-      trouble = "cannot read the chain's membership record: " + e.getMessage();
-    }
-    tell(at -> core.viewFailed());
-  }
-
-  private void swap(ChainView next) {
-    try {
-      Optional<ChainView> now =
-          ChainView.of(views.compareAndSet(ChainView.RECORD, next.version(), next.fields()));
-      trouble = "";
-      if (now.isPresent()) {
-        tell(at -> core.swapped(now.get(), at));
-        return;
-      }
-    } catch (IOException | RuntimeException | Error e) {
-      trouble = "cannot update the chain's membership record: " + e.getMessage();
-      log.info("{}", trouble);
-    }
-    tell(at -> core.swapFailed());
   }
 
   private void tell(LongConsumer action) {
@@ -401,101 +284,12 @@ public final class ChainLog implements CommandLog {
 
   // --- Members ---
 
-  /** The first entry of a view says who its members are, if they are others than before. */
-  private void configure() {
-    if (core.leads() && configuredEpoch != core.view().epoch()) {
-      configuredEpoch = core.view().epoch();
-      Configuration before = latestMembers();
-      Configuration now = Members.in(core.view(), before);
-      if (!now.equals(before)) {
-        core.propose(Entry.Kind.CONFIGURATION, now.toByteString());
-      }
-    }
-  }
-
-  private Configuration latestMembers() {
-    Configuration latest = members;
-    for (Entry entry : core.pending()) {
-      if (entry.kind() == Entry.Kind.CONFIGURATION) {
-        try {
-          latest = Configuration.parseFrom(entry.data());
-        } catch (InvalidProtocolBufferException e) {
-          throw new IllegalStateException("malformed members in entry " + entry, e);
-        }
-      }
-    }
-    return latest;
-  }
-
   @Override
   public void join(String joins, long id, Deadline deadline)
       throws IOException, InterruptedException {
     CompletableFuture<Boolean> joined = new CompletableFuture<>();
-    enqueue(new Task(at -> join(joins, id, joined)));
+    enqueue(new Task(at -> membership.join(joins, id, joined)));
     await(joined, deadline);
-  }
-
-  private void join(String joins, long id, CompletableFuture<Boolean> joined) {
-    Configuration latest = latestMembers();
-    Optional<ChainView.Link> former =
-        core.view().chain().stream().filter(link -> link.name().equals(joins)).findFirst();
-    if (!core.leads()) {
-      joined.completeExceptionally(notPrimary());
-    } else if (Configurations.byId(members, id).isPresent()) {
-      joined.complete(true);
-    } else if (Configurations.byId(latest, id).isPresent()) {
-      joined.completeExceptionally(busy("adding " + joins));
-    } else if (former.isPresent()) {
-      joined.completeExceptionally(
-          busy(joins + " is in the chain under another identity: retry after that one times out"));
-    } else if (latest.getMembersCount() >= ChainView.MEMBERS_MAX) {
-      joined.completeExceptionally(
-          new PosixException(
-              Errno.EINVAL, "a chain has at most " + ChainView.MEMBERS_MAX + " members"));
-    } else {
-      log.info("{} joins as a new member", joins);
-      core.propose(Entry.Kind.CONFIGURATION, Members.with(latest, id, joins).toByteString());
-      joined.completeExceptionally(busy("adding " + joins));
-    }
-  }
-
-  /**
-   * One at a time: the one before may still be on its way to a process that is gone, and a state is
-   * frozen for one copy.
-   */
-  private void copy(long to, long index) {
-    breakOffCopy();
-    StateMachine.Frozen state = machine.freeze();
-    copying = state;
-    Configuration then = members;
-    String joins = Configurations.byId(then, to).map(Member::getName).orElse("");
-    beside(
-        "copy to " + joins,
-        () -> {
-          try (state) {
-            copies.send(joins, to, index, state, then);
-          } catch (IOException e) {
-            log.info("the state transfer to {} failed: {}", joins, e.getMessage());
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-          } finally {
-            tell(at -> copySent(to, state));
-          }
-        });
-  }
-
-  private void copySent(long to, StateMachine.Frozen state) {
-    if (copying == state) { // else another one is under way
-      copying = null;
-      core.copySent(to);
-    }
-  }
-
-  private void breakOffCopy() {
-    if (copying != null) {
-      copying.close();
-      copying = null;
-    }
   }
 
   /** What is kept for one that joins goes before there is no room for it. */
@@ -503,7 +297,7 @@ public final class ChainLog implements CommandLog {
     if (core.hasJoiner() && !room.suffices()) {
       log.info("no memory left to retain log entries for a joining member");
       core.forgetJoiner();
-      breakOffCopy();
+      outgoingCopy.cancel();
     }
   }
 
@@ -520,15 +314,13 @@ public final class ChainLog implements CommandLog {
       return;
     }
     try (var state = copy.open()) {
-      members = copy.members();
-      machine.configure(members);
+      membership.apply(copy.members());
       machine.restore(state);
     } catch (IOException e) {
       throw new IllegalStateException("cannot read the tail's state: " + e.getMessage(), e);
     }
     applied = copy.index();
     proposals.restored();
-    core.admit(Members.admissible(members));
     core.copied(copy.index(), clock.nanos());
     log.info("copied the tail's state at index {}", copy.index());
   }
@@ -576,7 +368,10 @@ public final class ChainLog implements CommandLog {
     try {
       promises.suspend();
       Deadline limit = clock.deadline(LEAVE_LIMIT);
-      while (running && shown.view.chain().size() > 1 && shown.view.has(self) && !limit.passed()) {
+      while (running
+          && shown.view().chain().size() > 1
+          && shown.view().has(self)
+          && !limit.passed()) {
         tell(core::leave);
         clock.sleep(PAUSE);
       }
@@ -603,14 +398,16 @@ public final class ChainLog implements CommandLog {
   @Override
   public boolean mayReadAlone() {
     // Order matters: what is shown was so when its leases held.
-    Shown now = shown;
-    return now.clean && now.readableUntil > clock.nanos();
+    ChainStatus now = shown;
+    return now.clean() && now.readableUntil() > clock.nanos();
   }
 
   @Override
   public OptionalLong promise() {
-    Shown now = shown;
-    return now.leads && now.abreast ? promises.promise(now.readableUntil) : OptionalLong.empty();
+    ChainStatus now = shown;
+    return now.leads() && now.abreast()
+        ? promises.promise(now.readableUntil())
+        : OptionalLong.empty();
   }
 
   @Override
@@ -618,9 +415,8 @@ public final class ChainLog implements CommandLog {
     if (mayReadAlone()) {
       return;
     }
-    long id = nextBarrier.incrementAndGet();
     CompletableFuture<Boolean> reached = new CompletableFuture<>();
-    barriers.put(id, reached);
+    long id = barriers.add(reached);
     try {
       enqueue(new Task(at -> core.read(id, at)));
       if (!await(reached, deadline)) {
@@ -633,86 +429,28 @@ public final class ChainLog implements CommandLog {
 
   @Override
   public Route commands() {
-    Shown now = shown;
-    if (now.leads) {
-      return new Route.Here();
-    }
-    String head = head(now);
-    return head.isEmpty() || head.equals(name)
-        ? new Route.Nobody("the chain has no head that is in sync")
-        : new Route.At(head);
-  }
-
-  private static String head(Shown now) {
-    return now.view.chain().isEmpty() || now.role == ChainCore.Role.OUT
-        ? ""
-        : now.view.chain().getFirst().name();
+    return shown.commands(name);
   }
 
   /** Every member answers while it has the leases for it, if it is to. */
   @Override
   public Route queries() {
-    Shown now = shown;
-    if (!everyoneReads) {
-      return commands();
-    }
-    if (now.readableUntil > clock.nanos()) {
-      return new Route.Here();
-    }
-    String head = head(now);
-    return head.isEmpty() || now.role != ChainCore.Role.JOINING
-        ? new Route.Nobody("this member does not hold leases from the other members")
-        : new Route.At(head);
+    return everyoneReads ? shown.queries(clock.nanos()) : commands();
   }
 
   @Override
   public boolean coordinates() {
-    return shown.role == ChainCore.Role.HEAD;
+    return shown.role() == ChainCore.Role.HEAD;
   }
 
   @Override
   public Standing standing() {
-    Shown now = shown;
-    return new Standing(
-        role(now.role),
-        now.view.epoch(),
-        now.last,
-        now.applied,
-        now.members,
-        now.leads && now.abreast,
-        notReady(now));
-  }
-
-  private List<String> notReady(Shown now) {
-    List<String> reasons = new ArrayList<>();
-    if (now.role == ChainCore.Role.JOINING) {
-      reasons.add("joining: not in the chain yet");
-    } else if (!now.inStep) {
-      reasons.add("not in sync with the chain yet");
-    } else if (now.readableUntil <= clock.nanos()) {
-      reasons.add(
-          "missing leases from other members"
-              + (now.suspected.isEmpty() ? "" : "; unresponsive: ")
-              + String.join(", ", now.suspected));
-    }
-    if (!trouble.isEmpty() && !reasons.isEmpty()) {
-      reasons.add(trouble);
-    }
-    return reasons;
+    return shown.standing(clock.nanos(), viewRecord.trouble());
   }
 
   @Override
   public void describe(NodeStatus.Builder status) {
-    Shown now = shown;
-    status
-        .setRole(role(now.role))
-        .setTerm(now.view.epoch())
-        .setPrimary(head(now))
-        .setGeneration(now.view.generation())
-        .setCommitIndex(now.commit)
-        .setAppliedIndex(now.applied)
-        .setLastIndex(now.last)
-        .addAllMembers(now.members.getMembersList());
+    shown.describe(status);
   }
 
   @Override
@@ -730,11 +468,11 @@ public final class ChainLog implements CommandLog {
 
   private void enqueue(Event event) throws PosixException {
     if (!running || closing) {
-      throw notPrimary();
+      throw Rejections.notPrimary();
     }
     if (!inbox.offer(event)) {
       host.telemetry().rejected("log requests");
-      throw busy("too many requests are queued on this node");
+      throw Rejections.busy("too many requests are queued on this node");
     }
   }
 
@@ -750,13 +488,5 @@ public final class ChainLog implements CommandLog {
     } catch (TimeoutException e) {
       throw new LostException("the request to the chain timed out", e);
     }
-  }
-
-  private static PosixException notPrimary() {
-    return new PosixException(Errno.NOT_PRIMARY, "this node is not the primary");
-  }
-
-  private static PosixException busy(String why) {
-    return new PosixException(Errno.EAGAIN, why);
   }
 }
