@@ -54,6 +54,9 @@ public final class MemoryBlockStore extends CommonBlockStore {
   private final int reservePages;
   private long count;
 
+  /** Blocks in each shard. Listing an empty shard needs no scan of the buckets. */
+  private final int[] shardCounts = new int[256];
+
   /** Blocks that are being read, by their first page. */
   private final Map<Integer, Readers> readers = new HashMap<>();
 
@@ -163,6 +166,7 @@ public final class MemoryBlockStore extends CommonBlockStore {
     memory.putInt(page, NEXT, buckets[bucket]);
     buckets[bucket] = page;
     count++;
+    shardCounts[(int) id & 0xff]++;
   }
 
   private boolean remove(long id) {
@@ -183,6 +187,7 @@ public final class MemoryBlockStore extends CommonBlockStore {
       memory.putInt(before, NEXT, behind);
     }
     count--;
+    shardCounts[(int) id & 0xff]--;
     Readers reading = readers.get(page);
     if (reading == null) {
       memory.free(page);
@@ -465,7 +470,9 @@ public final class MemoryBlockStore extends CommonBlockStore {
             ids.add(id);
           }
         };
-    forEach(add);
+    if (shardCounts[shard] > 0) {
+      forEach(add);
+    }
     owed.stream().filter(id -> !has(id)).forEach(add::accept);
     return ids;
   }

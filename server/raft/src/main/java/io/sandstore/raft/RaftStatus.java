@@ -30,7 +30,7 @@ final class RaftStatus {
 
   private final Host host;
   private final Clock clock;
-  private final Timing timing;
+  private final Duration stallLimit;
   private final long self;
   private final RaftCore core;
   private final Applier applier;
@@ -43,7 +43,7 @@ final class RaftStatus {
   RaftStatus(Host host, Timing timing, long self, RaftCore core, Applier applier) {
     this.host = host;
     this.clock = host.clock();
-    this.timing = timing;
+    this.stallLimit = timing.electionMin().multipliedBy(2).plus(SLOW_DISK_GRACE);
     this.self = self;
     this.core = core;
     this.applier = applier;
@@ -126,7 +126,7 @@ final class RaftStatus {
     View now = current();
     List<String> notReady = now.notReady();
     Duration stalled = Duration.ofNanos(clock.nanos() - publishedNanos);
-    if (stalled.compareTo(timing.electionMin().multipliedBy(2).plus(SLOW_DISK_GRACE)) > 0) {
+    if (stalled.compareTo(stallLimit) > 0) {
       notReady.add(
           "the log has been stalled for %d s: its disk may be full or unresponsive"
               .formatted(stalled.toSeconds()));

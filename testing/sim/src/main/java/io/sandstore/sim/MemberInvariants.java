@@ -181,31 +181,33 @@ final class MemberInvariants {
 
   private void keepsWhatItHad(Member member, Inspection inspection) {
     long id = inspection.memberId();
+    long lastIndex = inspection.lastIndex();
+    long applied = inspection.appliedIndex();
     if (recovered.add(new Incarnation(member.name, member.generation()))) {
       long had = appliedById.getOrDefault(id, 0L);
       Acknowledged last = acknowledgedById.get(id);
       if (last != null && last.term == inspection.epoch()) {
         had = Math.max(had, last.index);
       }
-      if (inspection.lastIndex() < had) {
+      if (lastIndex < had) {
         throw simulation.violation(
             "KeepsWhatItHad: %s had entry %d and now has none after %d"
-                .formatted(member.name, had, inspection.lastIndex()));
+                .formatted(member.name, had, lastIndex));
       }
     }
-    Long before = lastIndices.put(id, inspection.lastIndex());
+    Long before = lastIndices.put(id, lastIndex);
     Acknowledged promised = acknowledgedById.get(id);
     if (before != null
-        && before > inspection.lastIndex()
+        && before > lastIndex
         && promised != null
         && promised.term == inspection.epoch()
-        && promised.index > inspection.lastIndex()) {
+        && promised.index > lastIndex) {
       throw simulation.violation(
           "KeepsWhatItHad: %s dropped entry %d, which it had acknowledged in this term"
               .formatted(member.name, promised.index));
     }
-    appliedById.merge(id, inspection.appliedIndex(), Math::max);
-    furthestApplied = Math.max(furthestApplied, inspection.appliedIndex());
+    appliedById.merge(id, applied, Math::max);
+    furthestApplied = Math.max(furthestApplied, applied);
   }
 
   private void knowsItsLevel(Member member, List<Member> members, Inspection inspection) {
