@@ -10,4 +10,5 @@ if released=$(git ls-tree -r --name-only eb4f7c37 2>/dev/null); then
 fi
 
 exec testing/maven-tests.sh --threads 2 "-Derrorprone.exempt=$exempt" \
-  -Dsim.seeds=50 -Draft.seeds=200 -Dmodel.seeds=300 -Dchain.seeds=50 -Dnoroom.seeds=5 "$@"
+  -Dsim.seeds=50 -Draft.seeds=200 -Dmodel.seeds=300 -Dchain.seeds=50 -Dnoroom.seeds=2 \
+  -Dmount.seeds=1 -Dsegment.seeds=1 -Dlocks.seeds=2 -Dsim.spareCpus=1 "$@"

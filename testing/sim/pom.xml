@@ -30,6 +30,8 @@
         <configuration>
           <!-- Time is virtual here: two classes at a time, each in a process that it shares with none. -->
           <forkCount>2</forkCount>
+          <!-- Starts SimulationTest, the longest class, early. -->
+          <runOrder>reversealphabetical</runOrder>
           <excludes><exclude>**/*FuzzTest</exclude></excludes>
         </configuration>
         <executions>
@@ -39,6 +41,8 @@
             <goals><goal>test</goal></goals>
             <configuration>
               <skip>${fuzz.skip}</skip>
+              <!-- Regression inputs only: most of the time goes into instrumenting classes once. -->
+              <argLine>${argLine} -XX:TieredStopAtLevel=1</argLine>
               <excludes><exclude>none</exclude></excludes>
               <includes><include>**/*FuzzTest</include></includes>
             </configuration>

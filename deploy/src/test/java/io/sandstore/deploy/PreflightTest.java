@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -46,6 +47,8 @@ class PreflightTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("flows")
   void missingProvisionerIsNamed() throws Exception {
     here.cluster.hasProvisioner = false;
     assertThat(refused("VOLUME_TIMEOUT=3"))
@@ -70,6 +73,8 @@ class PreflightTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("flows")
   void pullSecretMustExistAndReachesEveryPod() throws Exception {
     assertThat(refused("PULL_SECRET=login")).contains("no registry Secret 'login'");
     here.cluster.put(

@@ -521,6 +521,8 @@ class ClusterTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void anOutageIsMeasuredUnderLoad() throws Exception {
     Failover.Outcome calm = Failover.measure(client, "/calm", "true");
     assertThat(calm.errors()).isZero();

@@ -10,7 +10,7 @@ public final class InProcess {
 
   private InProcess() {}
 
-  public static CommandLine commandLine() {
-    return Main.commandLine();
+  public static CommandLine commandLine(String[] words) {
+    return Main.commandLine(words);
   }
 }

@@ -141,7 +141,7 @@ public final class TestCluster implements AutoCloseable {
     PrintStream before = System.out;
     System.setOut(new PrintStream(out, true, StandardCharsets.UTF_8));
     try {
-      CommandLine line = InProcess.commandLine().setErr(new PrintWriter(err, true));
+      CommandLine line = InProcess.commandLine(args).setErr(new PrintWriter(err, true));
       List<String> all = new ArrayList<>(List.of(args));
       all.addAll(List.of("--target", nodes.seeds(), "--certs", certificates));
       int code = line.execute(all.toArray(String[]::new));

@@ -20,6 +20,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Updates from a build that lacks a command to this one, and back. */
@@ -90,6 +91,8 @@ class FeatureLevelTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void untilThenTheOlderBuildCanBeBroughtBack() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of(), OLDER);
     cluster.run(
@@ -127,6 +130,8 @@ class FeatureLevelTest {
 
   /** Whoever coordinates is of the newer build, and asks a member of the older one. */
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void theLevelDoesNotRiseOverAMemberOfTheOlderBuild() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of(), OLDER);
     cluster.run(
@@ -147,6 +152,8 @@ class FeatureLevelTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void theLevelDoesNotRiseWhileAMemberIsAway() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of(), OLDER);
     cluster.run(

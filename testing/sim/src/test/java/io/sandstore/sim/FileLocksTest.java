@@ -24,9 +24,11 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Locks of files, as programs on several machines see them. */
 class FileLocksTest {
@@ -576,7 +578,8 @@ class FileLocksTest {
 
   /** Whatever happens to nodes and links, one at a time counts, and nobody waits for nothing. */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6})
+  @MethodSource("seeds")
+  @Tag("scenarios")
   void noTwoHaveItAtOnceWhateverHappens(long seed) {
     Random random = new Random(seed);
     Set<Long> acknowledged = new TreeSet<>();
@@ -609,5 +612,9 @@ class FileLocksTest {
     assertThat(acknowledged).allMatch(value -> value <= last);
     pass(Duration.ofMinutes(2));
     assertThat(run(a, () -> a.open().locks(0, 0))).isEmpty();
+  }
+
+  static LongStream seeds() {
+    return LongStream.rangeClosed(1, Integer.getInteger("locks.seeds", 6));
   }
 }

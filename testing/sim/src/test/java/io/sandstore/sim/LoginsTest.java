@@ -30,6 +30,7 @@ import java.time.Instant;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -200,6 +201,8 @@ class LoginsTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void aUsersOpenFileOutlastsThePrimaryAndItsCapabilities() {
     start("read");
     SandFile[] file = new SandFile[1];

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -32,6 +33,7 @@ class MountKillsTest {
   private int losses;
 
   @Test
+  @Tag("scenarios")
   void bytesAreWhatWasWrittenOrSaidToBeLost() throws Exception {
     for (int seed = FIRST; seed < FIRST + SEEDS; seed++) {
       try {

@@ -15,6 +15,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -29,6 +30,8 @@ class OpenFilesTest {
   private static final int OPEN_MAX = 65_536;
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void nineThousandUnlinkedFilesStayWhileTheyAreOpenAndGoOnceTheyAreNot() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of());
     cluster.run(

@@ -31,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -526,6 +527,8 @@ class PosixTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void aTreeDeeperThanTheLongestPathIsWalkedAndRemoved() throws Exception {
     int depth = 5000;
     String name = "d".repeat(255);

@@ -31,22 +31,22 @@ final class SeedWorkers implements AutoCloseable {
   private final List<Process> processes = new ArrayList<>();
   private final ExecutorService threads = Executors.newCachedThreadPool();
 
-  SeedWorkers(int count, String compilerOption) throws IOException {
+  SeedWorkers(int count, String... compilerOptions) throws IOException {
+    List<String> command = new ArrayList<>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(List.of(compilerOptions));
+    command.addAll(
+        List.of(
+            "-Xmx800m",
+            "-XX:+UseSerialGC",
+            "--add-opens=java.base/java.lang=ALL-UNNAMED",
+            "-Djdk.trackAllThreads=false",
+            "-Dlogback.configurationFile=" + System.getProperty("logback.configurationFile"),
+            "-cp",
+            System.getProperty("java.class.path"),
+            SeedWorkers.class.getName()));
     for (int i = 0; i < count; i++) {
-      processes.add(
-          new ProcessBuilder(
-                  Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                  "-Xmx800m",
-                  compilerOption,
-                  "-XX:+UseSerialGC",
-                  "--add-opens=java.base/java.lang=ALL-UNNAMED",
-                  "-Djdk.trackAllThreads=false",
-                  "-Dlogback.configurationFile=" + System.getProperty("logback.configurationFile"),
-                  "-cp",
-                  System.getProperty("java.class.path"),
-                  SeedWorkers.class.getName())
-              .redirectErrorStream(true)
-              .start());
+      processes.add(new ProcessBuilder(command).redirectErrorStream(true).start());
     }
   }
 

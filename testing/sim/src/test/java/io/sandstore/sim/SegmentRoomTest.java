@@ -25,9 +25,11 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Segments are used again, and only when nothing in them is needed any more. */
+@Tag("scenarios")
 class SegmentRoomTest {
 
   private static final int SEGMENT = 256 << 10;

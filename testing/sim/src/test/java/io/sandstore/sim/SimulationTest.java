@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -21,11 +22,20 @@ class SimulationTest {
   private static final int FIRST = Integer.getInteger("sim.first", 1);
   private static final int STEPS = Integer.getInteger("sim.steps", 10_000);
 
+  /** Each worker pays for its own JIT compilation, so one CPU can be left to other test classes. */
+  private static final int WORKERS =
+      Math.max(
+          1, Runtime.getRuntime().availableProcessors() - Integer.getInteger("sim.spareCpus", 0));
+
   private static SeedWorkers workers;
 
   @BeforeAll
   static void startWorkers() throws IOException {
-    workers = new SeedWorkers(Runtime.getRuntime().availableProcessors(), "-XX:+TieredCompilation");
+    String[] sameFlags =
+        ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
+            .filter(option -> option.startsWith("-XX:"))
+            .toArray(String[]::new);
+    workers = new SeedWorkers(WORKERS, sameFlags);
   }
 
   @AfterAll

@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -80,6 +81,8 @@ class SlowLinkTest {
 
   @ParameterizedTest
   @ValueSource(longs = {5_000_000, 1_000_000, 500_000})
+  @Tag("long")
+  @Tag("scenarios")
   void aClientReadsAtAboutTheRateOfItsLink(long rate) {
     ofAll(this::write);
     cluster.network.throttle("client", rate);
@@ -88,6 +91,8 @@ class SlowLinkTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void whereMostHoldersAreSlowTheyAreWaitedFor() {
     cluster.network.throttle("n-1", 2_000_000);
     cluster.network.throttle("n-2", 2_000_000);
@@ -99,6 +104,8 @@ class SlowLinkTest {
 
   @ParameterizedTest
   @ValueSource(longs = {5_000_000, 1_000_000})
+  @Tag("long")
+  @Tag("scenarios")
   void aNewDiskIsFilledAtAboutTheRateOfItsLink(long rate) {
     ofAll(this::write);
     cluster.kill("n-2");

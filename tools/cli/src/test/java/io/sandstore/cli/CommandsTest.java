@@ -35,11 +35,15 @@ class CommandsTest {
     StringWriter out = new StringWriter();
     StringWriter err = new StringWriter();
     int code =
-        Main.commandLine()
+        Main.commandLine(args)
             .setOut(new PrintWriter(out, true))
             .setErr(new PrintWriter(err, true))
             .execute(args);
     return new Run(code, out.toString(), err.toString());
+  }
+
+  private static CommandLine command(String name) {
+    return Main.commandLine(new String[] {name}).getSubcommands().get(name);
   }
 
   static Stream<String> names() {
@@ -53,7 +57,7 @@ class CommandsTest {
   @ParameterizedTest
   @MethodSource("names")
   void helpIsWrappedBetweenWordsAndOnlyThere(String name) {
-    assertWellWrapped(Main.commandLine().getSubcommands().get(name));
+    assertWellWrapped(command(name));
   }
 
   private static void assertWellWrapped(CommandLine line) {
@@ -82,7 +86,7 @@ class CommandsTest {
               .skip(1)
               .map(w -> w.replace("'", ""))
               .toArray(String[]::new);
-      assertThat(Main.commandLine().parseArgs(words).subcommand()).as(example).isNotNull();
+      assertThat(Main.commandLine(words).parseArgs(words).subcommand()).as(example).isNotNull();
     }
   }
 
@@ -130,10 +134,7 @@ class CommandsTest {
     // 'bench' measures the machine first, for half a minute; 'mount' asks it for root (MountTest).
     return names()
         .filter(n -> !n.equals("bench") && !n.equals("mount") && !n.equals("s3"))
-        .filter(
-            n ->
-                Main.commandLine().getSubcommands().get(n).getCommandSpec().findOption("-t")
-                    != null);
+        .filter(n -> command(n).getCommandSpec().findOption("-t") != null);
   }
 
   @ParameterizedTest

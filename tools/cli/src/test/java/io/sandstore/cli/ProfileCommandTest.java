@@ -37,7 +37,7 @@ class ProfileCommandTest {
       for (int i = 0; i < words.length; i++) {
         args[i + 1] = words[i].toString();
       }
-      int code = Main.commandLine().setErr(new PrintWriter(err, true)).execute(args);
+      int code = Main.commandLine(args).setErr(new PrintWriter(err, true)).execute(args);
       return new Run(code, out.toString(StandardCharsets.UTF_8), err.toString());
     } finally {
       System.setOut(before);

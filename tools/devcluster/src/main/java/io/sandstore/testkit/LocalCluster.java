@@ -242,6 +242,10 @@ public final class LocalCluster {
       Path archive = packaged.get().resolveSibling("../sandstore.jsa");
       command.add("-XX:SharedArchiveFile=" + archive);
       command.add("-Xlog:disable");
+      // The JVM uses the archive only if the class path starts as it did when that was written.
+      if (!classPath.startsWith(packaged.get().toString())) {
+        classPath = packaged.get() + File.pathSeparator + classPath;
+      }
     }
     command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-cp", classPath));
     command.addAll(List.of(PROGRAM, "node"));

@@ -157,6 +157,8 @@ class FaultsTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aDamagedLogMakesTheNodeRejoinInsteadOfForgetting() throws Exception {
     String follower = otherThan(cluster.awaitAll());
     try (TestCluster.Writer writer = cluster.new Writer("/log");

@@ -191,6 +191,8 @@ class MountTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void tenThousandNamesAreListedOnceWhileOthersComeAndGo() throws Exception {
     int count = 10_000;
     String inCluster = "/" + first.relativize(here) + "/";
@@ -474,6 +476,8 @@ class MountTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void whatKilledProcessesLeaveIsTakenAway() throws Exception {
     Path third = mounted.mount("third");
     Files.writeString(third.resolve("before"), "kept");
@@ -490,6 +494,8 @@ class MountTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aMountInUseIsTakenAwayOnlyIfThatIsSaid() throws Exception {
     Path third = mounted.mount("inuse");
     long fd = call("open", third.resolve("a").toString(), SystemCalls.O_RDWR | 0100, 0600);
@@ -523,6 +529,8 @@ class MountTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aCachedMountShowsOthersChangesWhenAFileIsOpened() throws Exception {
     Path third = mounted.mount("cached", "--cache");
     Path mine = third.resolve(first.relativize(here)).resolve("file");
@@ -543,6 +551,8 @@ class MountTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aDeadClusterIsAnErrorAfterTheTimeoutAndTheMountIsTakenAway() throws Exception {
     Path third = mounted.mount("dead", "--timeout", "6");
     Files.writeString(third.resolve("alive"), "content");

@@ -85,7 +85,8 @@ final class MountedCluster implements AutoCloseable {
   static int umount(Path at, String... options) {
     List<String> words = new ArrayList<>(List.of("umount", at.toString()));
     words.addAll(List.of(options));
-    return InProcess.commandLine().execute(words.toArray(String[]::new));
+    String[] all = words.toArray(String[]::new);
+    return InProcess.commandLine(all).execute(all);
   }
 
   /** The process that has the one that serves replaced. */

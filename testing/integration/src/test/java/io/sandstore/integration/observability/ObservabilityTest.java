@@ -92,6 +92,8 @@ class ObservabilityTest {
 
   /** The port asks nobody who he is. Together they send more than a node's heap holds. */
   @Test
+  @Tag("long")
+  @Tag("integration")
   void strangersWhoNeverEndTheirRequestsAreCutOffAndEndNoNode() throws Exception {
     String primary = cluster.awaitAll();
     URI live = URI.create(page(primary, "/livez"));

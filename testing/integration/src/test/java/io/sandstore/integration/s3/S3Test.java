@@ -268,6 +268,8 @@ class S3Test {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void tenThousandKeysAreListedInPages() throws Exception {
     s3.createBucket(b -> b.bucket("many"));
     door.client.mkdir("/many/d", 0755);
