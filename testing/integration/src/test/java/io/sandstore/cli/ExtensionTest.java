@@ -127,6 +127,8 @@ class ExtensionTest {
 
   /** Three lines, anywhere: no jar, and nothing compiled. */
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aNodeOfAProfileInAFileServesTheCommandLine() throws Exception {
     Path file = directory.resolve("mine.conf");
     Files.writeString(file, "log = raft\nblocks = files\nSANDSTORE_RESERVE_MB = 128\n");

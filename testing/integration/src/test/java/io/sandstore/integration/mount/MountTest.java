@@ -330,6 +330,8 @@ class MountTest {
 
   /** Also while what was written is being flushed for others' sake. */
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aFileIsAsLongAsTheLastWriteMadeIt() throws Exception {
     List<FutureTask<Void>> programs = new ArrayList<>();
     for (int n = 0; n < 8; n++) {
@@ -517,6 +519,8 @@ class MountTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void nothingIsChangedThroughAReadOnlyMount() throws Exception {
     Files.writeString(here.resolve("file"), "content");
     Path third = mounted.mount("readonly", "--read-only");
