@@ -11,6 +11,8 @@ import io.sandstore.wire.Header;
 import io.sandstore.wire.Invalidation;
 import io.sandstore.wire.KeepLeases;
 import io.sandstore.wire.Mutate;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.StatFs;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -43,6 +45,15 @@ final class CacheSession {
 
   /** After this many, a leased subtree is not read-mostly, and only a new epoch releases it. */
   private static final int STRAY_INVALIDATIONS_MAX = 4096;
+
+  /** The holder of exclusive leases. */
+  interface Owner {
+    /** Another client waits for the return of this tenure. Must not block. */
+    void recalled(long tenure);
+
+    /** Waits until the changes that were made under the leases are committed. */
+    void drain() throws IOException;
+  }
 
   /** The state of one epoch, from its first grant. Guarded by the session. */
   private static final class Epoch {
@@ -77,6 +88,10 @@ final class CacheSession {
   private @Nullable Epoch epoch;
   private long usedNanos;
   private boolean closed;
+  private long tenure = 1;
+
+  private volatile @Nullable Owner owner;
+  private volatile boolean acceptsCompounds;
 
   CacheSession(Host host, ClusterClient cluster, InodeCache.Listener listener, int weightMax) {
     this.host = host;
@@ -95,6 +110,17 @@ final class CacheSession {
     return current == null || current.untilNanos - usedNanos <= margin.toNanos()
         ? Optional.empty()
         : Optional.ofNullable(reader.apply(current.store));
+  }
+
+  /** As {@link #read}, but only in the epoch that has this {@link CacheUpdate#getGrant}. */
+  synchronized <T> Optional<T> readUnder(
+      long grant, Duration margin, Function<CacheStore, @Nullable T> reader) {
+    return epoch != null && epoch.grant == grant ? read(margin, reader) : Optional.empty();
+  }
+
+  /** Returns true once the cluster has said that it accepts compound commands. */
+  boolean acceptsCompounds() {
+    return acceptsCompounds;
   }
 
   /** Drops an inode whose cached layout has led to an error. */
@@ -126,16 +152,42 @@ final class CacheSession {
     }
   }
 
+  // --- Exclusive leases ---
+
+  void setOwner(Owner newOwner) {
+    owner = newOwner;
+  }
+
+  /** Makes every further request return the earlier tenures. */
+  synchronized void setTenure(long newTenure) {
+    tenure = newTenure;
+  }
+
+  /** Sends a request just for that purpose. */
+  void announceTenure() throws IOException {
+    Query any = Query.newBuilder().setStatFs(StatFs.getDefaultInstance()).build();
+    try {
+      call(
+          Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any)),
+          host.clock().deadline(RENEW_LIMIT));
+    } catch (InterruptedException e) {
+      throw ClientContext.interrupted(e);
+    }
+  }
+
   // --- Requests ---
 
   /** Sends a query or a command, and applies the response to the cache. */
   Header call(Header.Builder request, Deadline deadline) throws IOException, InterruptedException {
-    CacheRequest.Builder cache = CacheRequest.newBuilder().setClient(client);
+    CacheRequest.Builder cache = request.getAsk().getCache().toBuilder().setClient(client);
     boolean leased;
     synchronized (this) {
       Epoch current = current();
       leased = current != null;
-      cache.setEpoch(epochNumber).setReceived(current == null ? 0 : current.received);
+      cache
+          .setEpoch(epochNumber)
+          .setTenure(tenure)
+          .setReceived(current == null ? 0 : current.received);
     }
     Optional<Credentials> caller;
     if (request.hasMutate()) {
@@ -178,6 +230,7 @@ final class CacheSession {
     if (closed || number != epochNumber) {
       return null;
     }
+    acceptsCompounds = update.getCompounds();
     long validNanos = Integer.toUnsignedLong(update.getValidUs()) * 1000;
     long until = sent.nanos() + validNanos / 100 * (100 - CLOCK_DRIFT_PERCENT);
     if (current == null) {
@@ -220,7 +273,13 @@ final class CacheSession {
         endEpoch(renewed.number);
       }
       listener.awaitExpiry();
+      Owner holder = owner;
+      if (holder != null) {
+        holder.drain();
+      }
       release(renewed, RENEW_LIMIT);
+    } catch (IOException e) {
+      // Interrupted while draining. The leases expire.
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -246,6 +305,10 @@ final class CacheSession {
       renewed.read.clear();
     }
     for (Invalidation invalidation : invalidations) {
+      Owner holder = owner;
+      if (holder != null && invalidation.getRecalledTenure() != 0) {
+        holder.recalled(invalidation.getRecalledTenure());
+      }
       listener.invalidate(invalidation.getInodesList(), invalidation.getDirectoriesList());
     }
     if (renewal.getReleasedCount() > 0) {
@@ -264,7 +327,11 @@ final class CacheSession {
   }
 
   private synchronized CacheRequest.Builder request(Epoch of) {
-    return CacheRequest.newBuilder().setClient(client).setEpoch(of.number).setReceived(of.received);
+    return CacheRequest.newBuilder()
+        .setClient(client)
+        .setEpoch(of.number)
+        .setReceived(of.received)
+        .setTenure(tenure);
   }
 
   private Header send(CacheRenewal.Builder renewal, Duration limit)

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * the least recently used directory when it is full, and any directory that others keep changing
  * while it is not used. {@link CacheSession} guards it.
  */
-final class CacheStore {
+final class CacheStore implements CacheView {
 
   /** Inodes, extents and names together: 130,000 small files, about 100 MB. */
   static final int WEIGHT_MAX = 400_000;
@@ -66,12 +66,25 @@ final class CacheStore {
 
   // --- Reading ---
 
-  @Nullable CachedInode inode(long id) {
+  @Override
+  public @Nullable CachedInode inode(long id) {
     CachedInode inode = inodes.get(id);
     if (inode != null) {
       use(inode.scope);
     }
     return inode;
+  }
+
+  @Override
+  public CachedNames.@Nullable Target find(long directory, String name) {
+    Scope scope = scopes.get(directory);
+    return scope == null ? null : scope.names.find(name);
+  }
+
+  /** Returns true if the directory is known to have no other entries than these. */
+  boolean hasOnly(long directory, Set<String> names) {
+    Scope scope = scopes.get(directory);
+    return scope != null && scope.names.hasOnly(names);
   }
 
   private void use(long directory) {
@@ -190,7 +203,7 @@ final class CacheStore {
       scopes.put(state.getScope(), scope);
       weight++;
     }
-    if (state.getEmpty()) {
+    if (state.getAllNames()) {
       changeNames(id, CachedNames::setEmpty);
     }
     CachedInode inode = inodes.get(id);

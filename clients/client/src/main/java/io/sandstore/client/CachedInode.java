@@ -38,6 +38,27 @@ final class CachedInode {
     this.version = state.getHasLayout() ? versionOf(answer) : 0;
   }
 
+  /** Creates the result of a local change, which has no layout and no cached permissions. */
+  CachedInode(Answer answer, long scope, boolean hasXattrs) {
+    this.scope = scope;
+    this.hasXattrs = hasXattrs;
+    this.answer = answer;
+  }
+
+  /** Returns this inode after a local change of its attributes. */
+  CachedInode with(Attributes.Builder attributes) {
+    return with(attributes, scope);
+  }
+
+  CachedInode with(Attributes.Builder attributes, long newScope) {
+    Answer.Builder changed =
+        Answer.newBuilder()
+            .setAttributes(attributes)
+            .setTarget(answer.getTarget())
+            .setHoleBytes(answer.getHoleBytes());
+    return new CachedInode(changed.build(), newScope, hasXattrs);
+  }
+
   /**
    * Returns a hash, never 0, that changes with a file's content. Blocks are immutable, so their IDs
    * tell apart even two changes within the same millisecond.
@@ -59,6 +80,14 @@ final class CachedInode {
 
   Answer answer() {
     return answer;
+  }
+
+  Attributes attributes() {
+    return answer.getAttributes();
+  }
+
+  long id() {
+    return attributes().getInode();
   }
 
   long version() {

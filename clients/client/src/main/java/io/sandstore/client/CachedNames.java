@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -21,7 +22,7 @@ final class CachedNames {
   /** The inode is 0 for a name that does not exist, and negative for one that was invalidated. */
   record Target(long inode, FileType type) {}
 
-  private static final Target MISSING = new Target(0, FileType.FILE_TYPE_UNKNOWN);
+  static final Target MISSING = new Target(0, FileType.FILE_TYPE_UNKNOWN);
   private static final Target UNKNOWN = new Target(-1, FileType.FILE_TYPE_UNKNOWN);
 
   private final NavigableMap<String, Target> names = new TreeMap<>(CachedNames::compareAsUtf8);
@@ -58,6 +59,12 @@ final class CachedNames {
       return isListed(name) ? MISSING : null;
     }
     return target.inode < 0 ? null : target;
+  }
+
+  boolean hasOnly(Set<String> allowed) {
+    return listedThrough == null
+        && names.entrySet().stream()
+            .allMatch(entry -> entry.getValue().inode == 0 || allowed.contains(entry.getKey()));
   }
 
   void put(String name, Target target) {

@@ -13,8 +13,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers queries from a {@link CacheStore} as the cluster would. Whatever the cluster would
- * reject, other than a missing name or extended attribute, is left to the cluster.
+ * Answers queries from a {@link CacheView} as the cluster would. Whatever the cluster would reject,
+ * other than a missing name or extended attribute, is left to the cluster.
  */
 final class CachedQueries {
 
@@ -24,7 +24,7 @@ final class CachedQueries {
 
   /** Returns null if the answer is not cached. */
   static @Nullable Answer answer(
-      CacheStore store, Query query, Optional<Credentials> caller, long nowNanos) {
+      CacheView store, Query query, Optional<Credentials> caller, long nowNanos) {
     return switch (query.getOpCase()) {
       case LOOKUP -> lookup(store, query.getLookup(), caller);
       case ACCESS ->
@@ -49,13 +49,12 @@ final class CachedQueries {
   }
 
   private static @Nullable Answer attributes(
-      CacheStore store, long id, Optional<Credentials> caller, int mask) {
+      CacheView store, long id, Optional<Credentials> caller, int mask) {
     CachedInode inode = store.inode(id);
-    return inode != null && inode.allows(caller, mask) ? inode.answer() : null;
+    return inode != null && store.allows(inode, caller, mask) ? inode.answer() : null;
   }
 
-  private static @Nullable Answer lookup(
-      CacheStore store, Lookup op, Optional<Credentials> caller) {
+  private static @Nullable Answer lookup(CacheView store, Lookup op, Optional<Credentials> caller) {
     if (op.getXattrsCount() > 0) {
       return null;
     }
@@ -63,11 +62,10 @@ final class CachedQueries {
       return attributes(store, op.getInode(), caller, op.getMask());
     }
     String name = op.getLocation().getPath();
-    CachedNames names = store.names(op.getLocation().getBase(), caller, SandstoreClient.EXECUTE);
-    boolean isOneName =
-        isValid(name) && name.indexOf('/') < 0 && !name.equals(".") && !name.equals("..");
+    long directory = op.getLocation().getBase();
+    boolean searchable = attributes(store, directory, caller, SandstoreClient.EXECUTE) != null;
     CachedNames.Target target =
-        names != null && isOneName && op.getNoFollow() ? names.find(name) : null;
+        searchable && isOneName(name) && op.getNoFollow() ? store.find(directory, name) : null;
     if (target == null) {
       return null;
     }
@@ -77,7 +75,7 @@ final class CachedQueries {
   }
 
   private static @Nullable Answer missingXattr(
-      CacheStore store, GetXattr op, Optional<Credentials> caller) {
+      CacheView store, GetXattr op, Optional<Credentials> caller) {
     CachedInode inode = store.inode(op.getInode());
     String name = op.getName();
     if (inode == null || inode.hasXattrs || !isValid(name) || name.endsWith(".")) {
@@ -85,8 +83,12 @@ final class CachedQueries {
     }
     boolean readable =
         name.startsWith("security.")
-            || (name.startsWith("user.") && inode.allows(caller, SandstoreClient.READ));
+            || (name.startsWith("user.") && store.allows(inode, caller, SandstoreClient.READ));
     return readable ? fault(Errno.ENODATA, "no attribute " + name) : null;
+  }
+
+  static boolean isOneName(String name) {
+    return isValid(name) && name.indexOf('/') < 0 && !name.equals(".") && !name.equals("..");
   }
 
   private static boolean isValid(String name) {

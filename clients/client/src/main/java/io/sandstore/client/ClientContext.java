@@ -5,9 +5,12 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +28,8 @@ final class ClientContext {
   private final Semaphore readCopyPermits = new Semaphore(ReadAhead.COPIES_MAX);
   private final KeptFiles metadataCache;
   private volatile @Nullable CacheSession cache;
-  private final List<DoorSign> doors = new CopyOnWriteArrayList<>();
+  private volatile @Nullable WriteBack writeBack;
+  private final List<DoorSign> registrations = new CopyOnWriteArrayList<>();
   private volatile boolean closed;
 
   /**
@@ -84,6 +88,27 @@ final class ClientContext {
     return enabled;
   }
 
+  /**
+   * Reads from the {@link InodeCache}, with local changes applied. See {@link CacheSession#read}.
+   */
+  <T> Optional<T> readCache(Duration margin, Function<CacheView, @Nullable T> reader) {
+    WriteBack local = writeBack;
+    if (local != null) {
+      return local.read(margin, reader);
+    }
+    CacheSession enabled = cache;
+    return enabled == null ? Optional.empty() : enabled.read(margin, reader::apply);
+  }
+
+  /** Returns null unless it is enabled. */
+  @Nullable WriteBack writeBack() {
+    return writeBack;
+  }
+
+  void setWriteBack(WriteBack enabled) {
+    writeBack = enabled;
+  }
+
   /** One permit for each receive buffer that holds data which no reader has consumed yet. */
   Semaphore readAheadPermits() {
     return readAheadPermits;
@@ -114,12 +139,12 @@ final class ClientContext {
   }
 
   void show(DoorSign door) {
-    doors.add(door);
+    registrations.add(door);
     door.start(this);
   }
 
-  List<DoorSign> doors() {
-    return List.copyOf(doors);
+  List<DoorSign> registrations() {
+    return List.copyOf(registrations);
   }
 
   boolean isClosed() {

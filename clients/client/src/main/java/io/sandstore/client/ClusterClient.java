@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Deadline;
@@ -18,6 +19,8 @@ import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadBlockReply;
+import io.sandstore.wire.WriteBlock;
+import io.sandstore.wire.WriteBlockReply;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -136,6 +139,20 @@ final class ClusterClient implements Closeable {
   /** The next metadata goes to the node itself, if it greeted us; who has not is being asked. */
   private void follow(String route) {
     routes.named(route).ifPresentOrElse(peer -> preferred = peer, routes::seek);
+  }
+
+  /**
+   * Stores a block. Every replica keeps the checksums computed here, and returns them to readers.
+   */
+  WriteBlockReply store(ByteBuffer data, Deadline deadline)
+      throws IOException, InterruptedException {
+    ChunkSums checksums = ChunkSums.of(data, host.telemetry());
+    Header.Builder request =
+        Header.newBuilder()
+            .setWriteBlock(WriteBlock.getDefaultInstance())
+            .setChunkBytes(checksums.chunkBytes())
+            .addAllChunkCrcs(checksums.crcs());
+    return send(request, data, deadline).getWriteBlockReply();
   }
 
   /** A block to store: to the nodes in turn, which spreads the work. */

@@ -4,17 +4,14 @@ import static io.sandstore.client.ClientContext.interrupted;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Header;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Write;
-import io.sandstore.wire.WriteBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,6 +20,7 @@ import java.util.ArrayDeque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NavigableSet;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -296,15 +294,7 @@ final class HandleWriter {
   private void upload(
       ByteBuffer data, CompletableFuture<WriteBlockReply> reply, Deadline deadline) {
     try {
-      // Every replica stores these checksums with the block and returns them to readers.
-      ChunkSums checksums = ChunkSums.of(data, context.host().telemetry());
-      Header.Builder request =
-          Header.newBuilder()
-              .setWriteBlock(WriteBlock.getDefaultInstance())
-              .setChunkBytes(checksums.chunkBytes())
-              .addAllChunkCrcs(checksums.crcs());
-      WriteBlockReply stored =
-          context.clusterClient().send(request, data, deadline).getWriteBlockReply();
+      WriteBlockReply stored = context.clusterClient().store(data, deadline);
       uncommittedBlocks.add(stored.getBlock());
       reply.complete(stored);
     } catch (IOException | RuntimeException | Error e) {
@@ -342,10 +332,13 @@ final class HandleWriter {
 
   // --- Committing ---
 
-  /** Makes all accepted bytes durable and visible. */
+  /** Makes all accepted bytes visible, and durable unless they are written back. */
   void flush() throws IOException {
     checkNotFailed("flush");
     ByteBuffer rest = buffer;
+    if (rest != null && pendingBlocks.isEmpty() && writeBack(rest)) {
+      return;
+    }
     if (rest != null
         && pendingBlocks.isEmpty()
         && rest.position() <= context.config().inlineBytes()) {
@@ -357,6 +350,37 @@ final class HandleWriter {
       uploadBuffer(true);
       commitBlocks(pendingBlocks.size());
     }
+  }
+
+  /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
+  private boolean writeBack(ByteBuffer rest) throws IOException {
+    WriteBack writeBack = context.writeBack();
+    int bytes = rest.position();
+    if (writeBack == null
+        || bytes > CompoundSender.WRITE_BYTES_MAX
+        || locks.session() != Session.ANY) {
+      return false;
+    }
+    Write.Builder write =
+        newWrite()
+            .setInlineOffset(append ? 0 : bufferStart)
+            .setInlineData(ByteString.copyFrom(rest.duplicate().flip()));
+    Command command = Command.newBuilder().setWrite(write).build();
+    Optional<Outcome> outcome;
+    try {
+      outcome = runBlocking(() -> writeBack.complete(metadata, command));
+    } catch (IOException e) {
+      fail(e);
+      throw e;
+    }
+    if (outcome.isPresent()) {
+      releaseBuffer();
+      committed(outcome.get(), bytes);
+      if (handoverRecord != null) {
+        handoverRecord.setStored(handoverRecord.stored() + bytes); // Write-back tracks them now.
+      }
+    }
+    return outcome.isPresent();
   }
 
   /** Flushes if there is unflushed data. Unlike {@link #flush}, it ignores an earlier failure. */
@@ -434,17 +458,21 @@ final class HandleWriter {
               () ->
                   metadata.mutate(
                       command, locks.session(), handoverRecord, bytes, context.deadline()));
-      if (append && acceptedBytesAtPosition > committedBytes) {
-        appendPosition =
-            outcome.getValue() + Math.min(bytes, acceptedBytesAtPosition - committedBytes);
-      }
-      committedBytes += bytes;
+      committed(outcome, bytes);
     } catch (IOException e) {
       fail(e);
       throw e;
     } finally {
       write.getExtentsList().forEach(extent -> uncommittedBlocks.remove(extent.getBlock()));
     }
+  }
+
+  private void committed(Outcome outcome, long bytes) {
+    if (append && acceptedBytesAtPosition > committedBytes) {
+      appendPosition =
+          outcome.getValue() + Math.min(bytes, acceptedBytesAtPosition - committedBytes);
+    }
+    committedBytes += bytes;
   }
 
   /** Returns whether a block is being uploaded or awaits its commit. Needs no lock. */

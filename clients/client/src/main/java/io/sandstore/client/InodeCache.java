@@ -149,6 +149,10 @@ public final class InodeCache {
    */
   public DirectoryPage list(SandstoreClient caller, long directory, String after)
       throws IOException {
+    WriteBack writeBack = metadata.context().writeBack();
+    if (writeBack != null) {
+      writeBack.settle(directory);
+    }
     Optional<DirectoryPage> cached =
         session.read(
             Duration.ZERO,
@@ -167,25 +171,28 @@ public final class InodeCache {
    * {@link Listener} is called before another client changes it.
    */
   public Optional<Inode> leased(long inode, Duration atLeast) {
-    return session.read(
-        atLeast,
-        store -> {
-          CachedInode cached = store.inode(inode);
-          return cached == null ? null : Inode.of(cached.answer(), cached.version());
-        });
+    return metadata
+        .context()
+        .readCache(
+            atLeast,
+            store -> {
+              CachedInode cached = store.inode(inode);
+              return cached == null ? null : Inode.of(cached.answer(), cached.version());
+            });
   }
 
   /**
    * Returns true if a name is cached with this inode, under a lease that lasts at least this long.
    */
   public boolean isLeased(long directory, String name, long inode, Duration atLeast) {
-    return session
-        .read(
+    return metadata
+        .context()
+        .readCache(
             atLeast,
-            store -> {
-              CachedNames names = store.names(directory, Optional.empty(), 0);
-              return names == null || store.inode(inode) == null ? null : names.find(name);
-            })
+            view ->
+                view.inode(directory) == null || view.inode(inode) == null
+                    ? null
+                    : view.find(directory, name))
         .filter(target -> target.inode() == inode)
         .isPresent();
   }

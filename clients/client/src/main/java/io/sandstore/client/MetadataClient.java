@@ -112,6 +112,10 @@ final class MetadataClient {
       ask.setLeaseFrom(context.clusterClient().primary());
     }
     credentials.ifPresent(ask::setCredentials);
+    WriteBack writeBack = context.writeBack();
+    if (writeBack != null) {
+      writeBack.drain();
+    }
     try {
       context.session().settle(context.deadline());
       Frame response =
@@ -249,6 +253,23 @@ final class MetadataClient {
     if (cached.isPresent()) {
       return cached.get();
     }
+    WriteBack writeBack = context.writeBack();
+    if (writeBack == null) {
+      return throwIfFault(ask(built, leaseHolder));
+    }
+    return throwIfFault(
+        writeBack.query(
+            built,
+            () -> {
+              try {
+                return ask(built, leaseHolder);
+              } catch (InterruptedException e) {
+                throw interrupted(e);
+              }
+            }));
+  }
+
+  private Answer ask(Query built, long leaseHolder) throws IOException, InterruptedException {
     context.session().settle(context.deadline());
     Ask.Builder ask = Ask.newBuilder().setQuery(built).setKeeper(leaseHolder);
     credentials.ifPresent(ask::setCredentials);
@@ -258,19 +279,15 @@ final class MetadataClient {
         cache == null || built.hasWatch()
             ? context.clusterClient().call(request, context.deadline())
             : cache.call(request, context.deadline());
-    return throwIfFault(response.getAnswer());
+    return response.getAnswer();
   }
 
   /** Returns the answer to a query if the {@link InodeCache} has it. */
   Optional<Answer> cached(Query query) throws PosixException {
-    CacheSession cache = context.cache();
-    if (cache == null) {
-      return Optional.empty();
-    }
     Optional<Answer> answer =
-        cache.read(
+        context.readCache(
             Duration.ZERO,
-            store -> CachedQueries.answer(store, query, credentials, context.clock().nanos()));
+            view -> CachedQueries.answer(view, query, credentials, context.clock().nanos()));
     return answer.isPresent() ? Optional.of(throwIfFault(answer.get())) : answer;
   }
 
@@ -382,6 +399,29 @@ final class MetadataClient {
    * @param bytes the number of that file's bytes that the command commits
    */
   Outcome mutate(
+      Command.Builder command,
+      long requiredSession,
+      Handover.@Nullable Open file,
+      long bytes,
+      Deadline deadline)
+      throws IOException {
+    WriteBack writeBack = context.writeBack();
+    if (writeBack == null) {
+      return commit(command, requiredSession, file, bytes, deadline);
+    }
+    Command built = command.build();
+    // Writes have had their chance, and a command under a lock must not outlive that.
+    Optional<Outcome> local =
+        built.hasWrite() || requiredSession != Session.ANY
+            ? Optional.empty()
+            : writeBack.complete(this, built);
+    return local.isPresent()
+        ? local.get()
+        : writeBack.send(built, () -> commit(command, requiredSession, file, bytes, deadline));
+  }
+
+  /** As {@link #mutate}, but bypasses write-back. */
+  Outcome commit(
       Command.Builder command,
       long requiredSession,
       Handover.@Nullable Open file,

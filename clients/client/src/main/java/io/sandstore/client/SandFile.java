@@ -198,6 +198,15 @@ public final class SandFile implements Closeable {
 
   /** Makes everything written so far durable and visible. */
   public void fsync() throws IOException {
+    flush();
+    WriteBack writeBack = context.writeBack();
+    if (writeBack != null) {
+      writeBack.sync(inode, statWhenOpened.isDirectory());
+    }
+  }
+
+  /** As {@link #fsync}, except that with {@link WriteBack} the data may become durable later. */
+  public void flush() throws IOException {
     lock.lock();
     try {
       checkOpen("fsync", Required.ANY);

@@ -482,7 +482,14 @@ public final class SandstoreClient implements Closeable {
   public void close() throws IOException {
     context.markClosed();
     IOException failure = openFiles.closeAll();
-    context.disconnect();
+    try {
+      WriteBack writeBack = context.writeBack();
+      if (writeBack != null) {
+        writeBack.close();
+      }
+    } finally {
+      context.disconnect();
+    }
     if (failure != null) {
       throw failure;
     }
@@ -517,7 +524,7 @@ public final class SandstoreClient implements Closeable {
               context.disconnect();
             });
     SandstoreClient next = new SandstoreClient(context.host(), context.config(), handover);
-    context.doors().forEach(next.context::show);
+    context.registrations().forEach(next.context::show);
     return next;
   }
 

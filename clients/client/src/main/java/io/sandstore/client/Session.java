@@ -56,7 +56,9 @@ final class Session {
   private long id;
 
   /** When something was sent last that the cluster did under this session; null: nothing yet. */
-  private @Nullable Moment confirmed;
+  private volatile @Nullable Confirmation confirmed;
+
+  private record Confirmation(long session, Moment sent) {}
 
   /** Of the session, or of the attempt to begin one; 0 before that. */
   private long nonce;
@@ -194,8 +196,8 @@ final class Session {
   private void confirm(long session, Moment sent) {
     opening.lock();
     try {
-      if (id == session && (confirmed == null || sent.nanos() - confirmed.nanos() > 0)) {
-        confirmed = sent;
+      if (id == session && (confirmed == null || sent.nanos() - confirmed.sent.nanos() > 0)) {
+        confirmed = new Confirmation(session, sent);
       }
     } finally {
       opening.unlock();
@@ -214,12 +216,8 @@ final class Session {
 
   /** True if the cluster is sure to have this session still. */
   boolean isConfirmed(long session) {
-    opening.lock();
-    try {
-      return id == session && confirmed != null && confirmed.isLessAgoThan(TRUSTED_FOR);
-    } finally {
-      opening.unlock();
-    }
+    Confirmation last = confirmed;
+    return last != null && last.session == session && last.sent.isLessAgoThan(TRUSTED_FOR);
   }
 
   private Outcome send(Mutate.Builder request, Deadline deadline)

@@ -89,7 +89,7 @@ class CacheStoreTest {
   void invalidatedNamesCountTowardsTheCapacity() {
     store.install(
         CacheUpdate.newBuilder()
-            .addInodes(state(DIRECTORY, DIRECTORY).toBuilder().setEmpty(true))
+            .addInodes(state(DIRECTORY, DIRECTORY).toBuilder().setAllNames(true))
             .build(),
         Optional.empty(),
         Query.getDefaultInstance(),

@@ -24,6 +24,7 @@ final class FileOperations {
   private final Callers callers;
   private final NodeIds ids;
   private final KernelCache kernel;
+  private final Durability durability;
   private final OpenFiles files;
   private final RangeLocks ranges;
 
@@ -32,11 +33,13 @@ final class FileOperations {
       Callers callers,
       NodeIds ids,
       KernelCache kernel,
+      Durability durability,
       boolean cachesWriters) {
     this.client = client;
     this.callers = callers;
     this.ids = ids;
     this.kernel = kernel;
+    this.durability = durability;
     this.files = new OpenFiles(kernel.pages(), cachesWriters);
     this.ranges = new RangeLocks(client);
   }
@@ -79,6 +82,10 @@ final class FileOperations {
     return files.settle(inode, null);
   }
 
+  void settleAll() {
+    files.settleAll();
+  }
+
   void checkLocks(long handle) throws IOException {
     files.get(handle).file().checkLocks();
   }
@@ -92,7 +99,9 @@ final class FileOperations {
       case Fuse.WRITE -> write(request);
       case Fuse.FLUSH -> flush(request);
       case Fuse.FSYNC -> {
-        files.sync(files.get(request.nextLong()));
+        OpenFile file = files.get(request.nextLong());
+        files.sync(file);
+        durability.sync(file.inode(), false);
         yield Replies.NOTHING;
       }
       case Fuse.RELEASE -> {
@@ -254,6 +263,7 @@ final class FileOperations {
     }
     if ((flags & Fuse.O_DSYNC) != 0) {
       file.flush();
+      durability.sync(file.inode(), false);
     }
     return Replies.count(count);
   }

@@ -61,6 +61,7 @@ final class Fuse {
   static final int RENAME2 = 45;
   static final int LSEEK = 46;
   static final int COPY_FILE_RANGE = 47;
+  static final int SYNCFS = 50;
   static final int TMPFILE = 51;
 
   /** In the name of a request that is sent once more. */
@@ -84,6 +85,7 @@ final class Fuse {
   static final long INIT_EXT = 1 << 30;
   static final long DIRECT_IO_ALLOW_MMAP = 1L << 36;
   static final long HAS_RESEND = 1L << 39;
+  static final long HAS_SYNCFS = 1L << 44;
 
   // Of an answer to OPEN.
   static final int FOPEN_DIRECT_IO = 1;

@@ -1,8 +1,10 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.function.BiFunction;
@@ -18,8 +20,16 @@ public final class FuseMount implements Closeable {
    * @param allowOther others than the user who mounts may use it
    * @param readOnly nothing may be changed
    * @param cache files that are open for writing use the page cache too
+   * @param writeBack operations may complete before they are durable; see {@link WriteBack}
    */
-  public record Options(String source, boolean allowOther, boolean readOnly, boolean cache) {}
+  public record Options(
+      String source, boolean allowOther, boolean readOnly, boolean cache, boolean writeBack) {
+
+    /** Creates options without write-back. */
+    public Options(String source, boolean allowOther, boolean readOnly, boolean cache) {
+      this(source, allowOther, readOnly, cache, false);
+    }
+  }
 
   private static final String DEVICE = "/dev/fuse";
 
@@ -72,8 +82,16 @@ public final class FuseMount implements Closeable {
     attach(kernel, fd, client, point, options);
     Reconnecting operations =
         new Reconnecting(
-            client, new NodeIds(0), _ -> {}, factory(kernel, fd, options, new ShownPlaces()));
-    FuseSession session = new FuseSession(kernel, fd, INIT_FLAGS, operations);
+            client,
+            new NodeIds(0),
+            _ -> {},
+            factory(
+                kernel,
+                fd,
+                options,
+                new ShownPlaces(),
+                ByteBuffer.allocateDirect(WriteBack.memoryBytes())));
+    FuseSession session = new FuseSession(kernel, fd, initFlags(options), operations);
     session.start();
     point.raiseReadAhead();
     return new FuseMount(point, operations, session);
@@ -99,8 +117,8 @@ public final class FuseMount implements Closeable {
             client,
             new NodeIds(kept.generation()),
             kept::setGeneration,
-            factory(kernel, Kept.DEVICE, options, kept.places()));
-    FuseSession session = new FuseSession(kernel, Kept.DEVICE, INIT_FLAGS, operations);
+            factory(kernel, Kept.DEVICE, options, kept.places(), kept.writeBack()));
+    FuseSession session = new FuseSession(kernel, Kept.DEVICE, initFlags(options), operations);
     if (goesOn) {
       session.takeOver();
     } else {
@@ -110,10 +128,22 @@ public final class FuseMount implements Closeable {
     return new FuseMount(point, operations, session);
   }
 
+  /** With HAS_SYNCFS, every sync(1) on the machine waits for the cluster. */
+  private static long initFlags(Options options) {
+    return options.writeBack ? INIT_FLAGS | Fuse.HAS_SYNCFS : INIT_FLAGS;
+  }
+
   private static BiFunction<SandstoreClient, NodeIds, Operations> factory(
-      FuseKernel kernel, int fd, Options options, ShownPlaces places) {
+      FuseKernel kernel, int fd, Options options, ShownPlaces places, ByteBuffer writeBackMemory) {
     KernelNotifier notifier = KernelNotifier.of(kernel, fd);
-    return (client, ids) -> new Operations(client, options.cache, ids, notifier, places);
+    return (client, ids) ->
+        new Operations(
+            client,
+            options.cache,
+            options.writeBack ? writeBackMemory : null,
+            ids,
+            notifier,
+            places);
   }
 
   /** No mount of nothing, nor on nothing. */

@@ -1,6 +1,7 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.Handover;
+import io.sandstore.client.WriteBack;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
@@ -26,16 +27,19 @@ public final class Kept {
   private static final Path NOTES = Path.of("/proc/self/fd/4");
   private static final Path MEMORY = Path.of("/dev/shm");
   private static final int HEADER_BYTES = 8;
-  private static final int BYTES = HEADER_BYTES + Handover.BYTES + ShownPlaces.BYTES;
+  private static final int WRITE_BACK = HEADER_BYTES + Handover.BYTES + ShownPlaces.BYTES;
+  private static final int BYTES = WRITE_BACK + WriteBack.memoryBytes();
 
   private final ByteBuffer header;
   private final Handover handover;
   private final ShownPlaces places;
+  private final ByteBuffer writeBack;
 
   private Kept(ByteBuffer all) {
     header = all.slice(0, HEADER_BYTES);
     handover = new Handover(all.slice(HEADER_BYTES, Handover.BYTES));
     places = new ShownPlaces(all.slice(HEADER_BYTES + Handover.BYTES, ShownPlaces.BYTES));
+    writeBack = all.slice(WRITE_BACK, WriteBack.memoryBytes());
   }
 
   /**
@@ -97,6 +101,11 @@ public final class Kept {
 
   void setGeneration(int generation) {
     header.putInt(4, generation);
+  }
+
+  /** See {@link WriteBack#enable}. */
+  ByteBuffer writeBack() {
+    return writeBack;
   }
 
   ShownPlaces places() {

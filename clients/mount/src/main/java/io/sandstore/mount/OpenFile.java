@@ -133,7 +133,7 @@ final class OpenFile {
   }
 
   private synchronized SandFile other(boolean append) throws IOException {
-    file.fsync(); // both in the order of writing
+    file.flush(); // both in the order of writing
     SandFile opened = other;
     if (opened == null) {
       opened = again.open(file, append);
@@ -160,14 +160,14 @@ final class OpenFile {
   private synchronized void flushOther() throws IOException {
     SandFile opened = other;
     if (opened != null) {
-      opened.fsync();
+      opened.flush();
     }
   }
 
-  /** Makes what was written durable, and visible to all. */
+  /** Makes what was written visible to all, and durable unless it is written back. */
   void flush() throws IOException {
     long before = taken.get();
-    file.fsync();
+    file.flush();
     flushOther();
     durable.accumulateAndGet(before, Math::max);
   }

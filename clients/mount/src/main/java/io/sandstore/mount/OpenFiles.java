@@ -146,6 +146,10 @@ final class OpenFiles {
     return some;
   }
 
+  void settleAll() {
+    byInode.keySet().forEach(inode -> settle(inode, null));
+  }
+
   /**
    * Makes durable what any program here wrote to a file. As Linux does, it tells each open file
    * once of what is lost, whoever wrote it: that one may have ended, and heard nothing.

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the kernel asks of a file system, as calls of a cluster. All is asked on behalf of the
@@ -58,6 +59,7 @@ final class Operations implements FuseSession.Handler {
   private final KernelCache kernel;
   private final InodeCache inodes;
   private final RemovedDirectories removed = new RemovedDirectories();
+  private final Durability durability;
   private final FileOperations files;
   private final Map<Long, OpenDirectory> directories = new ConcurrentHashMap<>();
   private final ShownPlaces places;
@@ -67,11 +69,13 @@ final class Operations implements FuseSession.Handler {
 
   /**
    * @param cachesWriters whether files that are open for writing use the page cache too
+   * @param writeBackMemory null for a mount without write-back
    * @param places where readers of directories are
    */
   Operations(
       SandstoreClient client,
       boolean cachesWriters,
+      @Nullable ByteBuffer writeBackMemory,
       NodeIds ids,
       KernelNotifier notifier,
       ShownPlaces places) {
@@ -81,7 +85,8 @@ final class Operations implements FuseSession.Handler {
     this.callers = new Callers(client);
     this.kernel = new KernelCache(client, ids, notifier);
     this.inodes = kernel.inodes();
-    this.files = new FileOperations(client, callers, ids, kernel, cachesWriters);
+    this.durability = new Durability(client, writeBackMemory);
+    this.files = new FileOperations(client, callers, ids, kernel, durability, cachesWriters);
   }
 
   void start() {
@@ -90,6 +95,7 @@ final class Operations implements FuseSession.Handler {
 
   void closeAll() {
     files.closeAll();
+    durability.close();
   }
 
   @Override
@@ -140,8 +146,16 @@ final class Operations implements FuseSession.Handler {
         access(request, request.nextInt());
         yield Replies.NOTHING;
       }
-      // Names are durable when a call returns; and what the kernel says at the end changes nothing.
-      case Fuse.FSYNCDIR, Fuse.DESTROY -> Replies.NOTHING;
+      case Fuse.FSYNCDIR -> {
+        durability.sync(request.node(), true);
+        yield Replies.NOTHING;
+      }
+      case Fuse.SYNCFS -> {
+        files.settleAll();
+        durability.sync(request.node(), true);
+        yield Replies.NOTHING;
+      }
+      case Fuse.DESTROY -> Replies.NOTHING;
       case Fuse.SETXATTR, Fuse.GETXATTR, Fuse.LISTXATTR, Fuse.REMOVEXATTR ->
           XattrOperations.handle(request, callers.of(request).inode(request.node()).xattrs());
       case Fuse.IOCTL ->

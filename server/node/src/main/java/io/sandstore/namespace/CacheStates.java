@@ -6,8 +6,10 @@ import io.sandstore.wire.InodeState;
 import io.sandstore.wire.NameState;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Inodes and names as a client may cache them, all from one moment.
@@ -40,6 +42,7 @@ public record CacheStates(List<InodeState> inodes, List<NameState> names) {
       return NONE;
     }
     List<InodeState> inodes = new ArrayList<>();
+    Set<Long> searchable = new HashSet<>();
     int bytes = 0;
     for (long id : ids) {
       Inode inode = state.tree.inodes.get(id);
@@ -47,13 +50,19 @@ public record CacheStates(List<InodeState> inodes, List<NameState> names) {
           && inode.links() > 0
           && bytes < BYTES_MAX
           && mayLease(state, inode, caller)) {
-        inodes.add(describe(state, queries, inode, caller, ids.size()));
+        InodeState.Builder described = describe(state, queries, inode, caller, ids.size());
+        if (inode.isDirectory() && caller.may(inode, Access.EXECUTE)) {
+          searchable.add(id);
+          described.setAllNames(
+              caller.may(inode, Access.READ) && hasOnly(state.tree, id, wantedNames));
+        }
+        inodes.add(described.build());
         bytes += inodes.getLast().getSerializedSize();
       }
     }
     List<NameState> names = new ArrayList<>();
     for (Touched.Name name : wantedNames) {
-      if (inodes.stream().anyMatch(inode -> isSearchable(inode, name.directory()))) {
+      if (searchable.contains(name.directory())) {
         names.add(describe(state.tree, name));
       }
     }
@@ -78,12 +87,19 @@ public record CacheStates(List<InodeState> inodes, List<NameState> names) {
     }
   }
 
-  private static boolean isSearchable(InodeState state, long directory) {
-    return state.getAnswer().getAttributes().getInode() == directory
-        && (state.getAllowed() & Access.EXECUTE) != 0;
+  private static boolean hasOnly(Tree tree, long directory, Collection<Touched.Name> names) {
+    for (Keys.Dentry entry : tree.dentries.live.tailMap(new Keys.Dentry(directory, "")).keySet()) {
+      if (entry.parent() != directory) {
+        break;
+      }
+      if (!names.contains(new Touched.Name(directory, entry.name()))) {
+        return false;
+      }
+    }
+    return true;
   }
 
-  private static InodeState describe(
+  private static InodeState.Builder describe(
       NamespaceState state, Queries queries, Inode inode, Access caller, int described) {
     int allowed = 0;
     for (int bit = Access.EXECUTE; bit <= Access.READ; bit <<= 1) {
@@ -103,9 +119,7 @@ public record CacheStates(List<InodeState> inodes, List<NameState> names) {
         .setScope(Tree.scope(inode))
         .setAllowed(allowed)
         .setHasLayout(hasLayout)
-        .setHasXattrs(state.xattrs.hasAny(inode.id()))
-        .setEmpty(inode.isDirectory() && (allowed & Access.READ) != 0 && state.tree.isEmpty(inode))
-        .build();
+        .setHasXattrs(state.xattrs.hasAny(inode.id()));
   }
 
   private static NameState describe(Tree tree, Touched.Name name) {

@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import io.sandstore.wire.Credentials;
+import java.util.Optional;
 
 /** Maps the credentials of a request to the access rules that apply to it. */
 final class Callers {
@@ -19,5 +20,22 @@ final class Callers {
       return Confined.of(state, credentials);
     }
     return named && state.isPosix() ? Access.of(credentials) : Access.unchecked();
+  }
+
+  /** Returns the uid and groups that apply to a caller, or empty if it is unchecked or refused. */
+  static Optional<Credentials> identity(NamespaceState state, Credentials credentials) {
+    try {
+      Access caller = identify(state, true, credentials);
+      return (caller instanceof Confined user ? user.modes() : caller) instanceof Access.Checked ids
+          ? Optional.of(
+              Credentials.newBuilder()
+                  .setUid(ids.uid())
+                  .setGid(ids.gid())
+                  .addAllGroups(ids.groups())
+                  .build())
+          : Optional.empty();
+    } catch (Refused e) {
+      return Optional.empty();
+    }
   }
 }

@@ -8,6 +8,7 @@ import io.sandstore.wire.AddHolder;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compact;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.Credentials;
@@ -63,6 +64,12 @@ public final class CommandCheck {
 
   /** Extended attributes that one {@code Publish} may bring. */
   static final int PUBLISHED_XATTRS_MAX = 16;
+
+  /** Steps of one {@code Compound}. */
+  static final int STEPS_MAX = 512;
+
+  /** Numbers that one {@code ReserveInodes} may take. */
+  static final int RESERVED_MAX = 4096;
 
   private static final int TARGET_BYTES_MAX = 4095;
   private static final int LEVEL_MAX = 1 << 16;
@@ -136,6 +143,8 @@ public final class CommandCheck {
           ALLOCATE,
           COPY_RANGE,
           COPY_TREE,
+          COMPOUND,
+          RESERVE_INODES,
           SET_ACCOUNT,
           CREATE_UNNAMED,
           PUBLISH,
@@ -196,6 +205,11 @@ public final class CommandCheck {
       case ALLOCATE -> check(command.getAllocate());
       case COPY_RANGE -> check(command.getCopyRange());
       case COPY_TREE -> check(command.getCopyTree());
+      case COMPOUND -> check(command.getCompound());
+      case RESERVE_INODES -> {
+        checkId("session", command.getSession());
+        checkCount("inodes", command.getReserveInodes().getCount(), 1, RESERVED_MAX);
+      }
       case SET_ACCOUNT -> Accounts.check(command.getSetAccount());
       case CREATE_UNNAMED -> check(command.getCreateUnnamed().getDirectory());
       case LOCK_FILE -> {
@@ -328,6 +342,35 @@ public final class CommandCheck {
     }
   }
 
+  private static void check(Compound op) {
+    checkCount("steps", op.getStepsCount(), 1, STEPS_MAX);
+    if (op.hasBlock()) {
+      check(op.getBlock());
+    }
+    for (Compound.Step step : op.getStepsList()) {
+      checkOperation(Steps.command(step).build());
+      checkId("inode", Steps.inode(step));
+      for (Location name : Steps.names(step)) {
+        checkId("directory", name.getBase());
+        if (name.getPath().isEmpty() || name.getPath().contains("/")) {
+          throw new Refused(Errno.EINVAL, "a step needs a single name, not a path");
+        }
+      }
+      if (step.hasCreate()
+          && (!step.getCreate().getExclusive() || step.getCreate().getNoCreate())) {
+        throw new Refused(Errno.EINVAL, "a step must create its file exclusively");
+      }
+      checkCount("extents of a step", step.getWrite().getExtentsCount(), 0, 0);
+      int shared =
+          step.hasWrite() && step.getWrite().getInlineData().isEmpty()
+              ? op.getBlock().getLength()
+              : 0;
+      checkCount("bytes in the shared block", step.getBlockLength(), 0, shared);
+      checkCount(
+          "offset in the shared block", step.getBlockOffset(), 0, shared - step.getBlockLength());
+    }
+  }
+
   private static void checkTarget(String target) {
     if (target.isEmpty() || target.indexOf('\0') >= 0) {
       throw new Refused(Errno.EINVAL, "a symbolic link needs a target");
@@ -365,18 +408,22 @@ public final class CommandCheck {
     checkCount("extents", op.getExtentsCount(), 0, EXTENTS_MAX);
     Set<Long> blocks = new HashSet<>();
     for (NewExtent extent : op.getExtentsList()) {
-      checkId("block", extent.getBlock());
-      checkCount("extent length", extent.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
-      checkRange(extent.getOffset(), extent.getLength());
-      if (extent.getWhere() == 0) {
-        throw new Refused(Errno.EINVAL, "block " + extent.getBlock() + " has no replicas");
-      }
+      check(extent);
       if (!blocks.add(extent.getBlock())) {
         throw new Refused(Errno.EINVAL, "block " + extent.getBlock() + " is listed twice");
       }
     }
     checkCount("inline bytes", op.getInlineData().size(), 0, Limits.INLINE_BYTES_MAX);
     checkRange(op.getInlineOffset(), op.getInlineData().size());
+  }
+
+  private static void check(NewExtent extent) {
+    checkId("block", extent.getBlock());
+    checkCount("extent length", extent.getLength(), 1, Frame.PAYLOAD_BYTES_MAX);
+    checkRange(extent.getOffset(), extent.getLength());
+    if (extent.getWhere() == 0) {
+      throw new Refused(Errno.EINVAL, "block " + extent.getBlock() + " has no replicas");
+    }
   }
 
   private static void check(RetainOrphans op) {

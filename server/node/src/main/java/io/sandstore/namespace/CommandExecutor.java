@@ -28,6 +28,7 @@ final class CommandExecutor {
   private final TreeCopies treeCopies;
   private final LockCommands lockCommands;
   private final OrphanReaper reaper;
+  private final CompoundCommands compounds;
 
   CommandExecutor(
       NamespaceState state,
@@ -43,6 +44,7 @@ final class CommandExecutor {
     this.treeCopies = treeCopies;
     this.lockCommands = lockCommands;
     this.reaper = new OrphanReaper(state, names);
+    this.compounds = new CompoundCommands(state, contents, this::execute);
   }
 
   /**
@@ -159,6 +161,8 @@ final class CommandExecutor {
       case EXPIRE_LOCKS -> lockCommands.expire(command.getExpireLocks());
       case SET_ATTRIBUTES -> contents.setAttributes(command.getSetAttributes());
       case WRITE -> contents.write(command.getWrite());
+      case COMPOUND -> compounds.apply(command);
+      case RESERVE_INODES -> compounds.reserveInodes(command);
       case COPY_RANGE -> contents.copyRange(command.getCopyRange());
       case COPY_TREE -> treeCopies.copy(command.getCopyTree());
       case SET_ACCOUNT -> state.accounts.set(command.getSetAccount(), state.level);

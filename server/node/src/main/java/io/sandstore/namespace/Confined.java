@@ -74,6 +74,10 @@ final class Confined implements Access {
     upFrom(directory).forEach(way -> ways.add(way.id()));
   }
 
+  Checked modes() {
+    return modes;
+  }
+
   int uid() {
     return modes.uid();
   }
@@ -192,6 +196,7 @@ final class Confined implements Access {
         }
       }
       case CREATE, CREATE_UNNAMED, MKDIR, SYMLINK, MAKE_NODE, UNLINK, RMDIR, RENAME, EXCHANGE -> {}
+      case COMPOUND, RESERVE_INODES -> {} // Each step is checked when it is applied.
       case OPEN_SESSION, KEEP_SESSION, CLOSE_SESSION, CANCEL_LOCK, RETAIN_ORPHANS -> {}
       default -> throw notForUsers();
     }

@@ -207,6 +207,17 @@ final class Contents {
     return Outcome.newBuilder().setAttributes(written.attributes()).setValue(base).build();
   }
 
+  /** Writes a range of a block that several files share. */
+  Outcome writeShared(Write op, Keys.Run data) {
+    Inode inode = namespace.tree.open(op.getInode());
+    requireRegular(inode);
+    long offset = (op.getAppend() ? inode.size() : 0) + op.getInlineOffset();
+    CommandCheck.checkRange(offset, data.length());
+    namespace.blocks.reference(data.block());
+    namespace.extents.insert(inode.id(), offset, data);
+    return Outcomes.attributes(changed(inode, Math.max(inode.size(), offset + data.length())));
+  }
+
   /** Bytes that came with a command become a block of their own. */
   private void insert(long inode, long offset, ByteString data) {
     long block = namespace.blocks.allocate(1);

@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.LockFile;
 
 /**
@@ -61,6 +62,8 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
           command.getSetAccount().getRevoke()
               ? frees(command)
               : adjusts(command, Weights.account("", command.getSetAccount().getAccount()));
+      case COMPOUND -> ofCompound(command);
+      case RESERVE_INODES -> grows(command, 0);
       case OPEN_SESSION -> cost(Kind.FREES, command, 0);
       case UNLINK,
           RMDIR,
@@ -80,6 +83,17 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
           OP_NOT_SET ->
           frees(command);
     };
+  }
+
+  private static Cost ofCompound(Command command) {
+    Kind kind = Kind.FREES;
+    long stepBytes = 0;
+    for (Compound.Step step : command.getCompound().getStepsList()) {
+      Cost cost = of(Steps.command(step).build());
+      kind = cost.kind.compareTo(kind) < 0 ? cost.kind : kind;
+      stepBytes += cost.heapBytes;
+    }
+    return cost(kind, command, stepBytes);
   }
 
   private static Cost ofLock(Command command) {
@@ -116,12 +130,17 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
   }
 
   private static int inlineBytes(Command command) {
-    return command.getWrite().getInlineData().size() + command.getPublish().getData().size();
+    int bytes = command.getWrite().getInlineData().size() + command.getPublish().getData().size();
+    for (Compound.Step step : command.getCompound().getStepsList()) {
+      bytes += step.getWrite().getInlineData().size();
+    }
+    return bytes;
   }
 
-  /** Returns the maximum size of the block that is made of a command's inline data. */
+  /** Returns the maximum size of the blocks that are made of a command's inline data. */
   static long blockBytes(Command command) {
     int bytes = inlineBytes(command);
-    return bytes == 0 ? 0 : bytes + SMALL_BLOCK_BYTES;
+    long blocks = Math.max(1, command.getCompound().getStepsCount());
+    return bytes == 0 ? 0 : bytes + blocks * SMALL_BLOCK_BYTES;
   }
 }

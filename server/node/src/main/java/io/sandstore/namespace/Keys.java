@@ -94,11 +94,30 @@ final class Keys {
    * A client.
    *
    * @param outcomes how many of its requests are remembered
+   * @param reserved the inode numbers that it may still give to new files
    */
-  record Session(long nonce, int owner, long usedMs, long acknowledgedBelow, int outcomes) {
+  record Session(
+      long nonce, int owner, long usedMs, long acknowledgedBelow, int outcomes, Reserved reserved) {
+    Session used(long newUsedMs, long newAcknowledgedBelow, int newOutcomes) {
+      return new Session(nonce, owner, newUsedMs, newAcknowledgedBelow, newOutcomes, reserved);
+    }
+
+    Session reserving(Reserved numbers) {
+      return new Session(nonce, owner, usedMs, acknowledgedBelow, outcomes, numbers);
+    }
+
     /** True if no request came under it yet, so that nothing is lost with it. */
     boolean isUnused() {
       return acknowledgedBelow == 0 && outcomes == 0;
+    }
+  }
+
+  /** A range of inode numbers, without its end. */
+  record Reserved(long from, long end) {
+    static final Reserved NONE = new Reserved(0, 0);
+
+    static Reserved of(long from, long end) {
+      return from < end ? new Reserved(from, end) : NONE;
     }
   }
 }

@@ -24,6 +24,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -287,6 +288,16 @@ public final class Namespace implements StateMachine, Catalog {
   /** Returns the files that a command may change if it is applied to the current state. */
   public Touched touched(Command command) {
     return reading(n -> Touched.by(command, n.tree));
+  }
+
+  /** Returns the directories on whose names and files a query's answer depends. */
+  public Set<Long> consulted(Ask ask) {
+    return reading(n -> Consulted.by(ask.getQuery(), queries.answer(ask), n.tree));
+  }
+
+  /** Returns the uid and groups that apply to these credentials, or empty if none do. */
+  public Optional<Credentials> identity(Credentials credentials) {
+    return reading(n -> Callers.identity(n, credentials));
   }
 
   /** Returns the states of inodes and names for a client's cache. */

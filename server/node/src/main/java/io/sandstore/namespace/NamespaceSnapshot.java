@@ -280,7 +280,9 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
                 .setOwner(session.owner())
                 .setUsedMs(session.usedMs())
                 .setAcknowledgedBelow(session.acknowledgedBelow())
-                .setOutcomes(session.outcomes()))
+                .setOutcomes(session.outcomes())
+                .setReservedFrom(session.reserved().from())
+                .setReservedEnd(session.reserved().end()))
         .build();
   }
 

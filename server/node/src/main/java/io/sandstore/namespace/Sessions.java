@@ -80,7 +80,7 @@ final class Sessions {
           Errno.EAGAIN, "too many clients: the limit is " + SESSIONS_MAX + " sessions");
     }
     long id = next++;
-    sessions.put(id, new Keys.Session(nonce, owner, nowMs, 0, 0));
+    sessions.put(id, new Keys.Session(nonce, owner, nowMs, 0, 0, Keys.Reserved.NONE));
     return id;
   }
 
@@ -155,7 +155,7 @@ final class Sessions {
     }
     long below = Math.max(session.acknowledgedBelow(), command.getAcknowledgedBelow());
     int count = session.outcomes() - forget(id, session.acknowledgedBelow(), below);
-    sessions.put(id, new Keys.Session(session.nonce(), session.owner(), nowMs, below, count));
+    sessions.put(id, session.used(nowMs, below, count));
     if (count >= OUTCOMES_MAX) {
       throw new Refused(
           Errno.EAGAIN,
@@ -185,10 +185,19 @@ final class Sessions {
       outcomes.put(
           new Keys.Request(id, command.getSequence()),
           StoredFaults.toStored(outcome).toByteString());
-      sessions.put(
-          id,
-          new Keys.Session(
-              s.nonce(), s.owner(), s.usedMs(), s.acknowledgedBelow(), s.outcomes() + 1));
+      sessions.put(id, s.used(s.usedMs(), s.acknowledgedBelow(), s.outcomes() + 1));
+    }
+  }
+
+  Keys.Reserved reserved(long id) {
+    Keys.Session session = sessions.get(id);
+    return session == null ? Keys.Reserved.NONE : session.reserved();
+  }
+
+  void setReserved(long id, long from, long end) {
+    Keys.Session session = sessions.get(id);
+    if (session != null) {
+      sessions.put(id, session.reserving(Keys.Reserved.of(from, end)));
     }
   }
 

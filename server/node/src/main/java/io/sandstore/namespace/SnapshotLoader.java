@@ -336,7 +336,8 @@ final class SnapshotLoader {
                 r.getOwner(),
                 r.getUsedMs(),
                 r.getAcknowledgedBelow(),
-                r.getOutcomes()));
+                r.getOutcomes(),
+                Keys.Reserved.of(r.getReservedFrom(), r.getReservedEnd())));
       }
       case OUTCOME -> {
         OutcomeRecord r = record.getOutcome();

@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.Location;
@@ -87,6 +88,7 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
           }
           name(command.getPublish().getTo());
         }
+        case COMPOUND -> command.getCompound().getStepsList().forEach(this::step);
         case EVICT -> command.getEvict().getEntriesList().forEach(this::evicted);
         // What these change is no file's, or that of one without a name.
         case CREATE_UNNAMED,
@@ -100,6 +102,7 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
             RETAIN_ORPHANS,
             REAP_ORPHANS,
             ALLOCATE_BLOCKS,
+            RESERVE_INODES,
             RAISE_BLOCK_FLOOR,
             ADD_HOLDER,
             OP_NOT_SET -> {}
@@ -110,6 +113,25 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
 
     private void inode(long id) {
       inodes.add(id);
+    }
+
+    /** A step is refused unless its names have the inodes that it states. */
+    private void step(Compound.Step step) {
+      for (long id : new long[] {Steps.inode(step), step.getReplaced()}) {
+        Inode known = tree.inodes.get(id);
+        if (id != 0) {
+          inode(id);
+        }
+        if (known != null && known.isDirectory() && !Steps.names(step).isEmpty()) {
+          changed.add(new Name(id, ".."));
+        }
+      }
+      for (Location location : Steps.names(step)) {
+        Name name = new Name(location.getBase(), location.getPath());
+        inode(name.directory);
+        looked.add(name);
+        changed.add(name);
+      }
     }
 
     private void evicted(Evict.Entry entry) {
@@ -149,6 +171,9 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
       if (location.getBase() >= tree.nextInode) {
         everything = true; // of a directory that may come to be: nobody was told of it
         return;
+      }
+      if (location.getBase() != 0 && tree.inodes.get(location.getBase()) == null) {
+        inode(location.getBase()); // The number may be reserved for a directory.
       }
       try {
         Tree.Place place =

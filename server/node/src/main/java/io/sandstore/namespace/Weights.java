@@ -43,7 +43,7 @@ final class Weights {
   }
 
   static long session(Long id, Keys.Session session) {
-    return ENTRY + LONG + 40;
+    return ENTRY + LONG + (session.reserved().end() == 0 ? 48L : 72L);
   }
 
   static long outcome(Keys.Request request, ByteString outcome) {

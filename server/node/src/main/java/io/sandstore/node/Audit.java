@@ -3,15 +3,18 @@ package io.sandstore.node;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.sandstore.host.Subject.Role;
+import io.sandstore.namespace.Steps;
 import io.sandstore.rpc.Caller;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Mutate;
+import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAccount;
 import java.util.ArrayList;
 import java.util.List;
@@ -82,6 +85,23 @@ public final class Audit {
         .log();
   }
 
+  /** A compound command was applied. Each step gets an event, up to the one that was refused. */
+  static void steps(Caller caller, String from, Header request, Outcome outcome) {
+    Command compound = request.getMutate().getCommand();
+    List<Compound.Step> steps = compound.getCompound().getStepsList();
+    for (int i = 0; log.isInfoEnabled() && i < steps.size() && i <= outcome.getValue(); i++) {
+      Header.Builder single = request.toBuilder();
+      single
+          .getMutateBuilder()
+          .setCommand(
+              Steps.command(steps.get(i))
+                  .setSession(compound.getSession())
+                  .setSequence(compound.getSequence()));
+      String result = i < outcome.getValue() ? "ok" : outcome.getStepFault().getErrno().name();
+      answered(caller, from, single.build(), result);
+    }
+  }
+
   /** Somebody asked for a change by another way than the protocol. */
   public static void changed(Caller caller, String from, String what, String outcome) {
     event(caller, from, what).addKeyValue("outcome", outcome).log();
@@ -126,6 +146,8 @@ public final class Audit {
                 KEEP_SESSION,
                 CLOSE_SESSION,
                 RETAIN_ORPHANS,
+                RESERVE_INODES,
+                COMPOUND,
                 LOCK_FILE,
                 CANCEL_LOCK ->
                 false;

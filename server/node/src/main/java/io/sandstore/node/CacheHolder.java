@@ -36,6 +36,9 @@ final class CacheHolder {
   final Set<Long> directories = new LinkedHashSet<>();
   final Set<Long> subtrees = new LinkedHashSet<>();
 
+  /** The newest tenure of exclusive leases that the client has named. */
+  long tenure;
+
   private final long grant;
   private final ArrayDeque<Queued> queue = new ArrayDeque<>();
   private final CompletableFuture<Boolean> ended = new CompletableFuture<>();

@@ -9,6 +9,7 @@ import io.sandstore.wire.InodeState;
 import io.sandstore.wire.Invalidation;
 import io.sandstore.wire.NameState;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -66,6 +67,7 @@ final class CacheLeaseTable {
   private final Map<CacheHolder.Id, CacheHolder> holders = new LinkedHashMap<>();
   private final Map<Long, Set<CacheHolder>> byDirectory = new HashMap<>();
   private final Map<Long, Set<CacheHolder>> bySubtree = new HashMap<>();
+  private final DirectoryOwners owners = new DirectoryOwners();
   private int leases;
   private long nextSweep = Long.MIN_VALUE;
 
@@ -229,6 +231,9 @@ final class CacheLeaseTable {
       Set<Long> granted = new LinkedHashSet<>();
       for (InodeState state : states.inodes()) {
         long inode = state.getAnswer().getAttributes().getInode();
+        if (owners.isForeign(state.getScope(), request.getClient())) {
+          continue;
+        }
         if (isStable(inode, ticket) && cover(holder, state.getScope(), ticket)) {
           update.get().addInodes(state);
           granted.add(inode);
@@ -279,6 +284,67 @@ final class CacheLeaseTable {
     index.computeIfPresent(directory, (_, all) -> all.remove(holder) && all.isEmpty() ? null : all);
   }
 
+  // --- Exclusive leases ---
+
+  /** Grants an exclusive lease on a directory that only this client has a lease on. */
+  synchronized boolean own(CacheRequest request, long directory, long at) {
+    CacheHolder holder = find(request, at);
+    List<Long> chain = scopes.of(directory, bySubtree.isEmpty() ? 1 : Integer.MAX_VALUE);
+    Set<CacheHolder> covering = holdersOf(chain);
+    covering.removeIf(other -> other.isExpired(at));
+    return holder != null
+        && changingEverything == 0
+        && covering.equals(Set.of(holder))
+        && chain.getFirst() == directory
+        && owners.grant(holder, request.getTenure(), directory, at);
+  }
+
+  /** Extends a tenure to new directories, as its holder assumes, or else recalls it. */
+  synchronized void ownCreated(CacheRequest request, List<Long> directories, long at) {
+    CacheHolder holder = find(request, at);
+    for (long directory : directories) {
+      if (holder != null && !scopes.of(directory, 1).isEmpty() && !own(request, directory, at)) {
+        owners.recall(holder, at);
+      }
+    }
+  }
+
+  /** Returns true if a client other than the sender has any exclusive lease. */
+  synchronized boolean hasOtherOwners(CacheRequest from) {
+    return owners.anyForeign(from.getClient());
+  }
+
+  /** Returns true if any of these files is under an exclusive lease. */
+  synchronized boolean isOwned(Collection<Long> inodes) {
+    return owners.anyForeign(0)
+        && scopesOf(inodes).stream().anyMatch(scope -> owners.isForeign(scope, 0));
+  }
+
+  /** See {@link DirectoryOwners#recall(Collection, long, long)}. */
+  synchronized Optional<CacheHolder.Wait> recall(
+      Collection<Long> directories, CacheRequest from, long at) {
+    return owners.recall(directories, from.getClient(), at);
+  }
+
+  /** Recalls the exclusive leases that are in the way of a command. */
+  synchronized Optional<CacheHolder.Wait> recall(Touched touched, CacheRequest from, long at) {
+    if (!hasOtherOwners(from)) {
+      return Optional.empty();
+    }
+    if (touched.everything()) {
+      return owners.recallAll(from.getClient(), at);
+    }
+    Set<Long> directories = scopesOf(touched.inodes());
+    touched.looked().forEach(name -> directories.add(name.directory()));
+    return recall(directories, from, at);
+  }
+
+  private Set<Long> scopesOf(Collection<Long> inodes) {
+    Set<Long> directories = new LinkedHashSet<>();
+    inodes.forEach(inode -> directories.addAll(scopes.of(inode, 1)));
+    return directories;
+  }
+
   // --- Renewals ---
 
   /**
@@ -327,6 +393,9 @@ final class CacheLeaseTable {
       forget(holder);
       return null;
     }
+    if (holder != null) {
+      owners.receive(holder, request);
+    }
     return holder;
   }
 
@@ -343,6 +412,7 @@ final class CacheLeaseTable {
 
   private void forget(CacheHolder holder) {
     holders.remove(holder.id);
+    owners.end(holder);
     holder.directories.forEach(directory -> remove(holder, byDirectory, directory));
     holder.subtrees.forEach(directory -> remove(holder, bySubtree, directory));
     holder.end();

@@ -3,16 +3,20 @@ package io.sandstore.node;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.CacheStates;
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
+import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.CacheRenewal;
 import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.CacheUpdate;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.ExclusiveLease;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.KeepLeasesReply;
@@ -39,12 +43,19 @@ final class CacheLeases {
   /** The longest delay of a renewal's response. */
   private static final Duration POLL = Duration.ofMillis(250);
 
+  private static final int WRITE_AND_SEARCH = 3;
+
   private final Clock clock;
   private final Namespace namespace;
   private final Leases leases;
   private final CacheLeaseTable table;
+  private final boolean answersAllQueries;
 
-  CacheLeases(Clock clock, Namespace namespace, Leases leases) {
+  /**
+   * @param answersAllQueries false if other nodes answer queries too, which cannot recall a lease
+   */
+  CacheLeases(Clock clock, Namespace namespace, Leases leases, boolean answersAllQueries) {
+    this.answersAllQueries = answersAllQueries;
     this.clock = clock;
     this.namespace = namespace;
     this.leases = leases;
@@ -75,9 +86,35 @@ final class CacheLeases {
     }
     Optional<Credentials> caller =
         Optional.of(ask.getCredentials()).filter(_ -> ask.hasCredentials());
-    return with(
-        Header.newBuilder().setAnswer(answer),
-        grant(ask.getCache(), caller, ticket, inodes, names));
+    Optional<CacheUpdate.Builder> update = grant(ask.getCache(), caller, ticket, inodes, names);
+    boolean mayOwn = !answer.hasFault() && update.filter(u -> u.getInodesCount() > 0).isPresent();
+    Optional<Credentials> writer =
+        ask.getCache().getExclusive() && mayOwn ? own(ask) : Optional.empty();
+    if (writer.isPresent()) {
+      // Again, to include the invalidation of any command that began before the exclusive lease.
+      update = grant(ask.getCache(), caller, ticket(), inodes, names);
+      ExclusiveLease.Builder lease =
+          ExclusiveLease.newBuilder().setWriter(writer.get()).setNowMs(clock.millis());
+      update.ifPresent(granted -> granted.setExclusive(lease));
+    }
+    return with(Header.newBuilder().setAnswer(answer), update);
+  }
+
+  /** Grants an exclusive lease if possible, and returns the identity that applies to the caller. */
+  private Optional<Credentials> own(Ask ask) {
+    Access access = ask.getQuery().getAccess();
+    boolean possible =
+        answersAllQueries
+            && acceptsCompounds()
+            && ask.hasCredentials()
+            && access.getMask() == WRITE_AND_SEARCH;
+    return namespace
+        .identity(ask.getCredentials())
+        .filter(_ -> possible && leases.own(ask.getCache(), access.getInode()));
+  }
+
+  private boolean acceptsCompounds() {
+    return namespace.level().includes(FeatureLevel.RELEASE_0_3);
   }
 
   private static boolean isOneName(Location location) {
@@ -94,9 +131,18 @@ final class CacheLeases {
         touched.changed().stream().filter(name -> !name.name().equals("..")).toList();
     Optional<Credentials> caller =
         Optional.of(mutate.getCredentials()).filter(_ -> mutate.hasCredentials());
-    return with(
-        Header.newBuilder().setOutcome(outcome),
-        grant(mutate.getCache(), caller, ticket(), inodes, new LinkedHashSet<>(names)));
+    Optional<CacheUpdate.Builder> update =
+        grant(mutate.getCache(), caller, ticket(), inodes, new LinkedHashSet<>(names));
+    List<Long> created =
+        mutate.getCommand().getCompound().getStepsList().stream()
+            .limit(outcome.getValue())
+            .filter(Compound.Step::hasMkdir)
+            .map(Compound.Step::getInode)
+            .toList();
+    if (answersAllQueries && !created.isEmpty()) {
+      table.ownCreated(mutate.getCache(), created, clock.nanos());
+    }
+    return with(Header.newBuilder().setOutcome(outcome), update);
   }
 
   private Optional<CacheLeaseTable.Ticket> ticket() {
@@ -143,9 +189,8 @@ final class CacheLeases {
     leases.renewableUntil().ifPresent(until -> table.extend(request, until, clock.nanos()));
   }
 
-  private static Header.Builder with(
-      Header.Builder response, Optional<CacheUpdate.Builder> update) {
-    update.ifPresent(response::setCacheUpdate);
+  private Header.Builder with(Header.Builder response, Optional<CacheUpdate.Builder> update) {
+    update.ifPresent(present -> response.setCacheUpdate(present.setCompounds(acceptsCompounds())));
     return response;
   }
 }

@@ -89,6 +89,11 @@ final class Connection implements RpcServer.Requests {
       }
       Reply answer = dispatcher.dispatch(principal, request, payload, deadline);
       outcome = RequestLabels.outcome(answer.header());
+      if (outcome.equals("ok")
+          && request.getMutate().getCommand().hasCompound()
+          && !(caller instanceof Caller.Node)) {
+        Audit.steps(as, from, request, answer.header().getOutcome());
+      }
       return answer;
     } catch (PosixException e) {
       outcome = (revoked ? Errno.EACCES : e.errno()).name();

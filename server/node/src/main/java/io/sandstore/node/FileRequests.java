@@ -77,6 +77,11 @@ final class FileRequests {
         capabilities.check(extent);
       }
     }
+    if (command.getCompound().hasBlock() && principal.capabilityKey().isPresent()) {
+      capabilities(principal)
+          .orElseThrow()
+          .check(effective.getCommandBuilder().getCompoundBuilder().getBlockBuilder());
+    }
     Router router = node.serving().router();
     return node.serving()
         .evictor()

@@ -12,6 +12,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -137,6 +138,11 @@ final class LeaseTable {
   boolean anyLive(long at) {
     forgetExpired(at);
     return !keepers.isEmpty();
+  }
+
+  /** Returns false only if no leased file matches. Looks at no more than {@code limit} files. */
+  boolean mayHaveLeased(LongPredicate files, int limit, long at) {
+    return anyLive(at) && (byFile.size() > limit || byFile.keySet().stream().anyMatch(files::test));
   }
 
   private void forgetExpired(long at) {

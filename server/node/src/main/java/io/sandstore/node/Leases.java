@@ -13,6 +13,7 @@ import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Attributes;
+import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
@@ -28,6 +29,7 @@ import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -62,6 +64,9 @@ final class Leases {
 
   /** After which somebody who waits looks again, though he was told nothing. */
   private static final Duration PAUSE = Duration.ofMillis(10);
+
+  /** With more file leases than this, no exclusive lease is granted. */
+  private static final int FILE_LEASES_CHECKED = 16_384;
 
   private final Host host;
   private final Clock clock;
@@ -203,8 +208,13 @@ final class Leases {
           LetGo own = from.getLetGo();
           table.letGo(own.getKeeper(), own.getGrant(), own.getFile(), own.getNumber(), at);
         }
+        Optional<CacheHolder.Wait> recalled = Optional.empty();
         if (isClear()) {
-          Optional<LeaseTable.Change> change = table.begin(namespace.touched(command), at);
+          Touched touched = namespace.touched(command);
+          boolean invisible = command.hasMerge() || command.hasCompact();
+          recalled = invisible ? recalled : cacheTable.recall(touched, from.getCache(), at);
+          Optional<LeaseTable.Change> change =
+              recalled.isPresent() ? Optional.empty() : table.begin(touched, at);
           if (change.isPresent()) {
             watching =
                 at - wantedAt < IDLE.toNanos() || table.anyLive(at) || cacheTable.anyLive(at);
@@ -215,7 +225,7 @@ final class Leases {
             return new Begun(change.get(), cached, period);
           }
         }
-        next = next();
+        next = recalled.map(CacheHolder.Wait::acknowledged).orElseGet(this::next);
       } finally {
         lock.unlock();
       }
@@ -376,6 +386,32 @@ final class Leases {
     return until.isPresent() && watch().isPresent() ? until : OptionalLong.empty();
   }
 
+  /** Grants an exclusive lease on a directory in which no other client has cached anything. */
+  boolean own(CacheRequest request, long directory) {
+    lock.lock();
+    try {
+      long at = clock.nanos();
+      return !table.mayHaveLeased(
+              file -> namespace.scopes(file, 1).equals(List.of(directory)), FILE_LEASES_CHECKED, at)
+          && cacheTable.own(request, directory, at);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Waits until other clients have committed the local changes on which a query depends. */
+  void recallFor(Ask ask, Deadline deadline) throws IOException, InterruptedException {
+    while (cacheTable.hasOtherOwners(ask.getCache())) {
+      Optional<CacheHolder.Wait> wait =
+          cacheTable.recall(namespace.consulted(ask), ask.getCache(), clock.nanos());
+      if (wait.isEmpty()) {
+        return;
+      }
+      long left = Math.max(0, wait.get().until() - clock.nanos());
+      await(wait.get().acknowledged(), deadline, Duration.ofNanos(left));
+    }
+  }
+
   /** Returns until when existing directory leases may be extended. */
   OptionalLong renewableUntil() {
     OptionalLong until = log.promise();
@@ -470,6 +506,9 @@ final class Leases {
     long fresh = host.random().nextLong() | 1;
     lock.lock();
     try {
+      if (cacheTable.isOwned(files)) {
+        return Optional.empty();
+      }
       return table.grant(keeper, about, files, since, until, fresh, clock.nanos());
     } finally {
       lock.unlock();

@@ -113,7 +113,7 @@ final class Router implements Cluster {
     this.uses = uses;
     this.othersAnswer = othersAnswer;
     this.leases = leases;
-    this.caches = new CacheLeases(clock, namespace, leases);
+    this.caches = new CacheLeases(clock, namespace, leases, !othersAnswer);
   }
 
   @Override
@@ -271,7 +271,10 @@ final class Router implements Cluster {
   private Command toppedUp(Command command, Deadline deadline)
       throws IOException, InterruptedException {
     boolean hasBlocks =
-        command.getWrite().getExtentsCount() > 0 || command.hasMerge() || command.hasCompact();
+        command.getWrite().getExtentsCount() > 0
+            || command.hasMerge()
+            || command.hasCompact()
+            || command.getCompound().hasBlock();
     if (!hasBlocks || namespace.hasAnswered(command)) {
       return command;
     }
@@ -281,6 +284,9 @@ final class Router implements Cluster {
       op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
     } else if (command.hasCompact()) {
       Compact.Builder op = now.getCompactBuilder();
+      op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
+    } else if (command.hasCompound()) {
+      NewExtent.Builder op = now.getCompoundBuilder().getBlockBuilder();
       op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
     } else {
       for (NewExtent.Builder op : now.getWriteBuilder().getExtentsBuilderList()) {
@@ -316,6 +322,7 @@ final class Router implements Cluster {
       return Header.newBuilder().setAnswer(watch(ask, deadline));
     }
     log.readBarrier(deadline);
+    leases.recallFor(ask, deadline);
     if (ask.getQuery().hasLayout()) {
       uses.read(ask.getQuery().getLayout().getInode());
     }

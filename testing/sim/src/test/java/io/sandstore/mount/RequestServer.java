@@ -20,7 +20,7 @@ public final class RequestServer {
 
   public RequestServer(SandstoreClient client) {
     this.operations =
-        new Operations(client, false, new NodeIds(0), (_, _) -> true, new ShownPlaces());
+        new Operations(client, false, null, new NodeIds(0), (_, _) -> true, new ShownPlaces());
   }
 
   public void takeOver(Set<Long> unanswered) throws IOException {

@@ -82,6 +82,13 @@ final class MountCommand implements Callable<Integer> {
   boolean cache;
 
   @Option(
+      names = "--writeback",
+      description =
+          "complete creates, small writes, attribute changes, renames and removals locally and "
+              + "commit them in batches; they are durable after fsync, or within a second")
+  boolean writeBack;
+
+  @Option(
       names = "--log",
       paramLabel = "FILE",
       description = "log file of the background process (default: a temporary file)")
@@ -116,7 +123,8 @@ final class MountCommand implements Callable<Integer> {
   private void serve(MountPoint point) throws IOException, InterruptedException {
     ClientConfig config =
         ClientConfig.of(seeds.text()).withTimeout(Duration.ofSeconds(timeoutSeconds));
-    FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
+    FuseMount.Options options =
+        new FuseMount.Options(seeds.text(), allowOther, readOnly, cache, writeBack);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
     try (SandstoreClient client =
@@ -234,6 +242,9 @@ final class MountCommand implements Callable<Integer> {
     }
     if (cache) {
       command.add("--cache");
+    }
+    if (writeBack) {
+      command.add("--writeback");
     }
     return command;
   }

@@ -1,0 +1,32 @@
+package io.sandstore.client;
+
+import io.sandstore.wire.Credentials;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** The inodes and names that a client knows without asking. Null means that it does not know. */
+interface CacheView {
+
+  /** Knows nothing. */
+  CacheView EMPTY =
+      new CacheView() {
+        @Override
+        public @Nullable CachedInode inode(long id) {
+          return null;
+        }
+
+        @Override
+        public CachedNames.@Nullable Target find(long directory, String name) {
+          return null;
+        }
+      };
+
+  @Nullable CachedInode inode(long id);
+
+  /** Returns false also if the caller's permissions are not known. */
+  default boolean allows(CachedInode inode, Optional<Credentials> caller, int mask) {
+    return inode.allows(caller, mask);
+  }
+
+  CachedNames.@Nullable Target find(long directory, String name);
+}

@@ -1,0 +1,76 @@
+package io.sandstore.client;
+
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Location;
+import java.util.LinkedHashSet;
+import java.util.Set;
+
+/**
+ * The inodes that a command changes, as far as the cache tells, and the directories they are in.
+ */
+final class Footprint {
+
+  final Set<Long> inodes = new LinkedHashSet<>();
+
+  /** The directories whose exclusive leases the command needs to complete locally. */
+  final Set<Long> directories = new LinkedHashSet<>();
+
+  /** False if a name or inode is not cached, so that the command cannot complete locally. */
+  boolean complete = true;
+
+  private final CacheView view;
+
+  Footprint(Command command, CacheView view) {
+    this.view = view;
+    switch (command.getOpCase()) {
+      case CREATE -> name(command.getCreate().getLocation());
+      case MKDIR -> name(command.getMkdir().getLocation());
+      case SYMLINK -> name(command.getSymlink().getLocation());
+      case MAKE_NODE -> name(command.getMakeNode().getLocation());
+      case UNLINK -> name(command.getUnlink().getLocation());
+      case RMDIR -> name(command.getRmdir().getLocation());
+      case RENAME -> {
+        name(command.getRename().getFrom());
+        name(command.getRename().getTo());
+      }
+      case EXCHANGE -> {
+        name(command.getExchange().getFirst());
+        name(command.getExchange().getSecond());
+      }
+      case LINK -> {
+        inode(command.getLink().getInode());
+        name(command.getLink().getTo());
+      }
+      case PUBLISH -> {
+        inode(command.getPublish().getInode());
+        name(command.getPublish().getTo());
+      }
+      case SET_ATTRIBUTES -> inode(command.getSetAttributes().getInode());
+      case SET_XATTR -> inode(command.getSetXattr().getInode());
+      case WRITE -> inode(command.getWrite().getInode());
+      case ALLOCATE -> inode(command.getAllocate().getInode());
+      case COPY_RANGE -> inode(command.getCopyRange().getTarget());
+      default -> complete = false;
+    }
+  }
+
+  private void name(Location name) {
+    inode(name.getBase());
+    CachedNames.Target target = view.find(name.getBase(), name.getPath());
+    if (target == null) {
+      complete = false;
+    } else if (target.inode() != 0) {
+      inode(target.inode());
+    }
+  }
+
+  private void inode(long id) {
+    inodes.add(id);
+    CachedInode inode = view.inode(id);
+    if (inode == null) {
+      complete = false;
+    } else {
+      directories.add(inode.scope);
+    }
+  }
+}

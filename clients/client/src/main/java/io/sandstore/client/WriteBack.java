@@ -1,0 +1,387 @@
+package io.sandstore.client;
+
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Access;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.Attributes;
+import io.sandstore.wire.CacheRequest;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets a client complete creates, small writes, attribute changes, renames and removals locally, in
+ * directories on which it holds an exclusive lease (decision 56). It commits them in order, in
+ * batches, within about 200 ms. Another client's access waits for that.
+ *
+ * <p>Only callers with an {@link Identity} write back, and only commands that name a file by its
+ * inode or by one name in a directory. All others first wait for the pending ones. Do not run a
+ * command by path concurrently with others on the same files.
+ *
+ * <p>If a change cannot be committed, it is lost together with all later ones. The next command
+ * then fails, and so does the next {@link #sync} of each affected file and of any directory.
+ * Thread-safe.
+ */
+public final class WriteBack {
+
+  /** A remote call. */
+  interface Call<T> {
+    T run() throws IOException;
+  }
+
+  /** What became of the attempt to complete a command locally. */
+  private sealed interface Attempt {}
+
+  private record Done(Outcome outcome) implements Attempt {}
+
+  private record NeedsLease(long directory) implements Attempt {}
+
+  private enum Obstacle implements Attempt {
+    NO_INODE_NUMBER,
+    NO_ROOM,
+    TOO_MANY_LEASES,
+    NEEDS_CLUSTER
+  }
+
+  /** Enough for a rename's leases, and for a few turns at a full journal. */
+  private static final int ATTEMPTS = 16;
+
+  private final ClientContext context;
+  private final CacheSession cache;
+  private final Journal journal;
+  private final InodeReservation numbers;
+
+  // Guarded by the journal.
+  private final ExclusiveLeases leases;
+
+  /** The inodes that commands in flight change, with their count. The cache is stale for these. */
+  private final Map<Long, Integer> changing = new HashMap<>();
+
+  private boolean closed;
+
+  private WriteBack(
+      ClientContext context, CacheSession cache, ByteBuffer memory, Consumer<String> warnings) {
+    this.context = context;
+    this.cache = cache;
+    this.journal = new Journal(context, memory, warnings);
+    this.numbers = new InodeReservation(context, journal);
+    this.leases = new ExclusiveLeases(context.clock());
+  }
+
+  /** Returns the size of the memory that {@link #enable} needs. */
+  public static int memoryBytes() {
+    return LossRecord.BYTES;
+  }
+
+  /**
+   * Enables write-back for a client and all its identities.
+   *
+   * @param memory direct and aligned to 8 bytes; zeros, or what a killed process has left, whose
+   *     losses are then reported
+   * @param warnings receives a line about each loss
+   * @throws IllegalStateException if it is already enabled, or the client has no {@link InodeCache}
+   */
+  public static WriteBack enable(
+      SandstoreClient client, ByteBuffer memory, Consumer<String> warnings) {
+    ClientContext context = client.context();
+    CacheSession cache = context.cache();
+    if (cache == null || context.writeBack() != null) {
+      throw new IllegalStateException(
+          "write-back needs an inode cache, and can be enabled only once");
+    }
+    WriteBack writeBack = new WriteBack(context, cache, memory, warnings);
+    cache.setOwner(
+        new CacheSession.Owner() {
+          @Override
+          public void recalled(long tenure) {
+            context
+                .host()
+                .threads()
+                .start("return exclusive leases", () -> writeBack.endQuietly(tenure));
+          }
+
+          @Override
+          public void drain() throws IOException {
+            writeBack.journal.drain();
+          }
+        });
+    context.setWriteBack(writeBack);
+    return writeBack;
+  }
+
+  /**
+   * Makes all completed operations durable.
+   *
+   * @throws PosixException EIO or ENOSPC, once, if a change of this file was lost; for a directory,
+   *     if any change was
+   */
+  public void sync(long inode, boolean isDirectory) throws IOException {
+    journal.drain();
+    journal.reportLoss(inode, isDirectory);
+  }
+
+  /**
+   * Commits the pending changes and stops writing back.
+   *
+   * @throws PosixException as {@link #sync} does for a directory
+   */
+  public void close() throws IOException {
+    synchronized (journal) {
+      closed = true;
+    }
+    journal.drain();
+    journal.reportLoss(LossRecord.Audience.NEXT_DIRECTORY_SYNC);
+  }
+
+  // --- Queries ---
+
+  /** As {@link CacheSession#read}, with the local changes applied. */
+  <T> Optional<T> read(Duration margin, Function<CacheView, @Nullable T> reader) {
+    synchronized (journal) {
+      return journal.overlay.isEmpty()
+          ? cache.read(margin, reader::apply)
+          : cache.readUnder(
+              leases.grant(),
+              margin,
+              store -> reader.apply(journal.overlay.over(store, leases.writers)));
+    }
+  }
+
+  /** Sends a query that the cache cannot answer, after the changes on which it depends. */
+  Answer query(Query query, Call<Answer> remote) throws IOException {
+    boolean clean;
+    boolean affected;
+    long settled;
+    synchronized (journal) {
+      clean = journal.overlay.isEmpty();
+      affected = !clean && journal.overlay.affects(query);
+      settled = journal.settled();
+    }
+    if (!affected) {
+      Answer answer = remote.run();
+      synchronized (journal) {
+        if (clean || (settled == journal.settled() && !journal.overlay.outdates(answer))) {
+          return answer;
+        }
+      }
+    }
+    journal.drain();
+    return remote.run();
+  }
+
+  void drain() throws IOException {
+    journal.drain();
+  }
+
+  /** Commits the pending changes if any of them is about this inode. */
+  void settle(long inode) throws IOException {
+    synchronized (journal) {
+      if (!journal.overlay.has(inode)) {
+        return;
+      }
+    }
+    journal.drain();
+  }
+
+  // --- Commands ---
+
+  /** Sends a command to the cluster, after all pending changes. */
+  Outcome send(Command command, Call<Outcome> remote) throws IOException {
+    Set<Long> inodes;
+    synchronized (journal) {
+      inodes =
+          read(Duration.ZERO, view -> new Footprint(command, view))
+              .orElseGet(() -> new Footprint(command, CacheView.EMPTY))
+              .inodes;
+      inodes.forEach(inode -> changing.merge(inode, 1, Integer::sum));
+    }
+    try {
+      journal.drain();
+      if (!inodes.isEmpty()) {
+        journal.reportLoss(LossRecord.Audience.NEXT_CHANGE);
+      }
+      return remote.run();
+    } finally {
+      synchronized (journal) {
+        inodes.forEach(
+            inode -> changing.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1));
+      }
+    }
+  }
+
+  /** Completes a command locally. Returns empty if it must be sent to the cluster instead. */
+  Optional<Outcome> complete(MetadataClient caller, Command command) throws IOException {
+    if (caller.credentials().isEmpty() || !LocalCommands.mayHandle(command)) {
+      return Optional.empty();
+    }
+    for (int i = 0; i < ATTEMPTS; i++) {
+      long tenure;
+      Attempt attempt;
+      synchronized (journal) {
+        journal.reportLoss(LossRecord.Audience.NEXT_CHANGE);
+        tenure = leases.tenure();
+        attempt = attempt(caller, command);
+      }
+      switch (attempt) {
+        case Done(Outcome outcome) -> {
+          return Optional.of(outcome);
+        }
+        case NeedsLease(long directory) -> acquire(caller, directory, tenure);
+        case Obstacle.NO_INODE_NUMBER -> numbers.renew(caller);
+        case Obstacle.NO_ROOM -> journal.awaitRoom();
+        case Obstacle.TOO_MANY_LEASES -> end(tenure);
+        case Obstacle.NEEDS_CLUSTER -> {
+          return Optional.empty();
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Attempt attempt(MetadataClient caller, Command command) {
+    if (closed || leases.isReturning() || journal.isPaused() || !cache.acceptsCompounds()) {
+      return Obstacle.NEEDS_CLUSTER;
+    }
+    Function<CacheStore, @Nullable Attempt> attempt =
+        store -> attempt(caller, command, journal.overlay.over(store, leases.writers));
+    return (leases.grant() == 0
+            ? cache.read(Duration.ZERO, attempt)
+            : cache.readUnder(leases.grant(), Duration.ZERO, attempt))
+        .orElse(Obstacle.NEEDS_CLUSTER);
+  }
+
+  private Attempt attempt(MetadataClient caller, Command command, Overlay.View view) {
+    Footprint footprint = new Footprint(command, view);
+    if (!footprint.complete || footprint.inodes.stream().anyMatch(changing::containsKey)) {
+      return Obstacle.NEEDS_CLUSTER;
+    }
+    if (leases.isFull()) {
+      return Obstacle.TOO_MANY_LEASES;
+    }
+    Writer writer = leases.writers.get(caller.credentials());
+    for (long directory : footprint.directories) {
+      if (writer == null || !writer.directories.contains(directory)) {
+        return leases.wasRefused(directory) ? Obstacle.NEEDS_CLUSTER : new NeedsLease(directory);
+      }
+    }
+    long number = numbers.peek();
+    LocalChange change =
+        writer == null
+            ? null
+            : new LocalCommands(view, writer, leases.useNowMs(), number).apply(command);
+    if (writer == null || change == null) {
+      return Obstacle.NEEDS_CLUSTER;
+    }
+    Attributes subject = change.inodes().getFirst().attributes();
+    if (subject.getInode() == 0) {
+      return Obstacle.NO_INODE_NUMBER;
+    }
+    if (journal.isFull()) {
+      return Obstacle.NO_ROOM;
+    }
+    if (subject.getInode() == number) {
+      numbers.advance();
+    }
+    if (command.hasMkdir()) {
+      writer.directories.add(number);
+    }
+    journal.append(caller, change);
+    long appendedAt = subject.getSize() - command.getWrite().getInlineData().size();
+    return new Done(
+        Outcome.newBuilder()
+            .setAttributes(subject)
+            .setValue(command.getWrite().getAppend() ? appendedAt : 0)
+            .build());
+  }
+
+  // --- Leases ---
+
+  private void acquire(MetadataClient caller, long directory, long tenure) throws IOException {
+    settle(directory);
+    Access.Builder access =
+        Access.newBuilder()
+            .setInode(directory)
+            .setMask(SandstoreClient.WRITE | SandstoreClient.EXECUTE);
+    Ask.Builder ask =
+        Ask.newBuilder()
+            .setQuery(Query.newBuilder().setAccess(access))
+            .setCredentials(caller.credentials().orElseThrow())
+            .setCache(CacheRequest.newBuilder().setExclusive(true));
+    Header response;
+    try {
+      response = cache.call(Header.newBuilder().setAsk(ask), context.deadline());
+    } catch (InterruptedException e) {
+      throw ClientContext.interrupted(e);
+    }
+    synchronized (journal) {
+      boolean first = leases.grant() == 0;
+      if (leases.receive(tenure, caller.credentials(), directory, response.getCacheUpdate())
+          && first) {
+        context.host().threads().start("hold exclusive leases", () -> holdWhileUsed(tenure));
+      }
+    }
+  }
+
+  private void holdWhileUsed(long tenure) {
+    try {
+      while (isUsed(tenure)) {
+        context.clock().sleep(Journal.DELAY);
+      }
+      endQuietly(tenure);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private boolean isUsed(long tenure) {
+    synchronized (journal) {
+      return leases.tenure() == tenure
+          && !leases.isIdle()
+          && cache.readUnder(leases.grant(), Duration.ZERO, store -> store).isPresent();
+    }
+  }
+
+  private void endQuietly(long tenure) {
+    try {
+      returnLeases(tenure);
+    } catch (IOException e) {
+      // Interrupted, or the primary is unreachable. Every later request returns the leases too.
+    }
+  }
+
+  /** Returns the leases on another thread, since an interrupt must not leave that half done. */
+  private void end(long tenure) throws IOException {
+    Uninterrupted.run(
+        context.host(),
+        () -> {
+          endQuietly(tenure);
+          return true;
+        });
+  }
+
+  private void returnLeases(long tenure) throws IOException {
+    synchronized (journal) {
+      if (!leases.beginReturn(tenure)) {
+        return;
+      }
+    }
+    journal.drain();
+    synchronized (journal) {
+      cache.setTenure(leases.endReturn());
+    }
+    cache.announceTenure();
+  }
+}

@@ -1,0 +1,117 @@
+package io.sandstore.namespace;
+
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.Outcome;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.NullMarked;
+
+/** Applies compound commands, and reserves the inode numbers that they give to new files. */
+@NullMarked
+final class CompoundCommands {
+
+  /** How far a client may backdate a step. */
+  static final long BACKDATED_MS_MAX = 10_000;
+
+  private final NamespaceState state;
+  private final Contents contents;
+  private final Function<Command, Outcome> executor;
+
+  /**
+   * @param executor applies one step with all the checks of a command
+   */
+  CompoundCommands(NamespaceState state, Contents contents, Function<Command, Outcome> executor) {
+    this.state = state;
+    this.contents = contents;
+    this.executor = executor;
+  }
+
+  Outcome reserveInodes(Command command) {
+    long first = state.tree.nextInode;
+    state.tree.nextInode += command.getReserveInodes().getCount();
+    state.sessions.setReserved(command.getSession(), first, state.tree.nextInode);
+    return Outcomes.value(first);
+  }
+
+  Outcome apply(Command command) {
+    Compound op = command.getCompound();
+    NewExtent block = op.getBlock();
+    if (op.hasBlock()) {
+      state.blocks.checkNew(block.getBlock(), block.getWhere());
+      state.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
+      state.blocks.spent.put(block.getBlock(), true); // It may be deleted right away.
+    }
+    ClusterTime now = state.time;
+    Outcome.Builder outcome = Outcome.newBuilder();
+    try {
+      for (Compound.Step step : op.getStepsList()) {
+        state.time = step.getTimeMs() == 0 ? now : backdated(now, step.getTimeMs());
+        Outcome applied = apply(command, step);
+        outcome.setValue(outcome.getValue() + 1).setAttributes(applied.getAttributes());
+      }
+    } catch (Refused refused) {
+      outcome.setStepFault(refused.fault());
+    } finally {
+      state.time = now;
+    }
+    if (op.hasBlock()) {
+      state.blocks.release(block.getBlock()); // Each write has taken its own reference.
+    }
+    return outcome.build();
+  }
+
+  private static ClusterTime backdated(ClusterTime now, long timeMs) {
+    long date = Math.clamp(timeMs, now.dateMs() - BACKDATED_MS_MAX, now.dateMs());
+    return new ClusterTime(date, now.ageMs(), now.strayedBy(), now.strayedMs());
+  }
+
+  private Outcome apply(Command compound, Compound.Step step) {
+    Command.Builder command = Steps.command(step);
+    if (compound.hasCredentials()) {
+      command.setCredentials(compound.getCredentials());
+    }
+    if (Steps.creates(step)) {
+      return create(command.build(), compound.getSession(), step.getInode());
+    }
+    if (step.getBlockLength() > 0) {
+      if (state.caller instanceof Confined user) {
+        user.check(command.build());
+      }
+      long block = compound.getCompound().getBlock().getBlock();
+      return contents.writeShared(
+          step.getWrite(), new Keys.Run(step.getBlockLength(), block, step.getBlockOffset()));
+    }
+    List<Location> names = Steps.names(step);
+    for (int i = 0; i < names.size(); i++) {
+      requireUnchanged(names.get(i), i == 0 ? step.getInode() : step.getReplaced());
+    }
+    return executor.apply(command.build());
+  }
+
+  private Outcome create(Command command, long session, long inode) {
+    Keys.Reserved reserved = state.sessions.reserved(session);
+    if (inode < reserved.from() || inode >= reserved.end()) {
+      throw new Refused(Errno.ESTALE, "inode " + inode + " is not reserved for this session");
+    }
+    state.sessions.setReserved(session, inode + 1, reserved.end());
+    long next = state.tree.nextInode;
+    state.tree.nextInode = inode;
+    try {
+      return executor.apply(command);
+    } finally {
+      state.tree.nextInode = next;
+    }
+  }
+
+  /** A client that has lost its lease must not remove a file that another one has put there. */
+  private void requireUnchanged(Location name, long expected) {
+    Tree.Place place = state.tree.resolve(name, false, state.caller);
+    if (place.inode().map(Inode::id).orElse(0L) != expected) {
+      throw new Refused(Errno.ESTALE, place.name() + " was changed by another client");
+    }
+  }
+}

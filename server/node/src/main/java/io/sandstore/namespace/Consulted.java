@@ -1,0 +1,74 @@
+package io.sandstore.namespace;
+
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Query;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import org.jspecify.annotations.NullMarked;
+
+/** Finds the directories on whose names, and on whose files, a query's answer depends. */
+@NullMarked
+final class Consulted {
+
+  private final Tree tree;
+  private final Set<Long> directories = new LinkedHashSet<>();
+
+  private Consulted(Tree tree) {
+    this.tree = tree;
+  }
+
+  static Set<Long> by(Query query, Answer answer, Tree tree) {
+    Consulted consulted = new Consulted(tree);
+    consulted.subject(query);
+    answer.getEntriesList().forEach(entry -> consulted.inode(entry.getAttributes().getInode()));
+    return consulted.directories;
+  }
+
+  private void subject(Query query) {
+    switch (query.getOpCase()) {
+      case LOOKUP ->
+          file(
+              query.getLookup().getInode(),
+              query.getLookup().getLocation(),
+              !query.getLookup().getNoFollow());
+      case ACCESS -> file(query.getAccess().getInode(), query.getAccess().getLocation(), true);
+      case READ_LINK ->
+          file(query.getReadLink().getInode(), query.getReadLink().getLocation(), false);
+      case GET_XATTR ->
+          file(
+              query.getGetXattr().getInode(),
+              query.getGetXattr().getLocation(),
+              !query.getGetXattr().getNoFollow());
+      case LIST_XATTRS ->
+          file(
+              query.getListXattrs().getInode(),
+              query.getListXattrs().getLocation(),
+              !query.getListXattrs().getNoFollow());
+      case READ_DIRECTORY -> file(0, query.getReadDirectory().getLocation(), true);
+      case LAYOUT -> inode(query.getLayout().getInode());
+      case STAT_FS, WATCH, GET_LOCK, GET_ACCOUNTS, OP_NOT_SET -> {}
+    }
+  }
+
+  private void file(long id, Location location, boolean follow) {
+    if (id != 0) {
+      inode(id);
+      return;
+    }
+    try {
+      tree.resolve(
+              location,
+              follow || tree.asksForDirectory(location),
+              name -> directories.add(name.parent()))
+          .inode()
+          .ifPresent(found -> directories.add(Tree.scope(found)));
+    } catch (Refused refused) {
+      // The refusal depends on the directories that were searched.
+    }
+  }
+
+  private void inode(long id) {
+    directories.addAll(tree.scopes(id, 1));
+  }
+}

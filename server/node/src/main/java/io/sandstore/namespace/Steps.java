@@ -1,0 +1,56 @@
+package io.sandstore.namespace;
+
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
+import io.sandstore.wire.Location;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** Describes the steps of a compound command. */
+@NullMarked
+public final class Steps {
+
+  private Steps() {}
+
+  /** Returns a step as a command of its own, without the data that it has in the shared block. */
+  public static Command.Builder command(Compound.Step step) {
+    Command.Builder command = Command.newBuilder();
+    return switch (step.getOpCase()) {
+      case CREATE -> command.setCreate(step.getCreate());
+      case MKDIR -> command.setMkdir(step.getMkdir());
+      case SYMLINK -> command.setSymlink(step.getSymlink());
+      case UNLINK -> command.setUnlink(step.getUnlink());
+      case RMDIR -> command.setRmdir(step.getRmdir());
+      case RENAME -> command.setRename(step.getRename());
+      case SET_ATTRIBUTES -> command.setSetAttributes(step.getSetAttributes());
+      case WRITE -> command.setWrite(step.getWrite());
+      case OP_NOT_SET -> command;
+    };
+  }
+
+  /** Returns the names that a step adds or removes. A rename has its source first. */
+  static List<Location> names(Compound.Step step) {
+    return switch (step.getOpCase()) {
+      case CREATE -> List.of(step.getCreate().getLocation());
+      case MKDIR -> List.of(step.getMkdir().getLocation());
+      case SYMLINK -> List.of(step.getSymlink().getLocation());
+      case UNLINK -> List.of(step.getUnlink().getLocation());
+      case RMDIR -> List.of(step.getRmdir().getLocation());
+      case RENAME -> List.of(step.getRename().getFrom(), step.getRename().getTo());
+      case SET_ATTRIBUTES, WRITE, OP_NOT_SET -> List.of();
+    };
+  }
+
+  /** Returns the file that a step creates, removes or changes. */
+  static long inode(Compound.Step step) {
+    return switch (step.getOpCase()) {
+      case SET_ATTRIBUTES -> step.getSetAttributes().getInode();
+      case WRITE -> step.getWrite().getInode();
+      default -> step.getInode();
+    };
+  }
+
+  static boolean creates(Compound.Step step) {
+    return step.hasCreate() || step.hasMkdir() || step.hasSymlink();
+  }
+}

@@ -1,0 +1,106 @@
+package io.sandstore.sim;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.InodeCache;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandDirectory;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.EnumSet;
+import java.util.List;
+
+/** Calls a caching client as a mount does: it looks up each name, and then acts by inode. */
+record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
+
+  FileStat stat(String path) throws IOException {
+    FileStat at = cache.stat(root).stat();
+    for (String name : path.split("/", -1)) {
+      at = name.isEmpty() ? at : cache.lookup(caller, at.inode(), name).stat();
+    }
+    return at;
+  }
+
+  private SandDirectory parent(String path) throws IOException {
+    long parent = stat(path.substring(0, path.lastIndexOf('/') + 1)).inode();
+    try {
+      cache.lookup(caller, parent, name(path));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+    }
+    return caller.directory(parent);
+  }
+
+  private static String name(String path) {
+    return path.substring(path.lastIndexOf('/') + 1);
+  }
+
+  void mkdir(String path, int mode) throws IOException {
+    parent(path).mkdir(name(path), mode);
+  }
+
+  void symlink(String target, String path) throws IOException {
+    parent(path).symlink(target, name(path));
+  }
+
+  void create(String path, int mode, String text) throws IOException {
+    var flags = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
+    try (SandFile file = parent(path).open(name(path), flags, mode)) {
+      file.write(ByteBuffer.wrap(text.getBytes(UTF_8)));
+    }
+  }
+
+  /** A negative offset appends. */
+  void write(String path, long offset, String text) throws IOException {
+    var flags =
+        offset < 0
+            ? EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_APPEND)
+            : EnumSet.of(OpenFlag.O_WRONLY);
+    try (SandFile file = caller.open(stat(path).inode(), flags)) {
+      file.write(ByteBuffer.wrap(text.getBytes(UTF_8)), Math.max(0, offset));
+    }
+  }
+
+  String read(String path) throws IOException {
+    FileStat stat = stat(path);
+    try (SandFile file = caller.open(stat.inode(), EnumSet.of(OpenFlag.O_RDONLY))) {
+      ByteBuffer into = ByteBuffer.allocate((int) stat.size() + 1);
+      return new String(into.array(), 0, Math.max(0, file.read(into, 0)), UTF_8);
+    }
+  }
+
+  void setattr(String path, AttributeChange change) throws IOException {
+    caller.inode(stat(path).inode()).setattr(change);
+  }
+
+  void link(String existing, String path) throws IOException {
+    caller.inode(stat(existing).inode()).link(parent(path), name(path));
+  }
+
+  void unlink(String path) throws IOException {
+    parent(path).unlink(name(path));
+  }
+
+  void rmdir(String path) throws IOException {
+    parent(path).rmdir(name(path));
+  }
+
+  void rename(String from, String to, boolean noReplace) throws IOException {
+    parent(from).rename(name(from), parent(to), name(to), noReplace);
+  }
+
+  List<String> list(String path) throws IOException {
+    return cache.list(caller, stat(path).inode(), "").entries().stream()
+        .map(DirectoryPage.Entry::name)
+        .toList();
+  }
+}

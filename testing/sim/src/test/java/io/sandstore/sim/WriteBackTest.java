@@ -1,0 +1,403 @@
+package io.sandstore.sim;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.Identity;
+import io.sandstore.client.InodeCache;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What a client that writes back sends, what others see, and what it reports as lost. */
+class WriteBackTest {
+
+  private static final Duration LEASE = Duration.ofMillis(700);
+  private static final Duration ROUND_TRIPS = Duration.ofMillis(100);
+  private static final Identity ROOT = Identity.of(0, 0).withUmask(0);
+
+  private final ByteBuffer memory = ByteBuffer.allocateDirect(WriteBack.memoryBytes());
+  private final List<String> warnings = new ArrayList<>();
+
+  private CalmCluster cluster;
+  private Host host;
+  private SandstoreClient other;
+  private SandstoreClient client;
+  private WriteBack writeBack;
+  private KernelCalls mount;
+
+  // What the client that writes back has sent.
+  private int commands;
+  private int blocks;
+  private int steps;
+
+  private interface Action {
+    void run() throws Exception;
+  }
+
+  private void run(String profile, Action action) throws Exception {
+    cluster = new CalmCluster(Map.of("SANDSTORE_PROFILE", profile));
+    cluster.run(
+        test -> {
+          host = test;
+          cluster.awaitAll(host);
+          other = CalmCluster.client(host);
+          other.mkdir("/d", 0777);
+          start("mount");
+          host.clock().sleep(Duration.ofSeconds(1));
+          mount.list("");
+          cluster.observe(
+              sent -> {
+                if (sent.from().name.equals("mount")) {
+                  commands += sent.header().hasMutate() ? 1 : 0;
+                  blocks += sent.header().hasWriteBlock() ? 1 : 0;
+                  steps += sent.header().getMutate().getCommand().getCompound().getStepsCount();
+                }
+              });
+          action.run();
+        });
+  }
+
+  private void run(Action action) throws Exception {
+    run("raft", action);
+  }
+
+  private void start(String process) throws IOException {
+    client = CalmCluster.client(cluster.begin(process));
+    InodeCache cache = InodeCache.enable(client, InodeCache.Listener.NONE);
+    writeBack = WriteBack.enable(client, memory, warnings::add);
+    mount = new KernelCalls(cache, client.as(ROOT), other.stat("/d").inode());
+  }
+
+  private void sync() throws IOException {
+    writeBack.sync(mount.root(), true);
+  }
+
+  private String text(String path) throws IOException {
+    return new String(other.readAll(path), UTF_8);
+  }
+
+  private Duration time(Action action) throws Exception {
+    long start = host.clock().nanos();
+    action.run();
+    return Duration.ofNanos(host.clock().nanos() - start);
+  }
+
+  private static void assertFails(Action action, Errno errno) {
+    assertThatThrownBy(action::run)
+        .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+  }
+
+  // --- Requests ---
+
+  @Test
+  void extractingAndRemovingATreeTakeFewCommands() throws Exception {
+    run(
+        () -> {
+          for (int i = 0; i < 300; i++) {
+            String file = i / 20 + "/" + i;
+            if (i % 20 == 0) {
+              mount.mkdir("" + i / 20, 0700);
+            }
+            mount.create(file, 0600, "text " + i);
+            mount.setattr(file, AttributeChange.NONE.withMtime(Instant.ofEpochSecond(i)));
+            mount.setattr(file, AttributeChange.NONE.withUid(7).withGid(7));
+            mount.setattr(file, AttributeChange.NONE.withMode(0644));
+            host.clock().sleep(Duration.ofMillis(2));
+          }
+          sync();
+          assertThat(steps).isEqualTo(15 + 300 * 5);
+          assertThat(commands).isLessThanOrEqualTo(8);
+          assertThat(blocks).isLessThanOrEqualTo(5);
+          assertThat(mount.read("14/299")).isEqualTo("text 299");
+
+          host.clock().sleep(Duration.ofSeconds(5));
+          commands = 0;
+          for (String directory : mount.list("")) {
+            for (String name : mount.list(directory)) {
+              mount.unlink(directory + "/" + name);
+            }
+            mount.rmdir(directory);
+          }
+          sync();
+          assertThat(commands).isLessThanOrEqualTo(2);
+          assertThat(other.readdir("/d")).isEmpty();
+        });
+  }
+
+  @Test
+  void changesAreDurableWithinASecondWithoutASync() throws Exception {
+    run(
+        () -> {
+          mount.create("file", 0644, "text");
+          assertThat(steps).isZero();
+          host.clock().sleep(Duration.ofMillis(300));
+          cluster.end("mount");
+          assertThat(text("/d/file")).isEqualTo("text");
+        });
+  }
+
+  @Test
+  void moreThanTheLimitsOnChangesBytesAndLeasesOnlyWaits() throws Exception {
+    run(
+        () -> {
+          for (int i = 0; i < 2200; i++) {
+            mount.mkdir("directory" + i, 0755);
+            mount.create("directory" + i + "/file", 0644, "");
+          }
+          mount.create("touched", 0644, "");
+          for (int i = 0; i < 5000; i++) {
+            mount.setattr("touched", AttributeChange.NONE.withUid(i));
+          }
+          for (int i = 0; i < 300; i++) {
+            mount.create("large" + i, 0644, "x".repeat(59_999) + i % 10);
+          }
+          assertThat(steps).isGreaterThan(2 * 2200 + 5000);
+          sync();
+          assertThat(commands).isLessThan(60);
+          assertThat(other.readdir("/d")).hasSize(2200 + 1 + 300);
+          assertThat(text("/d/large17")).hasSize(60_000).endsWith("x7");
+        });
+  }
+
+  // --- Other clients ---
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "flash", "read", "chain"})
+  void anotherClientSeesEveryCompletedChange(String profile) throws Exception {
+    run(
+        profile,
+        () -> {
+          Map<String, Action> accesses = new TreeMap<>();
+          accesses.put("read", () -> assertThat(text("/d/read/file")).isEqualTo("text"));
+          accesses.put("list", () -> assertThat(other.readdir("/d/list")).hasSize(1));
+          accesses.put("unlink", () -> other.unlink("/d/unlink/file"));
+          accesses.put("rmdir", () -> assertFails(() -> other.rmdir("/d/rmdir"), Errno.ENOTEMPTY));
+          accesses.put(
+              "inode",
+              () ->
+                  assertThat(other.inode(mount.stat("inode/file").inode()).stat().size())
+                      .isEqualTo(4));
+          for (Map.Entry<String, Action> access : accesses.entrySet()) {
+            other.mkdir("/d/" + access.getKey(), 0755);
+            mount.list(access.getKey());
+            mount.create(access.getKey() + "/file", 0644, "");
+            sync();
+            mount.write(access.getKey() + "/file", 0, "text");
+            mount.rename(access.getKey() + "/file", access.getKey() + "/moved", false);
+            sync();
+            mount.rename(access.getKey() + "/moved", access.getKey() + "/file", false);
+            assertThat(time(access.getValue())).isLessThan(ROUND_TRIPS);
+          }
+          sync();
+          // Where every node answers queries, none could recall a lease.
+          assertThat(steps > 0).isEqualTo(profile.equals("raft") || profile.equals("flash"));
+        });
+  }
+
+  @Test
+  void directoryThatAnotherClientCachesIsWrittenThrough() throws Exception {
+    run(
+        () -> {
+          SandstoreClient reader = CalmCluster.client(cluster.begin("reader"));
+          KernelCalls second =
+              new KernelCalls(
+                  InodeCache.enable(reader, InodeCache.Listener.NONE), reader, mount.root());
+          for (int i = 0; i < 5; i++) {
+            assertThat(second.list("")).hasSize(i);
+            mount.create("file" + i, 0644, "text");
+            host.clock().sleep(Duration.ofSeconds(1));
+          }
+          assertThat(steps).isZero();
+        });
+  }
+
+  @Test
+  void pendingChangesSurviveANewPrimary() throws Exception {
+    run(
+        () -> {
+          mount.mkdir("sub", 0755);
+          mount.create("sub/file", 0644, "text");
+          cluster.kill(cluster.primary(host));
+          sync();
+          assertThat(text("/d/sub/file")).isEqualTo("text");
+          assertThat(warnings).isEmpty();
+        });
+  }
+
+  // --- Losses ---
+
+  @Test
+  void killedClientLosesOnlyItsLastChangesAndItsSuccessorSaysSo() throws Exception {
+    run(
+        () -> {
+          mount.create("kept", 0644, "kept");
+          mount.create("changed", 0644, "old");
+          sync();
+          mount.write("changed", 0, "new");
+          mount.create("lost", 0644, "lost");
+          cluster.end("mount");
+          assertThat(time(() -> assertThat(other.readdir("/d")).hasSize(2))).isLessThan(LEASE);
+          assertThat(text("/d/changed")).isEqualTo("old");
+
+          start("successor");
+          assertThat(warnings).singleElement().asString().contains("3 completed operations");
+          long changed = mount.stat("changed").inode();
+          writeBack.sync(mount.stat("kept").inode(), false);
+          assertFails(() -> mount.create("next", 0644, ""), Errno.EIO);
+          assertFails(() -> writeBack.sync(changed, false), Errno.EIO);
+          assertFails(this::sync, Errno.EIO);
+
+          mount.create("next", 0644, "");
+          writeBack.sync(changed, false);
+          sync();
+        });
+  }
+
+  @Test
+  void clientThatLostItsLeaseDoesNotRemoveAnothersFile() throws Exception {
+    run(
+        () -> {
+          mount.create("file", 0644, "mine");
+          sync();
+          mount.create("before", 0644, "");
+          mount.unlink("file");
+          mount.create("after", 0644, "");
+          cluster.cutOff("mount", cluster.names());
+          other.mkdir("/elsewhere", 0755);
+          other.symlink("theirs", "/elsewhere/file");
+          other.rename("/elsewhere/file", "/d/file");
+          cluster.heal();
+
+          assertFails(this::sync, Errno.EIO);
+          assertThat(mount.list("")).containsExactly("before", "file");
+          assertThat(other.readlink("/d/file")).isEqualTo("theirs");
+          assertThat(warnings).singleElement().asString().contains("changed by another client");
+        });
+  }
+
+  // --- Equivalence ---
+
+  private interface Call {
+    void run(KernelCalls on) throws IOException;
+  }
+
+  @Test
+  void randomCallsHaveTheSameResultsAsWithoutWriteBack() throws Exception {
+    run(
+        () -> {
+          SandstoreClient plain = CalmCluster.client(cluster.begin("plain"));
+          InodeCache plainCache = InodeCache.enable(plain, InodeCache.Listener.NONE);
+          List<Identity> users =
+              List.of(ROOT, Identity.of(1, 1, 2).withUmask(0), Identity.of(2, 2).withUmask(0));
+          for (int seed = 0; seed < 12; seed++) {
+            Random random = new Random(seed);
+            long here = other.directory(mount.root()).mkdir("" + seed, 0777).inode();
+            long there = other.directory(1).mkdir("twin" + seed, 0777).inode();
+            for (int i = 0; i < 400; i++) {
+              Identity user = users.get(random.nextInt(8) == 0 ? random.nextInt(3) : seed % 3);
+              Call call = randomCall(random);
+              assertThat(errno(call, new KernelCalls(mount.cache(), client.as(user), here)))
+                  .as("seed %d, call %d", seed, i)
+                  .isEqualTo(errno(call, new KernelCalls(plainCache, plain.as(user), there)));
+              if (random.nextInt(20) == 0) {
+                compare(
+                    new KernelCalls(mount.cache(), client.as(ROOT), here),
+                    new KernelCalls(plainCache, plain.as(ROOT), there));
+              }
+            }
+          }
+          assertThat(steps).isGreaterThan(500);
+        });
+  }
+
+  private static Errno errno(Call call, KernelCalls on) throws IOException {
+    try {
+      call.run(on);
+      return Errno.OK;
+    } catch (PosixException e) {
+      return e.errno();
+    }
+  }
+
+  private static final List<String> PATHS =
+      List.of("a", "b", "c", "a/a", "a/b", "b/a", "b/b", "a/a/a");
+
+  private static Call randomCall(Random random) {
+    String path = PATHS.get(random.nextInt(PATHS.size()));
+    String second = PATHS.get(random.nextInt(PATHS.size()));
+    int mode = List.of(0777, 0777, 0755, 0644, 0770, 01777, 02777, 04755).get(random.nextInt(8));
+    int number = random.nextInt(3);
+    String text = "text".repeat(random.nextInt(4));
+    Instant time = Instant.ofEpochSecond(random.nextInt(1000), random.nextInt(1_000_000_000));
+    return switch (random.nextInt(17)) {
+      case 0, 1 -> on -> on.mkdir(path, mode);
+      case 2, 3 -> on -> on.create(path, mode, text);
+      case 4 -> on -> on.symlink("target", path);
+      case 5, 6 -> on -> on.unlink(path);
+      case 7, 8 -> on -> on.rmdir(path);
+      case 9, 10 -> on -> on.rename(path, second, number == 0);
+      case 11 -> on -> on.write(path, number * 3 - 3, text);
+      case 12 -> on -> on.setattr(path, AttributeChange.NONE.withMode(mode));
+      case 13 ->
+          on ->
+              on.setattr(
+                  path,
+                  text.isEmpty()
+                      ? AttributeChange.NONE.withUid(number)
+                      : AttributeChange.NONE.withGid(number));
+      case 14 ->
+          on ->
+              on.setattr(
+                  path,
+                  number == 0
+                      ? AttributeChange.NONE.withTimesNow()
+                      : AttributeChange.NONE.withMtime(time));
+      case 15 -> on -> on.link(path, second);
+      default -> on -> on.list(path);
+    };
+  }
+
+  /** The local results equal those of the cluster, to the nanosecond, and match the twin's. */
+  private void compare(KernelCalls local, KernelCalls twin) throws IOException {
+    Map<String, FileStat> before = stats(local);
+    sync();
+    assertThat(stats(local)).isEqualTo(before);
+    Map<String, FileStat> expected = stats(twin);
+    assertThat(before.keySet()).isEqualTo(expected.keySet());
+    for (String path : before.keySet()) {
+      assertThat(before.get(path))
+          .usingRecursiveComparison()
+          .comparingOnlyFields("type", "mode", "uid", "gid", "size", "links")
+          .isEqualTo(expected.get(path));
+      if (before.get(path).isFile()) {
+        assertThat(local.read(path)).isEqualTo(twin.read(path));
+      }
+    }
+  }
+
+  private static Map<String, FileStat> stats(KernelCalls on) throws IOException {
+    Map<String, FileStat> stats = new TreeMap<>(Map.of("", on.stat("")));
+    for (String path : PATHS) {
+      errno(calls -> stats.put(path, calls.stat(path)), on);
+    }
+    return stats;
+  }
+}
