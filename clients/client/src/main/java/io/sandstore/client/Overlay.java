@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Credentials;
+import io.sandstore.wire.FileType;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
 import java.util.HashMap;
@@ -99,7 +100,9 @@ final class Overlay {
       return affects(inode);
     }
     long directory = location.getBase();
+    Entry<CachedInode> base = inodes.get(directory);
     return directory == 0
+        || (base != null && base.value.attributes().getType() != FileType.DIRECTORY)
         || created.containsKey(directory)
         || reconfigured.containsKey(directory)
         || names.getOrDefault(directory, Map.of()).containsKey(location.getPath());
