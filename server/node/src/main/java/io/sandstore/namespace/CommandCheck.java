@@ -66,7 +66,7 @@ public final class CommandCheck {
   static final int PUBLISHED_XATTRS_MAX = 16;
 
   /** Steps of one {@code Compound}. */
-  static final int STEPS_MAX = 512;
+  public static final int STEPS_MAX = 512;
 
   /** Numbers that one {@code ReserveInodes} may take. */
   static final int RESERVED_MAX = 4096;

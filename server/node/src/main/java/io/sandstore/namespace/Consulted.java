@@ -1,13 +1,14 @@
 package io.sandstore.namespace;
 
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.Command;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 
-/** Finds the directories on whose names, and on whose files, a query's answer depends. */
+/** Finds the directories on whose names, and on whose files, the result of a request depends. */
 @NullMarked
 final class Consulted {
 
@@ -22,6 +23,17 @@ final class Consulted {
     Consulted consulted = new Consulted(tree);
     consulted.subject(query);
     answer.getEntriesList().forEach(entry -> consulted.inode(entry.getAttributes().getInode()));
+    return consulted.directories;
+  }
+
+  /** Returns those that a command reads, beyond what it has {@link Touched}. */
+  static Set<Long> by(Command command, Tree tree) {
+    Consulted consulted = new Consulted(tree);
+    if (command.hasCopyRange()) {
+      consulted.inode(command.getCopyRange().getSource());
+    } else if (command.hasCreateUnnamed()) {
+      consulted.file(0, command.getCreateUnnamed().getDirectory(), true);
+    }
     return consulted.directories;
   }
 

@@ -295,6 +295,11 @@ public final class Namespace implements StateMachine, Catalog {
     return reading(n -> Consulted.by(ask.getQuery(), queries.answer(ask), n.tree));
   }
 
+  /** Returns the directories that a command reads, beyond what it has {@link #touched}. */
+  public Set<Long> consulted(Command command) {
+    return reading(n -> Consulted.by(command, n.tree));
+  }
+
   /** Returns the uid and groups that apply to these credentials, or empty if none do. */
   public Optional<Credentials> identity(Credentials credentials) {
     return reading(n -> Callers.identity(n, credentials));

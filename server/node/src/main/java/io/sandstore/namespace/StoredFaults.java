@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Fault;
 import io.sandstore.wire.Outcome;
 import java.util.List;
 import java.util.function.Function;
@@ -220,20 +221,24 @@ final class StoredFaults {
 
   private static Outcome convert(
       Outcome outcome, Function<Wording, Template> from, Function<Wording, Template> to) {
-    if (!outcome.hasFault()) {
-      return outcome;
+    if (outcome.hasStepFault()) {
+      return outcome.toBuilder().setStepFault(convert(outcome.getStepFault(), from, to)).build();
     }
+    return outcome.hasFault()
+        ? outcome.toBuilder().setFault(convert(outcome.getFault(), from, to)).build()
+        : outcome;
+  }
+
+  private static Fault convert(
+      Fault fault, Function<Wording, Template> from, Function<Wording, Template> to) {
     for (Wording wording : WORDINGS) {
-      if (wording.errno() == outcome.getFault().getErrno()) {
-        String text =
-            from.apply(wording).rewrite(outcome.getFault().getMessage(), to.apply(wording));
+      if (wording.errno() == fault.getErrno()) {
+        String text = from.apply(wording).rewrite(fault.getMessage(), to.apply(wording));
         if (text != null) {
-          return outcome.toBuilder()
-              .setFault(outcome.getFault().toBuilder().setMessage(text))
-              .build();
+          return fault.toBuilder().setMessage(text).build();
         }
       }
     }
-    return outcome;
+    return fault;
   }
 }

@@ -3,6 +3,7 @@ package io.sandstore.node;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.sandstore.host.Subject.Role;
+import io.sandstore.namespace.CommandCheck;
 import io.sandstore.namespace.Steps;
 import io.sandstore.rpc.Caller;
 import io.sandstore.wire.Account;
@@ -85,11 +86,20 @@ public final class Audit {
         .log();
   }
 
-  /** A compound command was applied. Each step gets an event, up to the one that was refused. */
-  static void steps(Caller caller, String from, Header request, Outcome outcome) {
+  /**
+   * Logs the steps of a compound command, up to the one that was refused. If the command failed as
+   * a whole, each step gets that outcome, since after a timeout any of them may have been applied.
+   *
+   * @param outcome as for {@link #answered}
+   */
+  static void steps(Caller caller, String from, Header request, String outcome, Outcome applied) {
     Command compound = request.getMutate().getCommand();
+    if (!compound.hasCompound() || !log.isInfoEnabled()) {
+      return;
+    }
     List<Compound.Step> steps = compound.getCompound().getStepsList();
-    for (int i = 0; log.isInfoEnabled() && i < steps.size() && i <= outcome.getValue(); i++) {
+    long logged = applied.hasStepFault() ? applied.getValue() + 1 : CommandCheck.STEPS_MAX;
+    for (int i = 0; i < steps.size() && i < logged; i++) {
       Header.Builder single = request.toBuilder();
       single
           .getMutateBuilder()
@@ -97,8 +107,12 @@ public final class Audit {
               Steps.command(steps.get(i))
                   .setSession(compound.getSession())
                   .setSequence(compound.getSequence()));
-      String result = i < outcome.getValue() ? "ok" : outcome.getStepFault().getErrno().name();
-      answered(caller, from, single.build(), result);
+      boolean refused = applied.hasStepFault() && i == applied.getValue();
+      answered(
+          caller,
+          from,
+          single.build(),
+          refused ? applied.getStepFault().getErrno().name() : outcome);
     }
   }
 

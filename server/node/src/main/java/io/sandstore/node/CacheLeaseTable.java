@@ -327,14 +327,13 @@ final class CacheLeaseTable {
   }
 
   /** Recalls the exclusive leases that are in the way of a command. */
-  synchronized Optional<CacheHolder.Wait> recall(Touched touched, CacheRequest from, long at) {
-    if (!hasOtherOwners(from)) {
-      return Optional.empty();
-    }
+  synchronized Optional<CacheHolder.Wait> recall(
+      Touched touched, Set<Long> consulted, CacheRequest from, long at) {
     if (touched.everything()) {
       return owners.recallAll(from.getClient(), at);
     }
     Set<Long> directories = scopesOf(touched.inodes());
+    directories.addAll(consulted);
     touched.looked().forEach(name -> directories.add(name.directory()));
     return recall(directories, from, at);
   }

@@ -10,6 +10,7 @@ import io.sandstore.rpc.Reply;
 import io.sandstore.rpc.RpcServer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.slf4j.Logger;
@@ -76,6 +77,7 @@ final class Connection implements RpcServer.Requests {
       throws IOException, InterruptedException {
     long begin = host.clock().nanos();
     String outcome = "error";
+    Outcome applied = Outcome.getDefaultInstance();
     Caller as = caller;
     try {
       Principal principal = authenticate(deadline);
@@ -89,11 +91,7 @@ final class Connection implements RpcServer.Requests {
       }
       Reply answer = dispatcher.dispatch(principal, request, payload, deadline);
       outcome = RequestLabels.outcome(answer.header());
-      if (outcome.equals("ok")
-          && request.getMutate().getCommand().hasCompound()
-          && !(caller instanceof Caller.Node)) {
-        Audit.steps(as, from, request, answer.header().getOutcome());
-      }
+      applied = answer.header().getOutcome();
       return answer;
     } catch (PosixException e) {
       outcome = (revoked ? Errno.EACCES : e.errno()).name();
@@ -107,6 +105,7 @@ final class Connection implements RpcServer.Requests {
               host.clock().nanos() - begin);
       if (!(caller instanceof Caller.Node)) { // A forwarding node has audited it already.
         Audit.answered(as, from, request, outcome);
+        Audit.steps(as, from, request, outcome, applied);
       }
     }
   }

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 
@@ -46,6 +47,7 @@ final class DirectoryOwners {
   private final Map<CacheHolder, Tenure> tenures = new LinkedHashMap<>();
   private final Map<Long, Tenure> owners = new HashMap<>();
   private final SequencedMap<Long, Long> contendedUntil = new LinkedHashMap<>();
+  private OptionalLong allContendedUntil = OptionalLong.empty();
 
   /** Returns true if a client other than this one owns any directory. */
   boolean anyForeign(long client) {
@@ -62,6 +64,9 @@ final class DirectoryOwners {
   boolean grant(CacheHolder holder, long number, long directory, long at) {
     while (!contendedUntil.isEmpty() && contendedUntil.firstEntry().getValue() - at <= 0) {
       contendedUntil.pollFirstEntry();
+    }
+    if (allContendedUntil.orElse(at) - at > 0) {
+      return false;
     }
     Tenure tenure = tenures.getOrDefault(holder, new Tenure(holder, number));
     if (number != holder.tenure || tenure.recalled || contendedUntil.containsKey(directory)) {
@@ -113,9 +118,17 @@ final class DirectoryOwners {
     return wait;
   }
 
-  /** As {@link #recall(Collection, long, long)}, for all directories. */
+  /**
+   * As {@link #recall(Collection, long, long)}, for all directories. None is granted meanwhile, or
+   * the holders could take turns for ever.
+   */
   Optional<CacheHolder.Wait> recallAll(long client, long at) {
-    return recall(owners.keySet().stream().sorted().toList(), client, at);
+    Optional<CacheHolder.Wait> wait =
+        recall(owners.keySet().stream().sorted().toList(), client, at);
+    if (wait.isPresent()) {
+      allContendedUntil = OptionalLong.of(at + CONTENDED.toNanos());
+    }
+    return wait;
   }
 
   /** Asks the holder to return its tenure, if it has one. */

@@ -211,8 +211,7 @@ final class Leases {
         Optional<CacheHolder.Wait> recalled = Optional.empty();
         if (isClear()) {
           Touched touched = namespace.touched(command);
-          boolean invisible = command.hasMerge() || command.hasCompact();
-          recalled = invisible ? recalled : cacheTable.recall(touched, from.getCache(), at);
+          recalled = recallFor(command, touched, from.getCache(), at);
           Optional<LeaseTable.Change> change =
               recalled.isPresent() ? Optional.empty() : table.begin(touched, at);
           if (change.isPresent()) {
@@ -236,8 +235,23 @@ final class Leases {
     }
   }
 
+  /** Recalls other clients' exclusive leases on what a command changes or reads. */
+  private Optional<CacheHolder.Wait> recallFor(
+      Command command, Touched touched, CacheRequest from, long at) {
+    boolean invisible = command.hasMerge() || command.hasCompact();
+    return invisible || !cacheTable.hasOtherOwners(from)
+        ? Optional.empty()
+        : cacheTable.recall(touched, namespace.consulted(command), from, at);
+  }
+
   private static boolean changesPermissions(Command command) {
-    SetAttributes op = command.getSetAttributes();
+    return changesPermissions(command.getSetAttributes())
+        || (command.hasCompound()
+            && command.getCompound().getStepsList().stream()
+                .anyMatch(step -> changesPermissions(step.getSetAttributes())));
+  }
+
+  private static boolean changesPermissions(SetAttributes op) {
     return op.hasMode() || op.hasUid() || op.hasGid();
   }
 

@@ -15,6 +15,7 @@ import io.sandstore.wire.CancelLock;
 import io.sandstore.wire.CloseSession;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compact;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.Create;
@@ -47,6 +48,7 @@ import io.sandstore.wire.RaiseLevel;
 import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.ReapOrphans;
 import io.sandstore.wire.Rename;
+import io.sandstore.wire.ReserveInodes;
 import io.sandstore.wire.RetainOrphans;
 import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.SetAttributes;
@@ -71,9 +73,23 @@ import org.junit.jupiter.api.Test;
 class CommandCheckTest {
 
   private static final long FILE = 2;
+  private static final long RESERVED = 4;
 
   private static Location at(String path) {
     return Location.newBuilder().setPath(path).build();
+  }
+
+  private static Location inRoot(String name) {
+    return Location.newBuilder().setBase(Inode.ROOT).setPath(name).build();
+  }
+
+  private static Command compound(Compound.Step.Builder step) {
+    NewExtent.Builder block = NewExtent.newBuilder().setBlock(6).setLength(10).setWhere(1);
+    return Command.newBuilder()
+        .setSession(1)
+        .setSequence(2)
+        .setCompound(Compound.newBuilder().addSteps(step).setBlock(block))
+        .build();
   }
 
   /** A good one of each kind, against {@link #prepared}. */
@@ -227,6 +243,24 @@ class CommandCheckTest {
             .setRaiseLevel(RaiseLevel.newBuilder().setLevel(1).addMembers(7))
             .build(),
         Command.newBuilder()
+            .setSession(1)
+            .setSequence(2)
+            .setReserveInodes(ReserveInodes.newBuilder().setCount(3))
+            .build(),
+        compound(
+            Compound.Step.newBuilder()
+                .setInode(RESERVED)
+                .setCreate(Create.newBuilder().setLocation(inRoot("new")).setExclusive(true))),
+        compound(
+            Compound.Step.newBuilder()
+                .setInode(FILE)
+                .setRename(Rename.newBuilder().setFrom(inRoot("f")).setTo(inRoot("g")))),
+        compound(
+            Compound.Step.newBuilder()
+                .setWrite(Write.newBuilder().setInode(FILE).setAppend(true))
+                .setBlockOffset(2)
+                .setBlockLength(8)),
+        Command.newBuilder()
             .setCompact(
                 Compact.newBuilder()
                     .setBlock(5)
@@ -273,6 +307,11 @@ class CommandCheckTest {
             .addCommands(
                 Command.newBuilder().setAllocateBlocks(AllocateBlocks.newBuilder().setCount(20)))
             .addCommands(Command.newBuilder().setOpenSession(OpenSession.newBuilder().setNonce(1)))
+            .addCommands(
+                Command.newBuilder()
+                    .setSession(1)
+                    .setSequence(9)
+                    .setReserveInodes(ReserveInodes.newBuilder().setCount(2)))
             .build();
     assertThat(namespace.apply(1, batch)).noneMatch(Outcome::hasFault);
     return namespace;
@@ -292,9 +331,9 @@ class CommandCheckTest {
         .containsExactlyInAnyOrderElementsOf(known);
     for (Command command : examples()) {
       assertThat(CommandCheck.fault(command)).as("%s", command).isEmpty();
-      assertThat(apply(prepared(), command).getFault().getErrno())
-          .as("%s", command)
-          .isEqualTo(Errno.OK);
+      Outcome outcome = apply(prepared(), command);
+      assertThat(outcome.getFault().getErrno()).as("%s", command).isEqualTo(Errno.OK);
+      assertThat(outcome.hasStepFault()).as("%s", command).isFalse();
     }
   }
 

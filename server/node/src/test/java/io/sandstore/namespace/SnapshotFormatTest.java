@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
 import io.sandstore.block.HolderMask;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
@@ -245,6 +246,43 @@ class SnapshotFormatTest {
           .isEqualTo("value");
       assertThat(namespace.state.orphans.live.keySet()).containsExactly(7L);
       assertThat(written(namespace)).isEqualTo(fixture(4));
+    }
+  }
+
+  /** The state in the fixture: a session has reserved inodes 2 to 9 and has used 2 and 3. */
+  private static Namespace withReservation() throws IOException {
+    Namespace namespace = TestNamespace.empty(FeatureLevel.RELEASE_0_3, FeatureLevel.RELEASE_0_3);
+    String batch =
+        """
+        time_ms: 1700000000000
+        commands { open_session { nonce: 5 } }
+        commands { allocate_blocks { count: 1 } }
+        commands { session: 1 sequence: 1 reserve_inodes { count: 8 } }
+        commands { session: 1 sequence: 2 compound {
+          block { block: 1 length: 7 where: 1 }
+          steps { inode: 2 create { location { base: 1 path: 'a' } exclusive: true } }
+          steps { inode: 3 create { location { base: 1 path: 'b' } exclusive: true } }
+          steps { write { inode: 2 } block_length: 3 }
+          steps { write { inode: 3 } block_offset: 3 block_length: 4 }
+          steps { inode: 3 unlink { location { base: 1 path: 'a' } } }
+        } }
+        """;
+    assertThat(namespace.apply(1, TextFormat.parse(batch, Batch.class)))
+        .noneMatch(Outcome::hasFault);
+    return namespace;
+  }
+
+  @Test
+  void reservationAndSharedBlockAreReadAndWrittenAtLevelTen() throws IOException {
+    byte[] fixture = fixture("namespace-v4-reservation");
+    assertThat(written(withReservation())).isEqualTo(fixture);
+    for (boolean two : new boolean[] {false, true}) {
+      Namespace namespace = read(fixture, two);
+      assertThat(namespace.level()).isEqualTo(FeatureLevel.RELEASE_0_3);
+      assertThat(namespace.state.sessions.reserved(1)).isEqualTo(new Keys.Reserved(4, 10));
+      assertThat(namespace.state.tree.nextInode).isEqualTo(10);
+      assertThat(namespace.state.blocks.blocks.get(1L)).isEqualTo(new Keys.Block(7, 2, 1));
+      assertThat(written(namespace)).isEqualTo(fixture);
     }
   }
 

@@ -93,6 +93,8 @@ class PermissionsTest {
       mutate.create_unnamed       x      x      x       -        -     x      -      -
       mutate.publish              x      x      x       -        -     x      -      -
       mutate.copy_range           x      x      x       -        -     x      -      -
+      mutate.compound             x      x      x       -        -     x      -      -
+      mutate.reserve_inodes       x      x      x       -        -     x      -      -
       mutate.copy_tree            x      x      x       -        -     -      -      -
       mutate.set_account          x      x      x       -        -     -      -      -
       ask.get_accounts            x      x      x       -        -     -      -      -

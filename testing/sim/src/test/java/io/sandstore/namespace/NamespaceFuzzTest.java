@@ -7,8 +7,10 @@ import io.sandstore.block.HolderMask;
 import io.sandstore.fuzz.Seeds;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.wire.Allocate;
+import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
@@ -20,9 +22,11 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.MakeNode;
 import io.sandstore.wire.Mkdir;
 import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.OpenSession;
 import io.sandstore.wire.Publish;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.Rename;
+import io.sandstore.wire.ReserveInodes;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.SetXattr;
 import io.sandstore.wire.Write;
@@ -115,7 +119,34 @@ class NamespaceFuzzTest {
             Command.newBuilder()
                 .setSetAttributes(
                     SetAttributes.newBuilder().setInode(3).setMtimeMs(5).setMtimeNs(7)))
+        .addCommands(Command.newBuilder().setOpenSession(OpenSession.newBuilder().setNonce(1)))
+        .addCommands(
+            Command.newBuilder().setAllocateBlocks(AllocateBlocks.newBuilder().setCount(99)))
+        .addCommands(
+            Command.newBuilder()
+                .setSession(1)
+                .setSequence(1)
+                .setReserveInodes(ReserveInodes.newBuilder().setCount(99)))
+        .addCommands(Command.newBuilder().setSession(1).setSequence(2).setCompound(compound()))
         .build();
+  }
+
+  private static Compound.Builder compound() {
+    Location name = Location.newBuilder().setBase(1).setPath("new").build();
+    Compound.Builder op =
+        Compound.newBuilder()
+            .setBlock(NewExtent.newBuilder().setBlock(50).setLength(9).setWhere(1));
+    op.addStepsBuilder()
+        .setInode(50)
+        .setCreate(Create.newBuilder().setLocation(name).setExclusive(true));
+    op.addStepsBuilder()
+        .setWrite(Write.newBuilder().setInode(50))
+        .setBlockOffset(2)
+        .setBlockLength(7);
+    op.addStepsBuilder()
+        .setInode(50)
+        .setRename(Rename.newBuilder().setFrom(name).setTo(name.toBuilder().setPath("moved")));
+    return op;
   }
 
   private static Namespace namespace() {

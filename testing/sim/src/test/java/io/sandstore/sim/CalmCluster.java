@@ -4,6 +4,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Host;
+import io.sandstore.host.Proof;
 import io.sandstore.host.Telemetry;
 import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
@@ -224,6 +225,13 @@ final class CalmCluster {
     return processes.get(name).host;
   }
 
+  /** As {@link #begin(String)}, for a process that has a certificate. */
+  Host begin(String name, Proof proof) {
+    Host host = begin(name);
+    processes.get(name).proof = proof;
+    return host;
+  }
+
   /** Ends one of those by force; what it has sent arrives. */
   void end(String name) {
     processes.get(name).kill();
@@ -235,6 +243,11 @@ final class CalmCluster {
     end(name);
     disks.get(name).loseUnforced();
     nodes.remove(name);
+  }
+
+  /** Leaves no memory for the state to grow. */
+  void fillMemory() {
+    NAMES.forEach(name -> processes.get(name).stateBytesMax = inspect(name).namespace().bytes());
   }
 
   SimDisk disk(String name) {

@@ -4,14 +4,24 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.FrozenTree;
 import io.sandstore.client.Identity;
 import io.sandstore.client.InodeCache;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
+import io.sandstore.host.Proof;
+import io.sandstore.host.Subject;
+import io.sandstore.namespace.CacheFiles;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,6 +31,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -53,7 +64,11 @@ class WriteBackTest {
   }
 
   private void run(String profile, Action action) throws Exception {
-    cluster = new CalmCluster(Map.of("SANDSTORE_PROFILE", profile));
+    run(new CalmCluster(Map.of("SANDSTORE_PROFILE", profile)), action);
+  }
+
+  private void run(CalmCluster started, Action action) throws Exception {
+    cluster = started;
     cluster.run(
         test -> {
           host = test;
@@ -80,7 +95,20 @@ class WriteBackTest {
   }
 
   private void start(String process) throws IOException {
-    client = CalmCluster.client(cluster.begin(process));
+    start(cluster.begin(process));
+  }
+
+  /** Replaces the client by one with the certificate of the user ann, whose uid is 501. */
+  private void startAsUser() throws Exception {
+    client.close();
+    new AccountBook(other).addUser("ann", Account.User.newBuilder().setRole("user").setUid(501));
+    start(
+        cluster.begin("mount", new Proof.Certified(new Subject("sand", Subject.Role.USER, "ann"))));
+    mount.list("");
+  }
+
+  private void start(Host process) throws IOException {
+    client = CalmCluster.client(process);
     InodeCache cache = InodeCache.enable(client, InodeCache.Listener.NONE);
     writeBack = WriteBack.enable(client, memory, warnings::add);
     mount = new KernelCalls(cache, client.as(ROOT), other.stat("/d").inode());
@@ -230,6 +258,101 @@ class WriteBackTest {
   }
 
   @Test
+  void copyFromAnOpenFileIncludesPendingWrites() throws Exception {
+    run(
+        () -> {
+          mount.create("file", 0644, "old");
+          try (SandFile source = other.open("/d/file", Set.of(OpenFlag.O_RDONLY), 0);
+              SandFile target =
+                  other.open("/copy", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+            host.clock().sleep(Duration.ofSeconds(3));
+            steps = 0;
+            mount.write("file", 0, "new");
+            target.copyFrom(source, 0, 0, 3);
+            assertThat(text("/copy")).isEqualTo("new");
+            assertThat(steps).isOne();
+          }
+        });
+  }
+
+  @Test
+  void unnamedFileInheritsFromAPendingChangeOfItsDirectory() throws Exception {
+    run(
+        () -> {
+          mount.setattr("", AttributeChange.NONE.withGid(7).withMode(02777));
+          try (SandFile file = other.directory(mount.root()).createUnnamed(0644)) {
+            assertThat(file.statWhenOpened().gid()).isEqualTo(7);
+          }
+          assertThat(steps).isOne();
+        });
+  }
+
+  @Test
+  void treeCopyIncludesPendingChanges() throws Exception {
+    run(
+        () -> {
+          mount.create("file", 0644, "text");
+          try (FrozenTree _ = other.freeze("/", true)) {
+            assertThat(steps).isEqualTo(2);
+            assertThat(cluster.inspect(cluster.primary(host)).namespace().piecesFrom(0, 0, 9))
+                .hasSize(2);
+          }
+        });
+  }
+
+  @Test
+  void directoryWithALeasedFileIsWrittenThrough() throws Exception {
+    run(
+        () -> {
+          mount.create("file", 0644, "0");
+          try (SandFile file = other.open("/d/file", Set.of(OpenFlag.O_RDONLY), 0)) {
+            boolean[] leased = {false};
+            cluster.observe(sent -> leased[0] |= sent.header().getAnswer().hasLease());
+            ByteBuffer into = ByteBuffer.allocate(1);
+            for (int round = 1; round < 4; round++) {
+              leased[0] = false;
+              for (int i = 0;
+                  i < 300;
+                  i++) { // Frequent reads get a lease, and outlast the contention.
+                file.read(into.clear(), 0);
+                host.clock().sleep(Duration.ofMillis(10));
+              }
+              assertThat(leased[0]).isTrue();
+              mount.write("file", 0, "" + round);
+              file.read(into.clear(), 0);
+              assertThat(into.get(0)).isEqualTo((byte) ('0' + round));
+            }
+          }
+        });
+  }
+
+  /** The other client's kernel must check its permissions below the directory again. */
+  @Test
+  void lateChmodOfADirectoryReachesAClientThatCachedItMeanwhile() throws Exception {
+    run(
+        () -> {
+          mount.setattr("", AttributeChange.NONE.withMode(0700));
+          cluster.cutOff("mount", cluster.names());
+          other.readdir("/d"); // Waits until the lease has expired.
+          SandstoreClient reader = CalmCluster.client(cluster.begin("reader"));
+          InodeCache.enable(reader, InodeCache.Listener.NONE).list(reader, mount.root(), "");
+          List<Long> changed = new ArrayList<>();
+          cluster.observe(
+              sent -> {
+                if (sent.to().name.equals("reader")) {
+                  sent.header()
+                      .getCacheUpdate()
+                      .getInvalidationsList()
+                      .forEach(invalidation -> changed.addAll(invalidation.getDirectoriesList()));
+                }
+              });
+          cluster.heal();
+          sync();
+          assertThat(changed).contains(mount.root());
+        });
+  }
+
+  @Test
   void pendingChangesSurviveANewPrimary() throws Exception {
     run(
         () -> {
@@ -239,6 +362,121 @@ class WriteBackTest {
           sync();
           assertThat(text("/d/sub/file")).isEqualTo("text");
           assertThat(warnings).isEmpty();
+        });
+  }
+
+  @Test
+  void clusterBelowFeatureLevelTenIsWrittenThrough() throws Exception {
+    run(
+        new CalmCluster(Map.of(), new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1))),
+        () -> {
+          mount.mkdir("sub", 0755);
+          mount.create("sub/file", 0644, "text");
+          cluster.end("mount");
+          assertThat(text("/d/sub/file")).isEqualTo("text");
+          assertThat(steps).isZero();
+        });
+  }
+
+  // --- Users ---
+
+  @Test
+  void userWritesBackAsItselfAndOnlyWhereItMay() throws Exception {
+    run(
+        () -> {
+          other.mkdir("/d/closed", 0755);
+          startAsUser();
+          mount.create("a", 0600, "first");
+          mount.create("b", 0600, "second");
+          assertThat(mount.stat("a").uid()).isEqualTo(501);
+          assertThat(steps).isZero();
+          sync();
+          assertThat(List.of(steps, blocks)).containsExactly(4, 1);
+          assertThat(mount.read("b")).isEqualTo("second");
+
+          assertFails(() -> mount.create("closed/file", 0600, ""), Errno.EACCES);
+          assertFails(() -> mount.setattr("a", AttributeChange.NONE.withUid(0)), Errno.EPERM);
+          sync();
+          assertThat(other.stat("/d/a").uid()).isEqualTo(501);
+          assertThat(text("/d/a")).isEqualTo("first");
+        });
+  }
+
+  @Test
+  void everyStepHasAnAuditEventWhateverItsOutcome() throws Exception {
+    try (AuditEvents audit = new AuditEvents("ann")) {
+      run(
+          () -> {
+            startAsUser();
+            mount.create("a", 0644, "text");
+            long file = mount.stat("a").inode();
+            mount.rename("a", "b", false);
+            sync();
+            mount.mkdir("c", 0755);
+            mount.mkdir("d", 0755);
+            cluster.fillMemory();
+            assertFails(this::sync, Errno.ENOSPC);
+
+            String in = "#" + mount.root() + "/";
+            assertThat(audit.all())
+                .containsExactly(
+                    "create [" + in + "a] ok",
+                    "write [#" + file + "] ok",
+                    "rename [" + in + "a, " + in + "b] ok",
+                    "mkdir [" + in + "c] ENOSPC",
+                    "mkdir [" + in + "d] ENOSPC");
+          });
+    }
+  }
+
+  // --- A full cluster ---
+
+  private void fillDisks() throws InterruptedException {
+    for (String name : cluster.names()) {
+      cluster.disk(name).capacityBytes = cluster.disk(name).used() + (40 << 20); // of the reserve
+    }
+    host.clock().sleep(Duration.ofSeconds(2)); // Nodes sample their free space.
+  }
+
+  @Test
+  void fullClusterIsReportedOnceAndLaterCallsFailExactly() throws Exception {
+    run(
+        () -> {
+          mount.create("kept", 0644, "kept");
+          sync();
+          fillDisks();
+          mount.create("a", 0644, "lost");
+          mount.create("b", 0644, "lost");
+          assertFails(this::sync, Errno.ENOSPC);
+          assertThat(warnings).singleElement().asString().contains("4 completed operations");
+          assertFails(() -> mount.unlink("kept"), Errno.ENOSPC); // The next change reports it too.
+
+          steps = 0;
+          assertFails(() -> mount.create("c", 0644, ""), Errno.ENOSPC);
+          assertThat(mount.list("")).containsExactly("kept");
+          mount.unlink("kept");
+          sync();
+          assertThat(steps).isZero();
+          assertThat(other.readdir("/d")).isEmpty();
+        });
+  }
+
+  @Test
+  void writesToAFullCacheWaitForEvictionAndAreNotLost() throws Exception {
+    run(
+        new CalmCluster(Map.of("SANDSTORE_CACHE_FULL", "evict")),
+        () -> {
+          other.xattrs("/d").set(CacheFiles.MARK, new byte[0]);
+          for (int i = 0; i < 100; i++) {
+            mount.create("old" + i, 0644, "text");
+          }
+          sync();
+          cluster.fillMemory();
+          mount.create("a", 0644, "first");
+          mount.create("b", 0644, "second");
+          // The eviction waits for the lease, whose holder waits for room, until the return limit.
+          assertThat(time(this::sync)).isLessThan(Duration.ofSeconds(7));
+          assertThat(text("/d/b")).isEqualTo("second");
         });
   }
 
@@ -294,6 +532,15 @@ class WriteBackTest {
   }
 
   // --- Equivalence ---
+
+  @Test
+  void lookupBelowAPendingFileFailsAsBelowAnyFile() throws Exception {
+    run(
+        () -> {
+          mount.create("file", 0644, "");
+          assertFails(() -> mount.stat("file/name"), Errno.ENOTDIR);
+        });
+  }
 
   private interface Call {
     void run(KernelCalls on) throws IOException;
