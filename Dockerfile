@@ -79,11 +79,10 @@ EXPOSE 9070 9080
 # 364 MiB of heap for a million files and 144 MiB of buffers; with what a JVM takes besides they fit
 # into 640 MiB. A profile that keeps blocks in memory takes SANDSTORE_MEMORY_MB more, which 'make
 # k8s-deploy' adds to the pod's limit. For more than 256 of it, and for other sizes of a node, the
-# deploy sets _JAVA_OPTIONS. The thresholds are ten times the standard: what only a start
-# needs is not worth the slow compiler.
+# deploy sets _JAVA_OPTIONS. docs/internals/profiling.md explains the other options.
 ENTRYPOINT ["/opt/jre/bin/java", "-Xmx364m", "-Xmn32m", "-XX:MetaspaceSize=64m", \
   "-XX:MaxDirectMemorySize=400m", \
-  "-XX:Tier4InvocationThreshold=50000", "-XX:Tier4CompileThreshold=150000", "-XX:Tier4BackEdgeThreshold=400000", \
+  "-XX:FreqInlineSize=50", "-XX:MaxInlineLevel=5", "-XX:InlineSmallCode=800", "-XX:+UseTransparentHugePages", \
   "-XX:+UseSerialGC", "-XX:+UseCompactObjectHeaders", "-XX:+ExitOnOutOfMemoryError", \
   "-XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa", "-Xlog:disable", \
   "-Xlog:all=error:stderr", "-XX:-UsePerfData", "-Djdk.virtualThreadScheduler.parallelism=8", \

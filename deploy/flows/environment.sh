@@ -61,7 +61,7 @@ divide_memory() {
   fi
   if [ "$NODE_MB" -lt 512 ]; then
     # The optimising compiler alone takes tens of MiB while it works.
-    buffers_mb=48 compiler=' -XX:TieredStopAtLevel=1'
+    buffers_mb=48 compiler=' -XX:TieredStopAtLevel=1 -XX:-UseTransparentHugePages'
     override SANDSTORE_BUFFERS 2
   fi
   pod_mb=$((NODE_MB + ${blocks:-0})) java_options=''

@@ -24,7 +24,7 @@ nodePort: {{ .Values.nodePort | default (ternary "30080" "any" (and (eq .Release
 {{- $small := lt $node 512 }}
 {{- if or (ne $node 640) (gt (int .cacheMb) 256) -}}
 -Xmx{{ sub $node (add (ternary 48 144 $small) 92 (div $node 16)) }}m -Xmn{{ div $node 20 }}m -XX:MaxDirectMemorySize={{ add 144 .cacheMb }}m
-{{- if $small }} -XX:TieredStopAtLevel=1{{ end }}
+{{- if $small }} -XX:TieredStopAtLevel=1 -XX:-UseTransparentHugePages{{ end }}
 {{- end }}
 {{- end }}
 

@@ -8,6 +8,7 @@ import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.Kept;
 import io.sandstore.mount.MountPoint;
 import io.sandstore.testkit.ErrorText;
+import io.sandstore.testkit.JvmTuning;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -230,6 +231,7 @@ final class MountCommand implements Callable<Integer> {
             "-XX:+ExitOnOutOfMemoryError",
             "-Djdk.virtualThreadScheduler.parallelism=8",
             "--enable-native-access=ALL-UNNAMED"));
+    command.addAll(JvmTuning.options());
     command.addAll(loadedClasses());
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
     command.addAll(List.of("mount", "--kept", mountPoint.toString()));

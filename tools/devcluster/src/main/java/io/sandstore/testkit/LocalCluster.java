@@ -230,6 +230,7 @@ public final class LocalCluster {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(NODE_OPTIONS);
+    command.addAll(JvmTuning.options());
     command.addAll(List.of(options));
     String classPath = System.getProperty("java.class.path");
     Optional<Path> packaged =
@@ -257,10 +258,6 @@ public final class LocalCluster {
           "-Xmx364m",
           "-Xmn32m",
           "-XX:MetaspaceSize=64m", // before that many, classes would cost a full collection
-          // Ten times the standard: what only a start needs is not worth the slow compiler.
-          "-XX:Tier4InvocationThreshold=50000",
-          "-XX:Tier4CompileThreshold=150000",
-          "-XX:Tier4BackEdgeThreshold=400000",
           memory(""),
           "-XX:+UseSerialGC",
           "-XX:+UseCompactObjectHeaders",

@@ -1,0 +1,23 @@
+package io.sandstore.testkit;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** The JVM options that speed up nodes and mounts; docs/internals/profiling.md has the reasons. */
+@NullMarked
+public final class JvmTuning {
+
+  private JvmTuning() {}
+
+  /** Returns the options for this operating system. */
+  public static List<String> options() {
+    List<String> options =
+        new ArrayList<>(
+            List.of("-XX:FreqInlineSize=50", "-XX:MaxInlineLevel=5", "-XX:InlineSmallCode=800"));
+    if (System.getProperty("os.name").equals("Linux")) {
+      options.add("-XX:+UseTransparentHugePages");
+    }
+    return options;
+  }
+}
