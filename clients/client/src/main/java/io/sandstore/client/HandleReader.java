@@ -103,7 +103,7 @@ final class HandleReader {
     Deadline deadline = context.deadline();
     List<Extent> failedExtents = List.of();
     while (true) {
-      long window = sequential ? ReadAhead.WINDOW_BYTES : 0;
+      long window = sequential ? ReadAhead.STREAMING_BYTES : 0;
       Answer layout = layouts.get(offset, into.remaining() + window);
       long size = layout.getAttributes().getSize();
       if (offset >= size) {

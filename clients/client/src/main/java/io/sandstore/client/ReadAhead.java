@@ -34,6 +34,11 @@ final class ReadAhead {
   /** The most chunks that all readers of a client keep on the heap between reads: 32 MiB. */
   static final int COPIES_MAX = 64;
 
+  /** A reader that has streamed this far gets this window, in larger chunks. */
+  static final int STREAMING_BYTES = 8 << 20;
+
+  private static final int STREAMING_CHUNK_BYTES = 2 << 20;
+
   /** A part of a block that is fetched as one. */
   private record Chunk(long block, ByteString capability, int from, int to) {
 
@@ -60,6 +65,10 @@ final class ReadAhead {
   private final AtomicInteger held = new AtomicInteger();
 
   private long usedNanos;
+  private long streamedBytes;
+
+  /** Extents from this file offset on are fetched in the larger chunks. */
+  private long streamingFrom = Long.MAX_VALUE;
 
   ReadAhead(ClientContext context, BufferReclaimer reclaimer, long handleId) {
     this.context = context;
@@ -88,9 +97,15 @@ final class ReadAhead {
   void read(ByteBuffer into, Extent extent, int from, int to, List<Extent> following)
       throws IOException {
     usedNanos = context.clock().nanos();
+    streamedBytes += to - from;
+    if (streamedBytes >= STREAMING_BYTES && streamingFrom == Long.MAX_VALUE) {
+      // Behind everything that has been requested in small chunks.
+      streamingFrom = extent.getOffset() + extent.getLength() + WINDOW_BYTES;
+    }
     for (int at = from; at < to; ) {
       lookAhead(extent, at, following);
       Chunk chunk = chunk(extent, at);
+      chunk = parts.containsKey(chunk) ? chunk : chunk(extent, at, CHUNK_BYTES);
       if (!parts.containsKey(chunk) && context.readCopyPermits().availablePermits() == 0) {
         // The rest of the chunk could not be kept for the next read.
         chunk = new Chunk(chunk.block, chunk.capability, at, Math.min(to, chunk.to));
@@ -110,6 +125,8 @@ final class ReadAhead {
   void clear() {
     parts.values().forEach(Part::close);
     parts.clear();
+    streamedBytes = 0;
+    streamingFrom = Long.MAX_VALUE;
   }
 
   private void drop(Chunk chunk) {
@@ -119,21 +136,29 @@ final class ReadAhead {
     }
   }
 
-  private static Chunk chunk(Extent extent, int at) {
-    int start = at / CHUNK_BYTES * CHUNK_BYTES;
+  private boolean isStreamed(Extent extent) {
+    return extent.getOffset() >= streamingFrom;
+  }
+
+  private Chunk chunk(Extent extent, int at) {
+    return chunk(extent, at, isStreamed(extent) ? STREAMING_CHUNK_BYTES : CHUNK_BYTES);
+  }
+
+  private static Chunk chunk(Extent extent, int at, int bytes) {
+    int start = at / bytes * bytes;
     int end = extent.getBlockOffset() + extent.getLength();
     return new Chunk(
         extent.getBlock(),
         extent.getCapability(),
         Math.max(start, extent.getBlockOffset()),
-        Math.min(start + CHUNK_BYTES, end));
+        Math.min(start + bytes, end));
   }
 
   private void lookAhead(Extent extent, int at, List<Extent> following) throws IOException {
     if (context.clusterClient().downloads().isCongested()) {
       return;
     }
-    int left = ask(extent, at, WINDOW_BYTES);
+    int left = ask(extent, at, isStreamed(extent) ? STREAMING_BYTES : WINDOW_BYTES);
     for (Extent next : following) {
       left = ask(next, next.getBlockOffset(), left);
     }
