@@ -29,6 +29,7 @@ final class ClientContext {
   private final KeptFiles metadataCache;
   private volatile @Nullable CacheSession cache;
   private volatile @Nullable WriteBack writeBack;
+  private final GroupCommit groupCommit = new GroupCommit(this);
   private final List<DoorSign> registrations = new CopyOnWriteArrayList<>();
   private volatile boolean closed;
 
@@ -103,6 +104,16 @@ final class ClientContext {
   /** Returns null unless it is enabled. */
   @Nullable WriteBack writeBack() {
     return writeBack;
+  }
+
+  GroupCommit groupCommit() {
+    return groupCommit;
+  }
+
+  /** Returns true if durable commands may be combined. With write-back, the journal does that. */
+  boolean combinesCommands() {
+    CacheSession enabled = cache;
+    return enabled != null && enabled.acceptsCompounds() && writeBack == null;
   }
 
   void setWriteBack(WriteBack enabled) {

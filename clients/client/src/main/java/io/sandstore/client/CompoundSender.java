@@ -33,6 +33,10 @@ final class CompoundSender {
     ByteString data() {
       return step.getWrite().getInlineData();
     }
+
+    boolean hasCallerOf(Item other) {
+      return caller.credentials().equals(other.caller.credentials());
+    }
   }
 
   private final ClientContext context;
@@ -53,8 +57,7 @@ final class CompoundSender {
       if (taken.size() == STEPS_MAX
           || dataBytes > BLOCK_BYTES
           || stepBytes > STEP_BYTES_MAX
-          || (!taken.isEmpty()
-              && !item.caller.credentials().equals(taken.getFirst().caller.credentials()))) {
+          || (!taken.isEmpty() && !item.hasCallerOf(taken.getFirst()))) {
         break;
       }
       taken.add(item);

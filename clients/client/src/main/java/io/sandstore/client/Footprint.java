@@ -18,6 +18,9 @@ final class Footprint {
   /** False if a name or inode is not cached, so that the command cannot complete locally. */
   boolean complete = true;
 
+  /** The file that a rename or link gives a new name; otherwise 0. */
+  long source;
+
   private final CacheView view;
 
   Footprint(Command command, CacheView view) {
@@ -30,7 +33,7 @@ final class Footprint {
       case UNLINK -> name(command.getUnlink().getLocation());
       case RMDIR -> name(command.getRmdir().getLocation());
       case RENAME -> {
-        name(command.getRename().getFrom());
+        source = name(command.getRename().getFrom());
         name(command.getRename().getTo());
       }
       case EXCHANGE -> {
@@ -38,7 +41,8 @@ final class Footprint {
         name(command.getExchange().getSecond());
       }
       case LINK -> {
-        inode(command.getLink().getInode());
+        source = command.getLink().getInode();
+        inode(source);
         name(command.getLink().getTo());
       }
       case PUBLISH -> {
@@ -54,7 +58,8 @@ final class Footprint {
     }
   }
 
-  private void name(Location name) {
+  /** Returns the inode of the name, or 0 if none is known. */
+  private long name(Location name) {
     inode(name.getBase());
     CachedNames.Target target = view.find(name.getBase(), name.getPath());
     if (target == null) {
@@ -62,6 +67,7 @@ final class Footprint {
     } else if (target.inode() != 0) {
       inode(target.inode());
     }
+    return target == null ? 0 : target.inode();
   }
 
   private void inode(long id) {

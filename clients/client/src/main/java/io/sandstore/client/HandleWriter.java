@@ -3,14 +3,17 @@ package io.sandstore.client;
 import static io.sandstore.client.ClientContext.interrupted;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
@@ -90,6 +93,9 @@ final class HandleWriter {
   private volatile @Nullable IOException failure;
   private boolean uninterruptible;
 
+  /** {@link Journal#losses} before this file first wrote back; negative if it never has. */
+  private volatile long lossesBefore = -1;
+
   // With O_APPEND only the commit reveals the file offset of a write. These count the bytes that
   // were accepted, accepted up to the last write that moves the position, and committed.
   private long acceptedBytes;
@@ -127,6 +133,11 @@ final class HandleWriter {
   /** Defers interrupts until each wait has ended. Call this before the first write. */
   void deferInterrupts() {
     uninterruptible = true;
+  }
+
+  /** Assumes that a predecessor process has written back through this handle. */
+  void inherit() {
+    lossesBefore = 0;
   }
 
   private <T> T runBlocking(Uninterrupted.Action<T> action) throws IOException {
@@ -335,37 +346,108 @@ final class HandleWriter {
   /** Makes all accepted bytes visible, and durable unless they are written back. */
   void flush() throws IOException {
     checkNotFailed("flush");
-    ByteBuffer rest = buffer;
-    if (rest != null && pendingBlocks.isEmpty() && writeBack(rest)) {
+    ByteBuffer rest = pendingBlocks.isEmpty() ? buffer : null;
+    if (rest != null && writeBack(rest)) {
       return;
     }
-    if (rest != null
-        && pendingBlocks.isEmpty()
-        && rest.position() <= context.config().inlineBytes()) {
-      buffer = null;
-      ByteString data = ByteString.copyFrom(rest.flip());
-      context.writeBuffers().release(rest);
-      commit(newWrite().setInlineOffset(append ? 0 : bufferStart).setInlineData(data), data.size());
+    if (rest != null && rest.position() <= context.config().inlineBytes()) {
+      Write.Builder write = takeInline(rest);
+      commit(write, write.getInlineData().size());
+    } else if (rest != null && !append && isShareable(rest) && context.combinesCommands()) {
+      flushWithOthers(rest);
     } else {
-      uploadBuffer(true);
-      commitBlocks(pendingBlocks.size());
+      flushBlocks();
     }
+  }
+
+  private void flushBlocks() throws IOException {
+    uploadBuffer(true);
+    commitBlocks(pendingBlocks.size());
+  }
+
+  private Write.Builder takeInline(ByteBuffer rest) {
+    Write.Builder write = inline(ByteString.copyFrom(rest.duplicate().flip()));
+    releaseBuffer();
+    return write;
+  }
+
+  private Write.Builder inline(ByteString data) {
+    return newWrite().setInlineOffset(append ? 0 : bufferStart).setInlineData(data);
+  }
+
+  /** A write under a lock must run in that lock's session, which a shared command may not. */
+  private boolean isShareable(ByteBuffer rest) {
+    return rest.position() <= CompoundSender.WRITE_BYTES_MAX && locks.session() == Session.ANY;
+  }
+
+  private void flushWithOthers(ByteBuffer rest) throws IOException {
+    GroupCommit group = context.groupCommit();
+    if (group.beginSolo()) {
+      try {
+        flushBlocks();
+      } finally {
+        group.endSolo();
+      }
+      return;
+    }
+    layouts.recordLocalChange();
+    try {
+      group.commit(
+          metadata, inline(UnsafeByteOperations.unsafeWrap(rest.duplicate().flip())).build());
+    } catch (IOException e) {
+      fail(e);
+      throw e;
+    }
+    handedOver(rest.position());
+  }
+
+  private void handedOver(int bytes) {
+    releaseBuffer();
+    if (handoverRecord != null) {
+      handoverRecord.setStored(handoverRecord.stored() + bytes);
+    }
+  }
+
+  /**
+   * Flushes a small buffer and changes the file's attributes with one command.
+   *
+   * @return empty if that is not possible; nothing was done then
+   */
+  Optional<FileStat> flushAndSet(SetAttributes change) throws IOException {
+    checkNotFailed("flush");
+    ByteBuffer rest = pendingBlocks.isEmpty() ? buffer : null;
+    if (rest == null
+        || rest.position() > context.config().inlineBytes()
+        || append
+        || !context.combinesCommands()) {
+      return Optional.empty();
+    }
+    int bytes = rest.position();
+    Compound.Builder both =
+        Compound.newBuilder()
+            .addSteps(Compound.Step.newBuilder().setWrite(takeInline(rest)))
+            .addSteps(Compound.Step.newBuilder().setSetAttributes(change));
+    Outcome outcome = send(Command.newBuilder().setCompound(both), bytes);
+    if (outcome.hasStepFault()) {
+      PosixException refused = PosixException.of(outcome.getStepFault());
+      if (outcome.getValue() == 0) {
+        fail(refused);
+      }
+      throw refused;
+    }
+    return Optional.of(FileStat.of(outcome.getAttributes()));
   }
 
   /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
   private boolean writeBack(ByteBuffer rest) throws IOException {
     WriteBack writeBack = context.writeBack();
     int bytes = rest.position();
-    if (writeBack == null
-        || bytes > CompoundSender.WRITE_BYTES_MAX
-        || locks.session() != Session.ANY) {
+    if (writeBack == null || !isShareable(rest)) {
       return false;
     }
-    Write.Builder write =
-        newWrite()
-            .setInlineOffset(append ? 0 : bufferStart)
-            .setInlineData(ByteString.copyFrom(rest.duplicate().flip()));
+    Write.Builder write = inline(ByteString.copyFrom(rest.duplicate().flip()));
     Command command = Command.newBuilder().setWrite(write).build();
+    long losses = writeBack.journal().losses();
     Optional<Outcome> outcome;
     try {
       outcome = runBlocking(() -> writeBack.complete(metadata, command));
@@ -374,11 +456,9 @@ final class HandleWriter {
       throw e;
     }
     if (outcome.isPresent()) {
-      releaseBuffer();
+      lossesBefore = lossesBefore < 0 ? losses : lossesBefore;
       committed(outcome.get(), bytes);
-      if (handoverRecord != null) {
-        handoverRecord.setStored(handoverRecord.stored() + bytes); // Write-back tracks them now.
-      }
+      handedOver(bytes);
     }
     return outcome.isPresent();
   }
@@ -450,20 +530,22 @@ final class HandleWriter {
   }
 
   private void commit(Write.Builder write, long bytes) throws IOException {
+    try {
+      committed(send(Command.newBuilder().setWrite(write), bytes), bytes);
+    } finally {
+      write.getExtentsList().forEach(extent -> uncommittedBlocks.remove(extent.getBlock()));
+    }
+  }
+
+  private Outcome send(Command.Builder command, long bytes) throws IOException {
     layouts.recordLocalChange();
     try {
-      Command.Builder command = Command.newBuilder().setWrite(write);
-      Outcome outcome =
-          runBlocking(
-              () ->
-                  metadata.mutate(
-                      command, locks.session(), handoverRecord, bytes, context.deadline()));
-      committed(outcome, bytes);
+      return runBlocking(
+          () ->
+              metadata.mutate(command, locks.session(), handoverRecord, bytes, context.deadline()));
     } catch (IOException e) {
       fail(e);
       throw e;
-    } finally {
-      write.getExtentsList().forEach(extent -> uncommittedBlocks.remove(extent.getBlock()));
     }
   }
 
@@ -490,7 +572,14 @@ final class HandleWriter {
 
   /** Returns whether accepted data was lost. Needs no lock. */
   boolean hasFailed() {
-    return failure != null;
+    return failure() != null;
+  }
+
+  private @Nullable IOException failure() {
+    WriteBack writeBack = context.writeBack();
+    return (failure != null || writeBack == null || lossesBefore < 0)
+        ? failure
+        : writeBack.journal().lossSince(inode, lossesBefore);
   }
 
   /** Discards unflushed data. If there was any, later writes and flushes report the cause. */
@@ -528,7 +617,7 @@ final class HandleWriter {
   }
 
   private void checkNotFailed(String operation) throws PosixException {
-    IOException earlier = failure;
+    IOException earlier = failure();
     if (earlier != null) {
       PosixException error =
           new PosixException(

@@ -9,7 +9,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -28,6 +30,11 @@ final class Journal {
 
   static final int BYTES_MAX = 16 << 20;
 
+  /** A batch has one caller, so this bounds the batches that callers who take turns can queue. */
+  private static final int CALLER_CHANGES_MAX = 16;
+
+  private static final long ROOT = 1;
+
   private static final int BATCH_BYTES = 4 << 20;
 
   /** After a loss, commands go to the cluster for this long, so that their errors are exact. */
@@ -43,6 +50,7 @@ final class Journal {
   private final LossRecord record;
   private final ArrayDeque<CompoundSender.Item> queue = new ArrayDeque<>();
   private int bytes;
+  private int callerChanges;
   private boolean committing;
   private long awaitedThrough;
   private CompletableFuture<Boolean> due = new CompletableFuture<>();
@@ -50,13 +58,19 @@ final class Journal {
   private Errno lossErrno = Errno.EIO;
   private String lossReason = "an earlier process ended before it had committed them";
   private @Nullable Deadline pausedUntil;
+  private long losses;
+
+  /** The inodes that lost changes, and the count of losses at that time. */
+  private final SequencedMap<Long, Long> lostAt = new LinkedHashMap<>();
 
   Journal(ClientContext context, ByteBuffer memory, Consumer<String> warnings) {
     this.context = context;
     this.sender = new CompoundSender(context);
     this.warnings = warnings;
     this.record = new LossRecord(memory);
-    warnOfLoss(record.loseUncommitted());
+    if (record.appended() > record.settled()) {
+      loseUncommitted();
+    }
   }
 
   // --- Appending ---
@@ -66,13 +80,17 @@ final class Journal {
   }
 
   synchronized boolean isFull() {
-    return queue.size() >= LossRecord.CHANGES_MAX || bytes >= BYTES_MAX;
+    return queue.size() >= LossRecord.CHANGES_MAX
+        || bytes >= BYTES_MAX
+        || callerChanges >= CALLER_CHANGES_MAX;
   }
 
   /** The journal must not be full. */
   synchronized void append(MetadataClient caller, LocalChange change) {
     overlay.apply(change, record.append(change.inodes()));
-    queue.addLast(new CompoundSender.Item(caller, change.step()));
+    CompoundSender.Item item = new CompoundSender.Item(caller, change.step());
+    callerChanges += queue.isEmpty() || queue.getLast().hasCallerOf(item) ? 0 : 1;
+    queue.addLast(item);
     bytes += change.step().getSerializedSize();
     if (!committing) {
       committing = true;
@@ -160,7 +178,7 @@ final class Journal {
         Outcome outcome = sender.send(batch);
         committed = (int) outcome.getValue();
         failure = outcome.hasStepFault() ? PosixException.of(outcome.getStepFault()) : null;
-      } catch (IOException | RuntimeException e) {
+      } catch (IOException | RuntimeException | Error e) {
         failure = e;
       }
       more = settle(committed, failure);
@@ -175,19 +193,21 @@ final class Journal {
   /** Returns true if there is more to commit. */
   private synchronized boolean settle(int committed, @Nullable Throwable failure) {
     for (int i = 0; i < committed; i++) {
-      bytes -= queue.removeFirst().step().getSerializedSize();
+      CompoundSender.Item item = queue.removeFirst();
+      bytes -= item.step().getSerializedSize();
+      callerChanges -= queue.isEmpty() || queue.getFirst().hasCallerOf(item) ? 0 : 1;
     }
     record.commit(committed);
     if (failure != null) {
       queue.clear();
       bytes = 0;
-      pausedUntil = context.clock().deadline(PAUSE_AFTER_LOSS);
+      callerChanges = 0;
       lossErrno =
           failure instanceof PosixException e && e.errno() == Errno.ENOSPC
               ? Errno.ENOSPC
               : Errno.EIO;
       lossReason = Failures.describe(failure);
-      warnOfLoss(record.loseUncommitted());
+      loseUncommitted();
     }
     overlay.removeThrough(record.settled());
     progress.complete(true);
@@ -198,10 +218,36 @@ final class Journal {
 
   // --- Reporting ---
 
-  private void warnOfLoss(long changes) {
-    if (changes > 0) {
-      warnings.accept("up to %d completed operations were lost: %s".formatted(changes, lossReason));
+  private void loseUncommitted() {
+    losses++;
+    record.uncommittedInodes().forEach(inode -> lostAt.putLast(inode, losses));
+    while (lostAt.size() > LossRecord.LOST_MAX) {
+      lostAt.pollFirstEntry();
     }
+    pausedUntil = context.clock().deadline(PAUSE_AFTER_LOSS);
+    warnings.accept(
+        "up to %d completed operations were lost: %s"
+            .formatted(record.loseUncommitted(), lossReason));
+  }
+
+  /** Returns how often changes were lost. */
+  synchronized long losses() {
+    return losses;
+  }
+
+  /** Returns the error if the inode has lost changes since there were this many losses. */
+  synchronized @Nullable PosixException lossSince(long inode, long earlierLosses) {
+    return lostAt.getOrDefault(inode, 0L) > earlierLosses ? loss() : null;
+  }
+
+  /** Fails if the inode has just lost changes. */
+  synchronized void requireIntact(long inode) throws PosixException {
+    throwIf(isPaused() && lostAt.getOrDefault(inode, 0L) == losses);
+  }
+
+  /** Forgets which inodes lost changes. In another cluster their numbers mean other files. */
+  synchronized void forgetLostInodes() {
+    record.forgetLostInodes();
   }
 
   /** Fails once after a loss. */
@@ -212,12 +258,20 @@ final class Journal {
   /** Fails once after a change of this inode was lost, or after any loss if it is a directory. */
   synchronized void reportLoss(long inode, boolean isDirectory) throws PosixException {
     boolean own = record.take(inode);
-    throwIf((isDirectory && record.take(LossRecord.Audience.NEXT_DIRECTORY_SYNC)) || own);
+    LossRecord.Audience audience =
+        inode == ROOT
+            ? LossRecord.Audience.NEXT_ROOT_SYNC
+            : LossRecord.Audience.NEXT_DIRECTORY_SYNC;
+    throwIf((isDirectory && record.take(audience)) || own);
   }
 
   private void throwIf(boolean lost) throws PosixException {
     if (lost) {
-      throw new PosixException(lossErrno, "earlier operations were lost: " + lossReason);
+      throw loss();
     }
+  }
+
+  private PosixException loss() {
+    return new PosixException(lossErrno, "earlier operations were lost: " + lossReason);
   }
 }

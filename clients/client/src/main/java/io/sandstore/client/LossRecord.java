@@ -18,13 +18,14 @@ final class LossRecord {
   /** Each is told of a loss once. */
   enum Audience {
     NEXT_CHANGE,
-    NEXT_DIRECTORY_SYNC
+    NEXT_DIRECTORY_SYNC,
+    NEXT_ROOT_SYNC
   }
 
   /** The most uncommitted changes. */
   static final int CHANGES_MAX = 4096;
 
-  private static final int LOST_MAX = CHANGES_MAX * LocalChange.INODES_MAX;
+  static final int LOST_MAX = CHANGES_MAX * LocalChange.INODES_MAX;
 
   // The layout, in longs: three counters, a flag per audience, and two rings of inodes.
   private static final int APPENDED = 0;
@@ -85,9 +86,8 @@ final class LossRecord {
     store(SETTLED, settled() + changes);
   }
 
-  /** Marks all uncommitted changes as lost, and returns how many there were. */
-  long loseUncommitted() {
-    long changes = appended() - settled();
+  /** Returns the inodes that the uncommitted changes are about. */
+  Set<Long> uncommittedInodes() {
     Set<Long> inodes = new LinkedHashSet<>();
     for (long number = settled() + 1; number <= appended(); number++) {
       for (int i = 0; i < LocalChange.INODES_MAX; i++) {
@@ -95,7 +95,13 @@ final class LossRecord {
       }
     }
     inodes.remove(0L);
-    for (long inode : inodes) {
+    return inodes;
+  }
+
+  /** Marks all uncommitted changes as lost, and returns how many there were. */
+  long loseUncommitted() {
+    long changes = appended() - settled();
+    for (long inode : uncommittedInodes()) {
       store(LOST + load(LOST_COUNT) % LOST_MAX, inode);
       store(LOST_COUNT, load(LOST_COUNT) + 1);
     }
@@ -106,6 +112,10 @@ final class LossRecord {
     }
     commit(changes);
     return changes;
+  }
+
+  void forgetLostInodes() {
+    store(LOST_COUNT, 0);
   }
 
   /** Returns true once after a loss. */

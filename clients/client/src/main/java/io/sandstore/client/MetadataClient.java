@@ -114,7 +114,7 @@ final class MetadataClient {
     credentials.ifPresent(ask::setCredentials);
     WriteBack writeBack = context.writeBack();
     if (writeBack != null) {
-      writeBack.drain();
+      writeBack.journal().drain();
     }
     try {
       context.session().settle(context.deadline());
@@ -306,6 +306,11 @@ final class MetadataClient {
 
   FileStat setattr(SetAttributes.Builder op, AttributeChange change, long requiredSession)
       throws IOException {
+    Command.Builder command = Command.newBuilder().setSetAttributes(withChange(op, change));
+    return FileStat.of(mutate(command, requiredSession, context.deadline()).getAttributes());
+  }
+
+  SetAttributes.Builder withChange(SetAttributes.Builder op, AttributeChange change) {
     change.mode().ifPresent(op::setMode);
     change.uid().ifPresent(op::setUid);
     change.gid().ifPresent(op::setGid);
@@ -318,9 +323,7 @@ final class MetadataClient {
       long now = context.clock().millis();
       op.setNowAtime(true).setNowMtime(true).setAtimeMs(now).setMtimeMs(now);
     }
-    return FileStat.of(
-        mutate(Command.newBuilder().setSetAttributes(op), requiredSession, context.deadline())
-            .getAttributes());
+    return op;
   }
 
   void unlink(Location location) throws IOException {

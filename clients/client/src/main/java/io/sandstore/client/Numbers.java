@@ -178,6 +178,11 @@ final class Numbers {
     }
   }
 
+  /** Returns true if the client before this one had sent a command for the current request. */
+  boolean isRepeating() {
+    return asking.isBound() && asking.get().earlier;
+  }
+
   /** The request that is being carried out. */
   long asking() {
     return asking.isBound() ? asking.get().name : Handover.NOBODY;

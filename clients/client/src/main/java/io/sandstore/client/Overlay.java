@@ -28,10 +28,9 @@ final class Overlay {
   private final Map<Long, Long> created = new HashMap<>();
 
   /**
-   * The inodes whose permissions or existence may differ in the cluster, and the changes that set
-   * them.
+   * The subjects of the other changes. Their existence and permissions may differ in the cluster.
    */
-  private final Map<Long, Long> reconfigured = new HashMap<>();
+  private final Map<Long, Long> subjects = new HashMap<>();
 
   boolean isEmpty() {
     return inodes.isEmpty();
@@ -52,8 +51,8 @@ final class Overlay {
                     .put(name.getPath(), new Entry<>(target, number)));
     if (change.step().hasMkdir()) {
       created.put(change.step().getInode(), number);
-    } else if (change.step().hasSetAttributes() || change.step().hasRmdir()) {
-      reconfigured.put(change.inodes().getFirst().id(), number);
+    } else {
+      subjects.put(change.inodes().getFirst().id(), number);
     }
   }
 
@@ -65,7 +64,7 @@ final class Overlay {
         .forEach(directory -> directory.values().removeIf(entry -> entry.change <= number));
     names.values().removeIf(Map::isEmpty);
     created.values().removeIf(change -> change <= number);
-    reconfigured.values().removeIf(change -> change <= number);
+    subjects.values().removeIf(change -> change <= number);
   }
 
   /** Returns true if the cluster may answer a query differently once the changes are committed. */
@@ -104,7 +103,7 @@ final class Overlay {
     return directory == 0
         || (base != null && base.value.attributes().getType() != FileType.DIRECTORY)
         || created.containsKey(directory)
-        || reconfigured.containsKey(directory)
+        || subjects.containsKey(directory)
         || names.getOrDefault(directory, Map.of()).containsKey(location.getPath());
   }
 

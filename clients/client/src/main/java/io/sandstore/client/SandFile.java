@@ -366,8 +366,14 @@ public final class SandFile implements Closeable {
     lock.lock();
     try {
       checkOpen("set attributes of", Required.ANY);
+      SetAttributes.Builder op = SetAttributes.newBuilder().setInode(inode);
+      Optional<FileStat> combined =
+          writer.flushAndSet(metadata.withChange(op.clone(), change).build());
+      if (combined.isPresent()) {
+        return combined.get();
+      }
       writer.flush();
-      return metadata.setattr(SetAttributes.newBuilder().setInode(inode), change, locks.session());
+      return metadata.setattr(op, change, locks.session());
     } finally {
       lock.unlock();
     }
@@ -615,6 +621,9 @@ public final class SandFile implements Closeable {
   void inherit() {
     inheritedWritesUnknown = true;
     locks.inherit();
+    if (writable) {
+      writer.inherit();
+    }
   }
 
   /**

@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -31,9 +30,10 @@ import org.jspecify.annotations.Nullable;
  * inode or by one name in a directory. All others first wait for the pending ones. Do not run a
  * command by path concurrently with others on the same files.
  *
- * <p>If a change cannot be committed, it is lost together with all later ones. The next command
- * then fails, and so does the next {@link #sync} of each affected file and of any directory.
- * Thread-safe.
+ * <p>If a change cannot be committed, it is lost together with all later ones. These then fail: the
+ * next command other than a write, the handles that wrote to an affected file, a rename or link of
+ * such a file within a minute, and the next {@link #sync} of each, of any directory and of the
+ * root. Thread-safe.
  */
 public final class WriteBack {
 
@@ -136,14 +136,15 @@ public final class WriteBack {
   /**
    * Commits the pending changes and stops writing back.
    *
-   * @throws PosixException as {@link #sync} does for a directory
+   * @throws PosixException as {@link #sync} does for the root
    */
   public void close() throws IOException {
     synchronized (journal) {
       closed = true;
     }
     journal.drain();
-    journal.reportLoss(LossRecord.Audience.NEXT_DIRECTORY_SYNC);
+    journal.forgetLostInodes();
+    journal.reportLoss(LossRecord.Audience.NEXT_ROOT_SYNC);
   }
 
   // --- Queries ---
@@ -162,18 +163,22 @@ public final class WriteBack {
 
   /** Sends a query that the cache cannot answer, after the changes on which it depends. */
   Answer query(Query query, Call<Answer> remote) throws IOException {
-    boolean clean;
-    boolean affected;
-    long settled;
-    synchronized (journal) {
-      clean = journal.overlay.isEmpty();
-      affected = !clean && journal.overlay.affects(query);
-      settled = journal.settled();
-    }
-    if (!affected) {
+    for (int i = 0; i < 2; i++) { // A batch that is committed meanwhile may outdate the answer.
+      boolean clean;
+      long settled;
+      synchronized (journal) {
+        clean = journal.overlay.isEmpty();
+        settled = journal.settled();
+        if (!clean && journal.overlay.affects(query)) {
+          break;
+        }
+      }
       Answer answer = remote.run();
       synchronized (journal) {
-        if (clean || (settled == journal.settled() && !journal.overlay.outdates(answer))) {
+        if (!clean && journal.overlay.outdates(answer)) {
+          break;
+        }
+        if (clean || settled == journal.settled()) {
           return answer;
         }
       }
@@ -182,8 +187,8 @@ public final class WriteBack {
     return remote.run();
   }
 
-  void drain() throws IOException {
-    journal.drain();
+  Journal journal() {
+    return journal;
   }
 
   /** Commits the pending changes if any of them is about this inode. */
@@ -200,38 +205,47 @@ public final class WriteBack {
 
   /** Sends a command to the cluster, after all pending changes. */
   Outcome send(Command command, Call<Outcome> remote) throws IOException {
-    Set<Long> inodes;
+    Footprint footprint;
     synchronized (journal) {
-      inodes =
+      footprint =
           read(Duration.ZERO, view -> new Footprint(command, view))
-              .orElseGet(() -> new Footprint(command, CacheView.EMPTY))
-              .inodes;
-      inodes.forEach(inode -> changing.merge(inode, 1, Integer::sum));
+              .orElseGet(() -> new Footprint(command, CacheView.EMPTY));
+      footprint.inodes.forEach(inode -> changing.merge(inode, 1, Integer::sum));
     }
     try {
       journal.drain();
-      if (!inodes.isEmpty()) {
-        journal.reportLoss(LossRecord.Audience.NEXT_CHANGE);
+      if (!footprint.inodes.isEmpty() && !context.session().numbers().isRepeating()) {
+        reportLoss(command);
+        journal.requireIntact(footprint.source); // It must not replace a good file.
       }
       return remote.run();
     } finally {
       synchronized (journal) {
-        inodes.forEach(
+        footprint.inodes.forEach(
             inode -> changing.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1));
       }
     }
   }
 
+  /** A write is spared, because failing it would lose the buffered data of an unrelated file. */
+  private void reportLoss(Command command) throws PosixException {
+    if (!command.hasWrite()) {
+      journal.reportLoss(LossRecord.Audience.NEXT_CHANGE);
+    }
+  }
+
   /** Completes a command locally. Returns empty if it must be sent to the cluster instead. */
   Optional<Outcome> complete(MetadataClient caller, Command command) throws IOException {
-    if (caller.credentials().isEmpty() || !LocalCommands.mayHandle(command)) {
+    if (caller.credentials().isEmpty()
+        || !LocalCommands.mayHandle(command)
+        || context.session().numbers().isRepeating()) {
       return Optional.empty();
     }
     for (int i = 0; i < ATTEMPTS; i++) {
       long tenure;
       Attempt attempt;
       synchronized (journal) {
-        journal.reportLoss(LossRecord.Audience.NEXT_CHANGE);
+        reportLoss(command);
         tenure = leases.tenure();
         attempt = attempt(caller, command);
       }

@@ -23,6 +23,10 @@ final class Durability {
         writeBackMemory == null ? null : WriteBack.enable(client, writeBackMemory, LOG::warn);
   }
 
+  boolean writesBack() {
+    return writeBack != null;
+  }
+
   /** See {@link WriteBack#sync}. */
   void sync(long inode, boolean isDirectory) throws IOException {
     if (writeBack != null) {

@@ -1,5 +1,7 @@
 package io.sandstore.mount;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.LockHolder;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
@@ -27,6 +29,7 @@ final class FileOperations {
   private final Durability durability;
   private final OpenFiles files;
   private final RangeLocks ranges;
+  private final RedundantChanges redundant;
 
   FileOperations(
       SandstoreClient client,
@@ -42,6 +45,7 @@ final class FileOperations {
     this.durability = durability;
     this.files = new OpenFiles(kernel.pages(), cachesWriters);
     this.ranges = new RangeLocks(client);
+    this.redundant = new RedundantChanges(kernel.inodes());
   }
 
   void start() {
@@ -54,7 +58,7 @@ final class FileOperations {
     List<SandFile> others = new ArrayList<>();
     for (SandFile file : client.inherited()) {
       if (file.markedKind() == OpenFile.OPENED) {
-        OpenFile open = new OpenFile(file, this::openAgain);
+        OpenFile open = new OpenFile(file, null, this::openAgain);
         opened.put(files.add(open), open);
       } else if (RangeLocks.isHolder(file)) {
         ranges.inherit(file);
@@ -82,8 +86,27 @@ final class FileOperations {
     return files.settle(inode, null);
   }
 
-  void settleAll() {
-    files.settleAll();
+  /**
+   * Changes attributes after the writes that programs here have not flushed, as tar and cp -p do.
+   */
+  FileStat setAttributes(SandstoreClient caller, long inode, AttributeChange change)
+      throws IOException {
+    Optional<OpenFile> writer = files.onlyWriter(inode).filter(file -> file.flushesAs(caller));
+    if (writer.isEmpty()) {
+      settle(inode);
+      Optional<FileStat> unchanged = redundant.unchangedBy(caller, inode, change);
+      if (unchanged.isPresent()) {
+        return unchanged.get();
+      }
+    }
+    FileStat stat =
+        writer.isPresent() ? writer.get().flushAndSet(change) : caller.inode(inode).setattr(change);
+    redundant.applied(caller, change, stat);
+    return stat;
+  }
+
+  void flushAll() throws IOException {
+    files.flushAll();
   }
 
   void checkLocks(long handle) throws IOException {
@@ -159,7 +182,7 @@ final class FileOperations {
       }
       file = caller.open(request.node(), how);
       if (truncates && how.contains(OpenFlag.O_RDONLY)) {
-        client.inode(request.node()).setattr(io.sandstore.client.AttributeChange.NONE, 0);
+        client.inode(request.node()).setattr(AttributeChange.NONE, 0);
       }
     }
     long handle = opened(file, request);
@@ -180,7 +203,7 @@ final class FileOperations {
       files.closeOpenedBy(request.name());
     }
     file.mark(OpenFile.OPENED, request.name());
-    return files.add(new OpenFile(file, this::openAgain));
+    return files.add(new OpenFile(file, callers.of(request), this::openAgain));
   }
 
   private SandFile openAgain(SandFile file, boolean append) throws IOException {
@@ -273,7 +296,7 @@ final class FileOperations {
     OpenFile file = files.get(request.nextLong());
     long process = request.skip(8).nextLong();
     try {
-      if (file.isDirty()) {
+      if (file.isDirty() || file.hasFailed()) {
         file.flush();
       }
       file.tellLoss(false);

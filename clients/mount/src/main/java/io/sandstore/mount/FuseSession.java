@@ -430,6 +430,9 @@ final class FuseSession {
     if ((offered & Fuse.HAS_RESEND) == 0) {
       LOG.warn("on Linux before 6.9, the mount is lost if this process is killed");
     }
+    if ((wanted & ~offered & Fuse.HAS_SYNCFS) != 0) {
+      LOG.warn("this kernel does not pass syncfs on to the mount: use 'sync MOUNTPOINT' instead");
+    }
     LOG.info("FUSE {}.{}, flags {}", major, minor, Long.toHexString(agreed));
     ByteBuffer out = Replies.buffer(64);
     out.putInt(Fuse.MAJOR).putInt(Math.min(minor, Fuse.MINOR)).putInt(readAhead);

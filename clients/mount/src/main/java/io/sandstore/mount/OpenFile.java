@@ -1,6 +1,9 @@
 package io.sandstore.mount;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -24,6 +27,7 @@ final class OpenFile {
 
   private final SandFile file;
   private final boolean appends;
+  private final @Nullable SandstoreClient opener;
   private final Again again;
 
   /** For writes after fcntl(2) changed O_APPEND. */
@@ -39,7 +43,11 @@ final class OpenFile {
   /** The next fsync has to tell of another one's loss. */
   private final AtomicBoolean owed = new AtomicBoolean();
 
-  OpenFile(SandFile file, Again again) {
+  /**
+   * @param opener the identity that the file was opened as; null if that is not known
+   */
+  OpenFile(SandFile file, @Nullable SandstoreClient opener, Again again) {
+    this.opener = opener;
     this.file = file;
     this.appends = file.appends();
     this.again = again;
@@ -170,6 +178,21 @@ final class OpenFile {
     file.flush();
     flushOther();
     durable.accumulateAndGet(before, Math::max);
+  }
+
+  /** Returns true if this caller may use {@link #flushAndSet}. */
+  boolean flushesAs(SandstoreClient caller) {
+    return opener == caller && other == null;
+  }
+
+  /** Flushes and then changes the attributes, with one commit if possible. */
+  FileStat flushAndSet(AttributeChange change) throws IOException {
+    long before = taken.get();
+    FileStat stat = file.setattr(change);
+    if (other == null) {
+      durable.accumulateAndGet(before, Math::max);
+    }
+    return stat;
   }
 
   boolean flock(boolean shared, boolean wait) throws IOException {

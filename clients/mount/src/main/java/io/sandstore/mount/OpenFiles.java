@@ -5,7 +5,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -146,8 +148,28 @@ final class OpenFiles {
     return some;
   }
 
-  void settleAll() {
-    byInode.keySet().forEach(inode -> settle(inode, null));
+  /** Returns the handle that has unflushed writes to an inode, if there is exactly one. */
+  Optional<OpenFile> onlyWriter(long inode) {
+    List<OpenFile> writers =
+        byInode.getOrDefault(inode, Set.of()).stream().filter(OpenFile::isUnseen).toList();
+    return writers.size() == 1 ? Optional.of(writers.getFirst()) : Optional.empty();
+  }
+
+  /** Flushes all files, and then throws the last failure, if there was one. */
+  void flushAll() throws IOException {
+    IOException failure = null;
+    for (OpenFile file : byHandle.values()) {
+      try {
+        if (file.isDirty()) {
+          file.flush();
+        }
+      } catch (IOException e) {
+        failure = e;
+      }
+    }
+    if (failure != null) {
+      throw failure;
+    }
   }
 
   /**

@@ -146,15 +146,7 @@ final class Operations implements FuseSession.Handler {
         access(request, request.nextInt());
         yield Replies.NOTHING;
       }
-      case Fuse.FSYNCDIR -> {
-        durability.sync(request.node(), true);
-        yield Replies.NOTHING;
-      }
-      case Fuse.SYNCFS -> {
-        files.settleAll();
-        durability.sync(request.node(), true);
-        yield Replies.NOTHING;
-      }
+      case Fuse.FSYNCDIR, Fuse.SYNCFS -> syncDirectory(request.node());
       case Fuse.DESTROY -> Replies.NOTHING;
       case Fuse.SETXATTR, Fuse.GETXATTR, Fuse.LISTXATTR, Fuse.REMOVEXATTR ->
           XattrOperations.handle(request, callers.of(request).inode(request.node()).xattrs());
@@ -370,15 +362,15 @@ final class Operations implements FuseSession.Handler {
             change.withMtime(mtimeNow ? Instant.now() : Instant.ofEpochSecond(mtime, mtimeNanos));
       }
     }
-    files.settle(request.node());
     SandstoreClient caller = callers.of(request);
     if (!sized) {
-      FileStat stat = caller.inode(request.node()).setattr(change);
+      FileStat stat = files.setAttributes(caller, request.node(), change);
       if (change.mode().isPresent() || change.uid().isPresent() || change.gid().isPresent()) {
         enforceSearchPermission(stat, request);
       }
       return Replies.attributes(attributes(stat, 0));
     }
+    files.settle(request.node());
     if (size < 0) {
       throw new KernelException(KernelException.EINVAL, "invalid file size " + size);
     }
@@ -421,6 +413,18 @@ final class Operations implements FuseSession.Handler {
         .putInt(NAME_BYTES_MAX)
         .putInt(STATFS_BLOCK);
     return out.position(80).flip();
+  }
+
+  /** With write-back, syncing the root stands in for syncfs, which older kernels do not pass on. */
+  private ByteBuffer syncDirectory(long inode) throws IOException {
+    try {
+      if (inode == NodeIds.ROOT && durability.writesBack()) {
+        files.flushAll();
+      }
+    } finally {
+      durability.sync(inode, true);
+    }
+    return Replies.NOTHING;
   }
 
   // --- Lists ---

@@ -2,7 +2,11 @@ package io.sandstore.cli;
 
 import io.sandstore.mount.MountPoint;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -11,8 +15,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "umount",
     description =
-        "Unmount DIR without waiting for the cluster. Files that were written and closed "
-            + "are already stored. Also removes a stale mount left by a killed process.",
+        "Unmount DIR. Files that were written and closed are already stored, so this does not "
+            + "wait for the cluster, except to sync a mount with --writeback. Also removes a stale "
+            + "mount left by a killed process.",
     mixinStandardHelpOptions = true)
 final class UmountCommand implements Callable<Integer> {
 
@@ -31,7 +36,43 @@ final class UmountCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException {
-    MountPoint.of(Path.of(directory)).unmount(lazy || force, force);
+    MountPoint point = MountPoint.of(Path.of(directory));
+    try {
+      if (!force && writesBack(point.directory())) {
+        sync(point.directory());
+      }
+    } finally {
+      point.unmount(lazy || force, force);
+    }
     return 0;
+  }
+
+  /** Looks for the background process, since asking the mount could wait for the cluster. */
+  private static boolean writesBack(Path mountPoint) {
+    List<String> marks = List.of("--kept", mountPoint.toString(), "--writeback");
+    return ProcessHandle.allProcesses().anyMatch(process -> arguments(process).containsAll(marks));
+  }
+
+  /** {@link ProcessHandle#info} truncates a long command line. */
+  private static List<String> arguments(ProcessHandle process) {
+    try {
+      byte[] line = Files.readAllBytes(Path.of("/proc/" + process.pid() + "/cmdline"));
+      return List.of(new String(line, StandardCharsets.UTF_8).split("\0", -1));
+    } catch (IOException e) {
+      return List.of(); // It has exited.
+    }
+  }
+
+  private static void sync(Path mountPoint) throws IOException {
+    try (FileChannel root = FileChannel.open(mountPoint)) {
+      root.force(true);
+    } catch (IOException e) {
+      throw new IOException(
+          "recent changes in "
+              + mountPoint
+              + " may be lost; see the mount's log: "
+              + e.getMessage(),
+          e);
+    }
   }
 }

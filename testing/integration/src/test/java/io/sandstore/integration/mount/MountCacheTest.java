@@ -27,6 +27,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -52,6 +54,7 @@ class MountCacheTest {
   private static Path shared;
   private static Path cached;
   private static Path own;
+  private static Path writeBack;
   private static int tests;
 
   /** The test's directory through {@link #own} and through {@link #shared}. */
@@ -70,6 +73,7 @@ class MountCacheTest {
     shared = mounted.mount("shared", "--allow-other");
     cached = mounted.mount("cached", "--allow-other", "--cache");
     own = mounted.mount("own");
+    writeBack = mounted.mount("writeback", "--allow-other", "--writeback");
   }
 
   @AfterAll
@@ -111,14 +115,22 @@ class MountCacheTest {
   // --- Coherence ---
 
   @ParameterizedTest
-  @ValueSource(strings = {"two users", "root on a private mount"})
+  @ValueSource(strings = {"two users", "root on a private mount", "write-back", "write-back alone"})
   void randomCallsThroughTwoMountsMatchALocalDirectory(String mode) throws Exception {
-    boolean withUser = mode.equals("two users");
+    boolean withUser = !mode.startsWith("root");
     MountOracle.assumeComparable(Files.createTempDirectory(directory, "probe"));
-    long from = Long.getLong("oracle.from", withUser ? 1 : 101);
+    long from = Long.getLong("oracle.from", 100L * mode.length());
     for (long seed = from; seed < from + Integer.getInteger("oracle.seeds", 2); seed++) {
-      Path name = own.relativize(Files.createDirectory(here.resolve("seed" + seed)));
-      List<Path> mounts = List.of(shared.resolve(name), (withUser ? cached : own).resolve(name));
+      Path name = here.getFileName().resolve("seed" + seed);
+      Files.createDirectory((mode.startsWith("write-back") ? writeBack : own).resolve(name));
+      List<Path> roots =
+          switch (mode) {
+            case "two users" -> List.of(shared, cached);
+            case "write-back" -> List.of(writeBack, writeBack, writeBack, shared);
+            case "write-back alone" -> List.of(writeBack);
+            default -> List.of(shared, own);
+          };
+      List<Path> mounts = roots.stream().map(root -> root.resolve(name)).toList();
       Path local = Files.createTempDirectory(directory, "local");
       try (MountOracle oracle = new MountOracle(mounts, withUser, local, seed)) {
         oracle.run(Integer.getInteger("oracle.steps", 400));
@@ -299,6 +311,12 @@ class MountCacheTest {
 
   /** Returns the number of queries, commands and block transfers that clients have sent. */
   private static long requests() throws IOException {
+    return requests("");
+  }
+
+  /** As {@link #requests()}, of the operations whose names match a pattern. */
+  private static long requests(String operations) throws IOException {
+    Predicate<String> matches = Pattern.compile("=\"(%s)".formatted(operations)).asPredicate();
     long sum = 0;
     for (String node : mounted.nodes.nodes.names()) {
       URI metrics = URI.create(mounted.nodes.nodes.dashboard(node).replace("/ui", "/metrics"));
@@ -309,6 +327,7 @@ class MountCacheTest {
                 .filter(line -> line.startsWith("sandstore_request_duration_seconds_count"))
                 .filter(
                     line -> line.contains("origin=\"client\"") && !line.contains("retain_orphans"))
+                .filter(matches)
                 .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
                 .sum();
       }
@@ -340,6 +359,63 @@ class MountCacheTest {
     assertThat(requestsOf(replace, "cat " + file + " >/dev/null", 1)).isEqualTo(1);
     String again = "stat %s; cat %s >/dev/null; ls -lR; ! stat missing".formatted(file, file);
     assertThat(requestsOf(again, again, 0)).isZero();
+  }
+
+  // --- Commits ---
+
+  private static final String COMMANDS =
+      "(create|mkdir|write|set_attributes|compound|reserve_inodes)\"";
+
+  /** Extracts an archive of small files into a new directory, and returns the commands per file. */
+  private double commandsPerFile(Path mount, int files) throws Exception {
+    Path source = Files.createTempDirectory(directory, "source");
+    shell(
+        source,
+        "mkdir t; for i in $(seq %d); do echo $i >t/$i; done; tar cf t.tar t".formatted(files));
+    Path target = Files.createDirectory(mount.resolve("extracted" + tests++));
+    long before = requests(COMMANDS);
+    shell(target, "tar xf %s/t.tar; sync .".formatted(source));
+    double commands = requests(COMMANDS) - before;
+    shell(shared.resolve(target.getFileName()), "tar df %s/t.tar".formatted(source));
+    return commands / files;
+  }
+
+  @Test
+  void extractingWithWriteBackTakesAtMostOneCommitPerTenFiles() throws Exception {
+    assertThat(commandsPerFile(writeBack, 500)).isBetween(0.001, 0.1);
+  }
+
+  @Test
+  void extractingWithoutWriteBackCommitsDataAndTimesTogether() throws Exception {
+    assertThat(commandsPerFile(own, 50)).isBetween(3.0, 4.2);
+  }
+
+  @Test
+  void killedWriteBackMountKeepsWhatWasSyncedAndReportsTheRest() throws Exception {
+    Path mount = mounted.mount("killed", "--writeback");
+    Path in = Files.createDirectory(mount.resolve("killed"));
+    shell(in, "echo synced >synced; sync synced");
+    ProcessHandle server = mounted.server(mount);
+    int files = 0;
+    for (; files < 20; files++) {
+      Files.writeString(in.resolve("file" + files), "text");
+    }
+    server.destroyForcibly();
+    server.onExit().get();
+
+    assertThat(in.resolve("synced")).hasContent("synced");
+    int kept = 0;
+    while (Files.exists(in.resolve("file" + kept)) && Files.size(in.resolve("file" + kept)) == 4) {
+      kept++;
+    }
+    for (int i = kept + 1; i < files; i++) {
+      assertThat(in.resolve("file" + i)).doesNotExist();
+    }
+    int status = MountedCluster.umount(mount);
+    if (kept < files) {
+      assertThat(status).isNotZero();
+      assertThat(mounted.log("killed")).content().contains("completed operations were lost");
+    }
   }
 
   @Test
