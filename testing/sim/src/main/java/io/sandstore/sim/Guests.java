@@ -11,8 +11,8 @@ import java.util.Random;
  * Clients that not every run has, beside those with a directory of their own: in a third of all
  * runs some that lock the same files, in a fifth one that changes things and one that watches it,
  * in half of those where clients have leases some that keep a file open, or list a directory, while
- * others change it, in a seventh one that copies the tree, and in an eleventh some that cache as
- * mounts do.
+ * others change it, in a seventh one that copies the tree, in an eleventh some that cache as mounts
+ * do, and in a thirteenth one that writes back.
  */
 final class Guests {
 
@@ -31,11 +31,17 @@ final class Guests {
   /** Seeds that it divides have clients that cache under directory leases. */
   static final int CACHING = 11;
 
+  /**
+   * Seeds that it divides have a client that writes back, where the primary answers all queries.
+   */
+  static final int WRITING_BACK = 13;
+
   private static final int LOCKERS = 4;
   private static final int KEEPERS = 2;
 
   private final List<Load> loads = new ArrayList<>();
   private final List<FeedWatcher> watchers = new ArrayList<>();
+  private final List<WriteBackLoad> writeBacks = new ArrayList<>();
   private final LockBook locks;
   private final LockInvariants lockInvariants;
   private final boolean hasLockers;
@@ -94,6 +100,14 @@ final class Guests {
                 simulation, process, registers, capacity, new Random(random.nextLong())));
       }
     }
+    if (seed % WRITING_BACK == 0 && !simulation.readsEverywhere()) {
+      writeBacks.add(
+          new WriteBackLoad(
+              simulation,
+              process(simulation, "write-back-observer"),
+              new Random(random.nextLong())));
+      loads.addAll(writeBacks);
+    }
     if (seed % KEEPING == 0 && simulation.givesLeases()) {
       Register bytes = new Register(simulation);
       Register time = new Register(simulation);
@@ -119,6 +133,10 @@ final class Guests {
 
   private static SimProcess process(Simulation simulation, String name) {
     return new SimProcess(simulation.world, name, simulation.network);
+  }
+
+  void observe(SimNetwork.Sent sent) {
+    writeBacks.forEach(load -> load.observe(sent));
   }
 
   List<Load> loads() {

@@ -369,13 +369,14 @@ public final class Simulation {
   }
 
   private Duration transferTimeout() {
-    return givesLeases() || seed % Guests.CACHING == 0
+    return givesLeases() || seed % Guests.CACHING == 0 || seed % Guests.WRITING_BACK == 0
         ? TRANSFER_TIMEOUT_OF_LEASES
         : TRANSFER_TIMEOUT;
   }
 
   private void sent(SimNetwork.Sent sent) {
     memberInvariants.sent(sent);
+    guests.observe(sent);
     boolean piece = sent.header().hasLogCall() && sent.from().name.startsWith("sandstore");
     if (piece && !healing && world.random.nextDouble() < scenario.streamBreaks()) {
       fault("broken stream of a snapshot");

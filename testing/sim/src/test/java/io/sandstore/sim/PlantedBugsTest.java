@@ -167,6 +167,37 @@ class PlantedBugsTest {
     A_CHANGING_INODE_IS_LEASED_WITH_ITS_DIRECTORY(
         Guests.CACHING,
         edit("node", "node/CacheLeaseTable", "return !changing.containsKey(inode) && ", "return ")),
+    QUERY_DOES_NOT_RECALL_AN_EXCLUSIVE_LEASE(
+        Guests.WRITING_BACK,
+        edit("node", "node/Router", "    leases.recallFor(ask, deadline);\n", "")),
+    COMMAND_DOES_NOT_RECALL_AN_EXCLUSIVE_LEASE(
+        Guests.WRITING_BACK,
+        edit(
+            "node",
+            "node/CacheLeaseTable",
+            "return recall(directories, from, at);",
+            "return Optional.empty();")),
+    STEP_IGNORES_ITS_EXPECTED_INODE(
+        Guests.WRITING_BACK,
+        edit(
+            "node",
+            "namespace/CompoundCommands",
+            "place.inode().map(Inode::id).orElse(0L) != expected",
+            "expected < 0")),
+    TENURE_IS_RETURNED_BEFORE_THE_JOURNAL_IS_DRAINED(
+        Guests.WRITING_BACK,
+        edit(
+            "client",
+            "client/WriteBack",
+            "    journal.drain();\n    synchronized (journal) {\n      cache.setTenure(",
+            "    synchronized (journal) {\n      cache.setTenure(")),
+    LOSS_OF_A_KILLED_CLIENT_IS_NOT_REPORTED(
+        Guests.WRITING_BACK,
+        edit(
+            "client",
+            "client/Journal",
+            "this.record = new LossRecord(memory);",
+            "this.record = new LossRecord(memory); record.commit(record.appended() - record.settled());")),
     A_LIST_RESTS_ON_THE_DIRECTORY_ALONE(
         "read",
         Guests.KEEPING,

@@ -104,6 +104,10 @@ class SimulationTest {
     }
     long acknowledged = runs.stream().mapToLong(Run::acknowledged).sum();
     assertThat(faults.remove(Simulation.COMPACTED)).as("blocks compacted").isPositive();
+    Integer batches = faults.remove(WriteBackLoad.BATCHES);
+    if (SEEDS >= 3 * Guests.WRITING_BACK) {
+      assertThat(batches).as("batches written back").isPositive();
+    }
     int count = faults.values().stream().mapToInt(Integer::intValue).sum();
     System.out.printf(
         "%d seeds, %d operations acknowledged, %d faults: %s%n",
