@@ -40,10 +40,6 @@ final class FuseKernel {
   private final MethodHandle open =
       handle("open", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT), 2);
   private final MethodHandle close = handle("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
-  private final MethodHandle read =
-      handle("read", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG));
-  private final MethodHandle write =
-      handle("write", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG));
   private final MethodHandle poll =
       handle("poll", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT));
   private final MethodHandle mount =
@@ -55,6 +51,39 @@ final class FuseKernel {
   private final MethodHandle effectiveUser = handle("geteuid", FunctionDescriptor.of(JAVA_INT));
   private final MethodHandle ioctl =
       handle("ioctl", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, ADDRESS), 2);
+
+  /** The two calls that every request takes. The compiler inlines only constant handles. */
+  private static final class Device {
+    static final MethodHandle READ =
+        handle("read", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG));
+    static final MethodHandle WRITE =
+        handle("write", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG));
+
+    /** Receives errno on long-lived threads. */
+    static final ThreadLocal<MemorySegment> STATES =
+        ThreadLocal.withInitial(() -> Arena.ofAuto().allocate(STATE));
+
+    static long transfer(boolean reads, int fd, MemorySegment bytes) {
+      if (Thread.currentThread().isVirtual()) {
+        return call(state -> invoke(reads, state, fd, bytes));
+      }
+      MemorySegment state = STATES.get();
+      long result = invoke(reads, state, fd, bytes);
+      return result >= 0 ? result : -(int) ERRNO.get(state, 0L);
+    }
+
+    private static long invoke(boolean reads, MemorySegment state, int fd, MemorySegment bytes) {
+      try {
+        return reads
+            ? (long) READ.invokeExact(state, fd, bytes, bytes.byteSize())
+            : (long) WRITE.invokeExact(state, fd, bytes, bytes.byteSize());
+      } catch (RuntimeException | Error e) {
+        throw e;
+      } catch (Throwable e) {
+        throw new IllegalStateException(e); // C throws nothing.
+      }
+    }
+  }
 
   private FuseKernel() {}
 
@@ -120,12 +149,11 @@ final class FuseKernel {
   }
 
   long read(int fd, MemorySegment into) {
-    return call(state -> (long) read.invokeExact(state, fd, into, into.byteSize()));
+    return Device.transfer(true, fd, into);
   }
 
   long write(int fd, MemorySegment from, long count) {
-    MemorySegment bytes = from.asSlice(0, count);
-    return call(state -> (long) write.invokeExact(state, fd, bytes, count));
+    return Device.transfer(false, fd, from.asSlice(0, count));
   }
 
   /** True if a read would return something at once. */

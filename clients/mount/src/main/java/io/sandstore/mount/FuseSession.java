@@ -19,6 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -277,7 +278,7 @@ final class FuseSession {
       FuseRequest request = request(memory, count);
       if (here && request.opcode() != Fuse.INTERRUPT && request.opcode() != Fuse.SETLKW) {
         running.put(request.unique(), new Running(Thread.currentThread(), request));
-        run(request);
+        run(request, memory);
         Thread.interrupted(); // that was for this request
       } else {
         serve(request);
@@ -294,7 +295,7 @@ final class FuseSession {
       interrupt(request);
       return;
     }
-    Thread thread = Thread.ofVirtual().unstarted(() -> run(request));
+    Thread thread = Thread.ofVirtual().unstarted(() -> run(request, request.memory()));
     running.put(request.unique(), new Running(thread, request));
     thread.start();
   }
@@ -333,7 +334,10 @@ final class FuseSession {
         });
   }
 
-  private void run(FuseRequest request) {
+  /**
+   * @param room for the response; null if the request has none
+   */
+  private void run(FuseRequest request, @Nullable MemorySegment room) {
     long begin = System.nanoTime();
     int error = 0;
     ByteBuffer payload = Replies.NOTHING;
@@ -348,7 +352,7 @@ final class FuseSession {
       LOG.error("operation {} on inode {} failed", request.opcode(), request.node(), e);
     } finally {
       running.remove(request.unique());
-      answer(request.unique(), -error, error == 0 ? payload : Replies.NOTHING, request.memory());
+      answer(request.unique(), -error, error == 0 ? payload : Replies.NOTHING, room);
       handler.answered(request);
       MemorySegment memory = request.memory();
       if (memory != null) {
@@ -380,11 +384,7 @@ final class FuseSession {
     };
   }
 
-  private void answer(
-      long unique,
-      int error,
-      ByteBuffer payload,
-      @org.jspecify.annotations.Nullable MemorySegment own) {
+  private void answer(long unique, int error, ByteBuffer payload, @Nullable MemorySegment own) {
     if (own != null) {
       write(unique, error, payload, own);
       return;

@@ -33,4 +33,13 @@ final class KernelException extends IOException {
   int number() {
     return number;
   }
+
+  /**
+   * These are ordinary results, such as that of every isatty call, so a trace is not worth its
+   * cost.
+   */
+  @Override
+  public synchronized Throwable fillInStackTrace() {
+    return this;
+  }
 }
