@@ -85,6 +85,11 @@ public record ClientConfig(
         seeds, seedsOnly, timeout, value, blocksInFlight, inlineBytes, writeBufferBytes);
   }
 
+  public ClientConfig withBlocksInFlight(int value) {
+    return new ClientConfig(
+        seeds, seedsOnly, timeout, blockBytes, value, inlineBytes, writeBufferBytes);
+  }
+
   public ClientConfig withInlineBytes(int value) {
     return new ClientConfig(
         seeds, seedsOnly, timeout, blockBytes, blocksInFlight, value, writeBufferBytes);

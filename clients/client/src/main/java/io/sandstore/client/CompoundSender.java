@@ -10,11 +10,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.Queue;
+import java.util.concurrent.ArrayBlockingQueue;
 
 /**
- * Commits steps as one compound command, with the data of all their writes in one block. Not
- * thread-safe.
+ * Commits steps as one compound command, with the data of all their writes in one block.
+ * Thread-safe.
  */
 final class CompoundSender {
 
@@ -40,7 +41,7 @@ final class CompoundSender {
   }
 
   private final ClientContext context;
-  private @Nullable ByteBuffer block;
+  private final Queue<ByteBuffer> buffers = new ArrayBlockingQueue<>(2);
 
   CompoundSender(ClientContext context) {
     this.context = context;
@@ -70,6 +71,20 @@ final class CompoundSender {
    * @return see {@link Compound}
    */
   Outcome send(List<Item> items) throws IOException {
+    return commit(items, upload(items));
+  }
+
+  /** The second half of {@link #send}. */
+  Outcome commit(List<Item> items, Compound.Builder uploaded) throws IOException {
+    return items
+        .getFirst()
+        .caller
+        .commit(
+            Command.newBuilder().setCompound(uploaded), Session.ANY, null, 0, context.deadline());
+  }
+
+  /** The first half of {@link #send}: stores the data, and returns the command. */
+  Compound.Builder upload(List<Item> items) throws IOException {
     List<Item> writes = items.stream().filter(item -> !item.data().isEmpty()).toList();
     boolean inline =
         writes.size() == 1 && writes.getFirst().data().size() <= context.config().inlineBytes();
@@ -77,18 +92,19 @@ final class CompoundSender {
     if (writes.isEmpty() || inline) {
       items.forEach(item -> compound.addSteps(item.step));
     } else {
-      pack(items, compound);
+      ByteBuffer spare = buffers.poll();
+      ByteBuffer data = spare == null ? ByteBuffer.allocateDirect(BLOCK_BYTES) : spare.clear();
+      try {
+        pack(items, data, compound);
+      } finally {
+        buffers.offer(data);
+      }
     }
-    return items
-        .getFirst()
-        .caller
-        .commit(
-            Command.newBuilder().setCompound(compound), Session.ANY, null, 0, context.deadline());
+    return compound;
   }
 
-  private void pack(List<Item> items, Compound.Builder compound) throws IOException {
-    ByteBuffer data = block == null ? ByteBuffer.allocateDirect(BLOCK_BYTES) : block.clear();
-    block = data;
+  private void pack(List<Item> items, ByteBuffer data, Compound.Builder compound)
+      throws IOException {
     for (Item item : items) {
       if (item.data().isEmpty()) {
         compound.addSteps(item.step);

@@ -3,6 +3,7 @@ package io.sandstore.client;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
@@ -13,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -161,28 +163,60 @@ final class Journal {
 
   // --- Committing ---
 
+  /** Changes whose data is being uploaded. */
+  private record Batch(
+      List<CompoundSender.Item> items, CompletableFuture<Compound.Builder> uploaded) {}
+
   private void commitAll() {
     Deadline collectUntil = context.clock().deadline(DELAY);
+    Batch next = null;
     boolean more = true;
     while (more) {
       int committed = 0;
       Throwable failure;
       try {
-        await(whenDue(), collectUntil.left());
-        List<CompoundSender.Item> batch;
-        synchronized (this) {
-          batch = CompoundSender.prefix(queue);
-          collectUntil =
-              batch.size() < queue.size() ? collectUntil : context.clock().deadline(DELAY);
+        if (next == null) {
+          await(whenDue(), collectUntil.left());
         }
-        Outcome outcome = sender.send(batch);
+        Batch batch = next == null ? upload(waiting(0)) : next;
+        List<CompoundSender.Item> behind = waiting(batch.items.size());
+        collectUntil = behind.isEmpty() ? context.clock().deadline(DELAY) : collectUntil;
+        // With a backlog, the next upload overlaps this one.
+        boolean isFull =
+            !behind.isEmpty() && !waiting(batch.items.size() + behind.size()).isEmpty();
+        next = isFull ? upload(behind) : null;
+        Outcome outcome = sender.commit(batch.items, batch.uploaded.join());
         committed = (int) outcome.getValue();
         failure = outcome.hasStepFault() ? PosixException.of(outcome.getStepFault()) : null;
       } catch (IOException | RuntimeException | Error e) {
-        failure = e;
+        failure = e instanceof CompletionException ? e.getCause() : e;
       }
+      next = failure == null ? next : null;
       more = settle(committed, failure);
     }
+  }
+
+  /** Returns the batch that starts behind this many changes. */
+  private synchronized List<CompoundSender.Item> waiting(int skipped) {
+    return CompoundSender.prefix(
+        queue.stream().skip(skipped).limit(CompoundSender.STEPS_MAX).toList());
+  }
+
+  private Batch upload(List<CompoundSender.Item> items) {
+    CompletableFuture<Compound.Builder> uploaded = new CompletableFuture<>();
+    context
+        .host()
+        .threads()
+        .start(
+            "upload",
+            () -> {
+              try {
+                uploaded.complete(sender.upload(items));
+              } catch (IOException | RuntimeException | Error e) {
+                uploaded.completeExceptionally(e);
+              }
+            });
+    return new Batch(items, uploaded);
   }
 
   private synchronized CompletableFuture<Boolean> whenDue() {

@@ -48,6 +48,9 @@ final class MountCommand implements Callable<Integer> {
   /** What is left of this process when it is told to end must not take longer than that. */
   private static final Duration ENDS_WITHIN = Duration.ofSeconds(5);
 
+  /** Keeps the cluster busy while a commit holds up the writing program. */
+  private static final int BLOCKS_IN_FLIGHT = 8;
+
   @Mixin final Seeds seeds = new Seeds();
 
   @Parameters(
@@ -123,7 +126,9 @@ final class MountCommand implements Callable<Integer> {
 
   private void serve(MountPoint point) throws IOException, InterruptedException {
     ClientConfig config =
-        ClientConfig.of(seeds.text()).withTimeout(Duration.ofSeconds(timeoutSeconds));
+        ClientConfig.of(seeds.text())
+            .withTimeout(Duration.ofSeconds(timeoutSeconds))
+            .withBlocksInFlight(BLOCKS_IN_FLIGHT);
     FuseMount.Options options =
         new FuseMount.Options(seeds.text(), allowOther, readOnly, cache, writeBack);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
