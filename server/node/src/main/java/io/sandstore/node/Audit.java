@@ -66,9 +66,16 @@ public final class Audit {
     if (!refused && !isChange(request)) {
       return;
     }
+    Message asked =
+        request.hasMutate() ? request.getMutate().getCommand() : request.getAsk().getQuery();
+    logRequest(caller, from, request, RequestLabels.operation(request), asked, outcome);
+  }
+
+  private static void logRequest(
+      Caller caller, String from, Header request, String what, Message asked, String outcome) {
     Mutate mutate = request.getMutate();
     Ask ask = request.getAsk();
-    LoggingEventBuilder event = event(caller, from, RequestLabels.operation(request));
+    LoggingEventBuilder event = event(caller, from, what);
     if (caller.role() == Role.ADMIN && (mutate.hasCredentials() || ask.hasCredentials())) {
       Credentials said = mutate.hasCredentials() ? mutate.getCredentials() : ask.getCredentials();
       event =
@@ -80,7 +87,7 @@ public final class Audit {
       event = event.addKeyValue("account", change(mutate.getCommand().getSetAccount()));
     }
     event
-        .addKeyValue("files", files(request))
+        .addKeyValue("files", files(asked))
         .addKeyValue("outcome", outcome)
         .addKeyValue("request", number(request))
         .log();
@@ -100,18 +107,15 @@ public final class Audit {
     List<Compound.Step> steps = compound.getCompound().getStepsList();
     long logged = applied.hasStepFault() ? applied.getValue() + 1 : CommandCheck.STEPS_MAX;
     for (int i = 0; i < steps.size() && i < logged; i++) {
-      Header.Builder single = request.toBuilder();
-      single
-          .getMutateBuilder()
-          .setCommand(
-              Steps.command(steps.get(i))
-                  .setSession(compound.getSession())
-                  .setSequence(compound.getSequence()));
+      Command step = Steps.command(steps.get(i)).build();
+      String what = step.getOpCase().name().toLowerCase(Locale.ROOT);
       boolean refused = applied.hasStepFault() && i == applied.getValue();
-      answered(
+      logRequest(
           caller,
           from,
-          single.build(),
+          request,
+          what,
+          step,
           refused ? applied.getStepFault().getErrno().name() : outcome);
     }
   }
@@ -172,10 +176,8 @@ public final class Audit {
   }
 
   /** Paths, after the number of the directory where they begin if that is not the root; inodes. */
-  private static List<String> files(Header request) {
+  private static List<String> files(Message asked) {
     List<String> files = new ArrayList<>();
-    Message asked =
-        request.hasMutate() ? request.getMutate().getCommand() : request.getAsk().getQuery();
     for (Object op : asked.getAllFields().values()) {
       if (op instanceof Message operation) {
         for (Map.Entry<FieldDescriptor, Object> field : operation.getAllFields().entrySet()) {
