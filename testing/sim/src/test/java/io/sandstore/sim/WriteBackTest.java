@@ -28,6 +28,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -528,6 +529,49 @@ class WriteBackTest {
           assertThat(mount.list("")).containsExactly("before", "file");
           assertThat(other.readlink("/d/file")).isEqualTo("theirs");
           assertThat(warnings).singleElement().asString().contains("changed by another client");
+        });
+  }
+
+  @Test
+  void lossFailsItsWriterAndTheRenameOfItsFileButNoOtherWrite() throws Exception {
+    run(
+        () -> {
+          for (String name : List.of("real", "draft", "log", "contested")) {
+            mount.create(name, 0644, name);
+          }
+          sync();
+          SandFile draft =
+              mount.caller().open(mount.stat("draft").inode(), EnumSet.of(OpenFlag.O_WRONLY));
+          mount.unlink("contested");
+          draft.write(ByteBuffer.allocate(10));
+          draft.flush();
+          cluster.cutOff("mount", cluster.names());
+          other.unlink("/d/contested");
+          cluster.heal();
+          host.clock().sleep(Duration.ofSeconds(10));
+
+          mount.write("log", -1, " goes on");
+          assertFails(() -> mount.mkdir("anyone", 0755), Errno.EIO);
+          assertFails(() -> writeBack.sync(draft.inode(), false), Errno.EIO);
+          assertFails(draft::close, Errno.EIO);
+          assertFails(() -> mount.rename("draft", "real", false), Errno.EIO);
+          assertThat(text("/d/real")).isEqualTo("real");
+          assertThat(text("/d/log")).isEqualTo("log goes on");
+        });
+  }
+
+  @Test
+  void usersWhoTakeTurnsQueueFewBatches() throws Exception {
+    run(
+        () -> {
+          mount.mkdir("all", 0777);
+          for (int i = 0; i < 100; i++) {
+            new KernelCalls(mount.cache(), client.as(Identity.of(1 + i % 2, 1)), mount.root())
+                .mkdir("all/" + i, 0755);
+          }
+          commands = 0;
+          sync();
+          assertThat(commands).isBetween(1, 17);
         });
   }
 

@@ -391,6 +391,18 @@ class MountCacheTest {
   }
 
   @Test
+  void chownToTheSameOwnerStillClearsSetIdBitsAndNeedsPermission() throws Exception {
+    String path = Files.createFile(there.resolve("file")).toString();
+    for (int i = 0; i < 10; i++) {
+      call("chmod", path, 04755);
+      call("chown", path, 0, 0);
+      assertThat((int) Files.getAttribute(Path.of(path), "unix:mode") & 07777).isEqualTo(0755);
+      call("chmod", path, 0755);
+      assertThat(asUser(() -> call("chmod", path, 0755))).isNegative();
+    }
+  }
+
+  @Test
   void killedWriteBackMountKeepsWhatWasSyncedAndReportsTheRest() throws Exception {
     Path mount = mounted.mount("killed", "--writeback");
     Path in = Files.createDirectory(mount.resolve("killed"));

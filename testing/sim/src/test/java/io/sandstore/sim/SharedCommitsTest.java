@@ -1,0 +1,157 @@
+package io.sandstore.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.Identity;
+import io.sandstore.client.InodeCache;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+/** Which durable operations of a caching client share a block or a commit. */
+class SharedCommitsTest {
+
+  private static final int BYTES = 12_000;
+
+  private Host host;
+  private SandstoreClient other;
+  private SandstoreClient client;
+  private int commands;
+  private int blocks;
+
+  private interface Action {
+    void run() throws Exception;
+  }
+
+  private void run(Action action) throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of());
+    cluster.run(
+        test -> {
+          host = test;
+          cluster.awaitAll(host);
+          other = CalmCluster.client(host);
+          other.mkdir("/d", 0777);
+          client = CalmCluster.client(cluster.begin("mount"));
+          InodeCache.enable(client, InodeCache.Listener.NONE);
+          host.clock().sleep(Duration.ofSeconds(1));
+          cluster.observe(
+              sent -> {
+                if (sent.from().name.equals("mount")) {
+                  commands += sent.header().hasMutate() ? 1 : 0;
+                  blocks += sent.header().hasWriteBlock() ? 1 : 0;
+                }
+              });
+          action.run();
+        });
+  }
+
+  private static byte[] content(int seed, int bytes) {
+    byte[] content = new byte[bytes];
+    new Random(seed).nextBytes(content);
+    return content;
+  }
+
+  private SandFile written(SandstoreClient by, int number, int bytes) throws IOException {
+    SandFile file = by.open("/d/" + number, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644);
+    file.write(ByteBuffer.wrap(content(number, bytes)));
+    return file;
+  }
+
+  /** Closes the files at the same time, and returns which of them succeeded. */
+  private List<Boolean> closeAll(List<SandFile> files) {
+    commands = 0;
+    List<CompletableFuture<Boolean>> closed = new ArrayList<>();
+    for (SandFile file : files) {
+      CompletableFuture<Boolean> done = new CompletableFuture<>();
+      closed.add(done);
+      host.threads()
+          .start(
+              "close",
+              () -> {
+                try {
+                  file.close();
+                  done.complete(true);
+                } catch (IOException e) {
+                  done.complete(false);
+                }
+              });
+    }
+    return closed.stream().map(CompletableFuture::join).toList();
+  }
+
+  @Test
+  void concurrentFlushesShareABlockAndACommit() throws Exception {
+    run(
+        () -> {
+          List<SandFile> files = new ArrayList<>();
+          for (int i = 0; i < 10; i++) {
+            files.add(written(client, i, BYTES));
+          }
+          assertThat(closeAll(files)).containsOnly(true);
+          assertThat(blocks).isBetween(2, 3);
+          assertThat(commands).isEqualTo(blocks);
+          for (int i = 0; i < 10; i++) {
+            assertThat(other.readAll("/d/" + i)).isEqualTo(content(i, BYTES));
+          }
+        });
+  }
+
+  @Test
+  void refusedFlushFailsNoOther() throws Exception {
+    run(
+        () -> {
+          List<SandFile> files = new ArrayList<>();
+          for (int i = 0; i < 10; i++) {
+            files.add(written(client, i, i == 5 ? 0 : BYTES));
+          }
+          files.get(5).write(ByteBuffer.allocate(BYTES), (1L << 60) - 1);
+          assertThat(closeAll(files)).containsOnlyOnce(false).element(5).isEqualTo(false);
+          assertThat(other.readAll("/d/9")).isEqualTo(content(9, BYTES));
+        });
+  }
+
+  @Test
+  void smallWriteSharesACommitWithTheAttributeChangeAfterIt() throws Exception {
+    run(
+        () -> {
+          try (SandFile file = written(client, 0, 100)) {
+            commands = 0;
+            FileStat stat = file.setattr(AttributeChange.NONE.withMtime(Instant.ofEpochSecond(7)));
+            assertThat(other.stat("/d/0")).isEqualTo(stat);
+            assertThat(stat.size()).isEqualTo(100);
+            assertThat(stat.mtimeMs()).isEqualTo(7000);
+          }
+          assertThat(commands).isEqualTo(1);
+        });
+  }
+
+  @Test
+  void refusedAttributeChangeKeepsTheWrite() throws Exception {
+    run(
+        () -> {
+          try (SandFile file = written(client.as(Identity.of(1, 1)), 0, 100)) {
+            assertThatThrownBy(() -> file.setattr(AttributeChange.NONE.withUid(2)))
+                .isInstanceOfSatisfying(
+                    PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EPERM));
+          }
+          assertThat(other.readAll("/d/0")).isEqualTo(content(0, 100));
+        });
+  }
+}
