@@ -18,9 +18,6 @@ final class Footprint {
   /** False if a name or inode is not cached, so that the command cannot complete locally. */
   boolean complete = true;
 
-  /** The file that a rename or link gives a new name; otherwise 0. */
-  long source;
-
   private final CacheView view;
 
   Footprint(Command command, CacheView view) {
@@ -33,7 +30,7 @@ final class Footprint {
       case UNLINK -> name(command.getUnlink().getLocation());
       case RMDIR -> name(command.getRmdir().getLocation());
       case RENAME -> {
-        source = name(command.getRename().getFrom());
+        name(command.getRename().getFrom());
         name(command.getRename().getTo());
       }
       case EXCHANGE -> {
@@ -41,8 +38,7 @@ final class Footprint {
         name(command.getExchange().getSecond());
       }
       case LINK -> {
-        source = command.getLink().getInode();
-        inode(source);
+        inode(command.getLink().getInode());
         name(command.getLink().getTo());
       }
       case PUBLISH -> {
@@ -58,8 +54,7 @@ final class Footprint {
     }
   }
 
-  /** Returns the inode of the name, or 0 if none is known. */
-  private long name(Location name) {
+  private void name(Location name) {
     inode(name.getBase());
     CachedNames.Target target = view.find(name.getBase(), name.getPath());
     if (target == null) {
@@ -67,7 +62,6 @@ final class Footprint {
     } else if (target.inode() != 0) {
       inode(target.inode());
     }
-    return target == null ? 0 : target.inode();
   }
 
   private void inode(long id) {

@@ -1,8 +1,10 @@
 package io.sandstore.client;
 
+import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Compound;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Write;
 import java.io.IOException;
@@ -17,7 +19,8 @@ import java.util.concurrent.CompletionException;
  */
 final class GroupCommit {
 
-  private record Waiting(CompoundSender.Item item, CompletableFuture<Boolean> done) {}
+  private record Waiting(
+      CompoundSender.Item item, Deadline sendBy, CompletableFuture<Boolean> done) {}
 
   private final ClientContext context;
   private final CompoundSender sender;
@@ -51,6 +54,7 @@ final class GroupCommit {
     Waiting waiting =
         new Waiting(
             new CompoundSender.Item(caller, Compound.Step.newBuilder().setWrite(write).build()),
+            context.deadline(),
             new CompletableFuture<>());
     synchronized (this) {
       queue.addLast(waiting);
@@ -85,6 +89,13 @@ final class GroupCommit {
   }
 
   private synchronized List<CompoundSender.Item> next() {
+    while (!queue.isEmpty() && queue.getFirst().sendBy.passed()) {
+      queue
+          .removeFirst()
+          .done
+          .completeExceptionally(
+              new PosixException(Errno.ETIMEDOUT, "timed out behind the writes of other files"));
+    }
     committing = !queue.isEmpty();
     return CompoundSender.prefix(queue.stream().map(Waiting::item).toList());
   }

@@ -382,6 +382,10 @@ final class HandleWriter {
 
   private void flushWithOthers(ByteBuffer rest) throws IOException {
     GroupCommit group = context.groupCommit();
+    if (context.session().numbers().isNoted()) {
+      flushBlocks(); // A successor can tell whether this commit happened, but not a shared one.
+      return;
+    }
     if (group.beginSolo()) {
       try {
         flushBlocks();

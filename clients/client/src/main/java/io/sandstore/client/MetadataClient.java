@@ -420,7 +420,8 @@ final class MetadataClient {
             : writeBack.complete(this, built);
     return local.isPresent()
         ? local.get()
-        : writeBack.send(built, () -> commit(command, requiredSession, file, bytes, deadline));
+        : writeBack.send(
+            this, built, () -> commit(command, requiredSession, file, bytes, deadline));
   }
 
   /** As {@link #mutate}, but bypasses write-back. */

@@ -183,6 +183,14 @@ final class Numbers {
     return asking.isBound() && asking.get().earlier;
   }
 
+  /**
+   * Returns true within a request that a successor must not carry out twice, such as a synchronous
+   * write.
+   */
+  boolean isNoted() {
+    return asking.isBound() && asking.get().noted;
+  }
+
   /** The request that is being carried out. */
   long asking() {
     return asking.isBound() ? asking.get().name : Handover.NOBODY;

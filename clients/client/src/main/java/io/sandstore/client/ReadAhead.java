@@ -34,6 +34,9 @@ final class ReadAhead {
   /** The most chunks that all readers of a client keep on the heap between reads: 32 MiB. */
   static final int COPIES_MAX = 64;
 
+  /** Of one window. Small extents shorten it, since a chunk never spans two. */
+  private static final int CHUNKS_MAX = WINDOW_BYTES / CHUNK_BYTES;
+
   /** A reader that has streamed this far gets this window, in larger chunks. */
   static final int STREAMING_BYTES = 8 << 20;
 
@@ -158,14 +161,15 @@ final class ReadAhead {
     if (context.clusterClient().downloads().isCongested()) {
       return;
     }
-    int left = ask(extent, at, isStreamed(extent) ? STREAMING_BYTES : WINDOW_BYTES);
+    int whole = isStreamed(extent) ? STREAMING_BYTES : WINDOW_BYTES;
+    int left = ask(extent, at, whole, whole);
     for (Extent next : following) {
-      left = ask(next, next.getBlockOffset(), left);
+      left = ask(next, next.getBlockOffset(), left, whole);
     }
   }
 
   /** What is left of the window behind this extent; 0 if no more can be asked for now. */
-  private int ask(Extent extent, int from, int window) throws IOException {
+  private int ask(Extent extent, int from, int window, int whole) throws IOException {
     int end = extent.getBlockOffset() + extent.getLength();
     int at = from;
     int left = window;
@@ -174,7 +178,7 @@ final class ReadAhead {
       if (!parts.containsKey(chunk) && !ask(chunk, extent.getHoldersList())) {
         return 0;
       }
-      left -= chunk.to - chunk.from;
+      left -= Math.max(chunk.to - chunk.from, whole / CHUNKS_MAX);
       at = chunk.to;
     }
     return left;
@@ -182,7 +186,7 @@ final class ReadAhead {
 
   private boolean ask(Chunk chunk, List<String> holders) throws IOException {
     // What a reader jumped over is still held: the oldest makes room.
-    if (parts.size() > WINDOW_BYTES / CHUNK_BYTES) {
+    if (parts.size() > CHUNKS_MAX) {
       drop(parts.keySet().iterator().next());
     }
     if (!reclaimer.tryAcquireReadAhead(handleId)) {

@@ -173,7 +173,7 @@ final class Session {
         if (outcome.hasFault()) {
           throw PosixException.of(outcome.getFault());
         }
-        applied = true;
+        applied = !outcome.hasStepFault() || outcome.getValue() > 0;
         return outcome;
       } finally {
         numbers.done(number, applied);

@@ -9,6 +9,7 @@ import io.sandstore.wire.Attributes;
 import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import java.io.IOException;
@@ -204,7 +205,7 @@ public final class WriteBack {
   // --- Commands ---
 
   /** Sends a command to the cluster, after all pending changes. */
-  Outcome send(Command command, Call<Outcome> remote) throws IOException {
+  Outcome send(MetadataClient caller, Command command, Call<Outcome> remote) throws IOException {
     Footprint footprint;
     synchronized (journal) {
       footprint =
@@ -216,7 +217,9 @@ public final class WriteBack {
       journal.drain();
       if (!footprint.inodes.isEmpty() && !context.session().numbers().isRepeating()) {
         reportLoss(command);
-        journal.requireIntact(footprint.source); // It must not replace a good file.
+        if (journal.isPaused()) {
+          journal.requireIntact(source(caller, command)); // It must not replace a good file.
+        }
       }
       return remote.run();
     } finally {
@@ -225,6 +228,16 @@ public final class WriteBack {
             inode -> changing.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1));
       }
     }
+  }
+
+  /** Returns the file that a rename or link gives a new name; otherwise 0. */
+  private static long source(MetadataClient caller, Command command) throws IOException {
+    if (!command.hasRename()) {
+      return command.getLink().getInode();
+    }
+    return caller
+        .lookup(Lookup.newBuilder().setLocation(command.getRename().getFrom()).setNoFollow(true))
+        .inode();
   }
 
   /** A write is spared, because failing it would lose the buffered data of an unrelated file. */

@@ -8,6 +8,7 @@ import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -92,17 +93,33 @@ final class FileOperations {
   FileStat setAttributes(SandstoreClient caller, long inode, AttributeChange change)
       throws IOException {
     Optional<OpenFile> writer = files.onlyWriter(inode).filter(file -> file.flushesAs(caller));
-    if (writer.isEmpty()) {
+    Optional<FileStat> combined =
+        writer.isPresent() ? flushAndSet(writer.get(), change) : Optional.empty();
+    if (combined.isEmpty()) {
       settle(inode);
       Optional<FileStat> unchanged = redundant.unchangedBy(caller, inode, change);
       if (unchanged.isPresent()) {
         return unchanged.get();
       }
     }
-    FileStat stat =
-        writer.isPresent() ? writer.get().flushAndSet(change) : caller.inode(inode).setattr(change);
+    FileStat stat = combined.isPresent() ? combined.get() : caller.inode(inode).setattr(change);
     redundant.applied(caller, change, stat);
     return stat;
+  }
+
+  /** Returns empty if the handle is at fault. That is for its own program to hear. */
+  private static Optional<FileStat> flushAndSet(OpenFile writer, AttributeChange change)
+      throws IOException {
+    try {
+      return Optional.of(writer.flushAndSet(change));
+    } catch (PosixException e) {
+      boolean ofHandle =
+          writer.hasFailed() || e.errno() == Errno.EBADF || e.errno() == Errno.ESTALE;
+      if (!ofHandle || e.errno() == Errno.ETIMEDOUT) {
+        throw e;
+      }
+      return Optional.empty();
+    }
   }
 
   void flushAll() throws IOException {

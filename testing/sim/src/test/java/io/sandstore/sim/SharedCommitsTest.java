@@ -25,7 +25,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** Which durable operations of a caching client share a block or a commit. */
+/** Which durable operations of a caching client share a block, a commit or a request. */
 class SharedCommitsTest {
 
   private static final int BYTES = 12_000;
@@ -35,6 +35,7 @@ class SharedCommitsTest {
   private SandstoreClient client;
   private int commands;
   private int blocks;
+  private int reads;
 
   private interface Action {
     void run() throws Exception;
@@ -55,6 +56,7 @@ class SharedCommitsTest {
               sent -> {
                 if (sent.from().name.equals("mount")) {
                   commands += sent.header().hasMutate() ? 1 : 0;
+                  reads += sent.header().hasReadBlock() ? 1 : 0;
                   blocks += sent.header().hasWriteBlock() ? 1 : 0;
                 }
               });
@@ -139,6 +141,23 @@ class SharedCommitsTest {
             assertThat(stat.mtimeMs()).isEqualTo(7000);
           }
           assertThat(commands).isEqualTo(1);
+        });
+  }
+
+  @Test
+  void streamingAFileOfSmallExtentsFetchesEachOnce() throws Exception {
+    run(
+        () -> {
+          int extents = 256;
+          written(other, 0, extents << 16).close();
+          try (SandFile file = client.open("/d/0", EnumSet.of(OpenFlag.O_RDONLY), 0)) {
+            ByteBuffer all = ByteBuffer.allocate(extents << 16);
+            for (int at = 0; at < all.capacity(); at += 1 << 16) {
+              file.read(all.slice(at, 1 << 16));
+            }
+            assertThat(all.array()).isEqualTo(content(0, extents << 16));
+          }
+          assertThat(reads).isBetween(1, extents + 8);
         });
   }
 

@@ -555,6 +555,7 @@ class WriteBackTest {
           assertFails(() -> writeBack.sync(draft.inode(), false), Errno.EIO);
           assertFails(draft::close, Errno.EIO);
           assertFails(() -> mount.rename("draft", "real", false), Errno.EIO);
+          assertFails(() -> client.rename("/d/draft", "/d/real"), Errno.EIO);
           assertThat(text("/d/real")).isEqualTo("real");
           assertThat(text("/d/log")).isEqualTo("log goes on");
         });

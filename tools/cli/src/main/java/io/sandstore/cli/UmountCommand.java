@@ -1,6 +1,7 @@
 package io.sandstore.cli;
 
 import io.sandstore.mount.MountPoint;
+import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -37,14 +38,9 @@ final class UmountCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException {
     MountPoint point = MountPoint.of(Path.of(directory));
-    try {
-      if (!force && writesBack(point.directory())) {
-        sync(point.directory());
-      }
-    } finally {
-      point.unmount(lazy || force, force);
-    }
-    return 0;
+    boolean synced = force || !writesBack(point.directory()) || sync(point.directory());
+    point.unmount(lazy || force, force);
+    return synced ? 0 : 1;
   }
 
   /** Looks for the background process, since asking the mount could wait for the cluster. */
@@ -63,16 +59,15 @@ final class UmountCommand implements Callable<Integer> {
     }
   }
 
-  private static void sync(Path mountPoint) throws IOException {
+  /** Prints a failure at once, because the mount reports a loss only once. */
+  private static boolean sync(Path mountPoint) {
     try (FileChannel root = FileChannel.open(mountPoint)) {
       root.force(true);
+      return true;
     } catch (IOException e) {
-      throw new IOException(
-          "recent changes in "
-              + mountPoint
-              + " may be lost; see the mount's log: "
-              + e.getMessage(),
-          e);
+      System.err.println(
+          "sandstore: recent changes may be lost; see the mount's log: " + ErrorText.of(e));
+      return false;
     }
   }
 }
