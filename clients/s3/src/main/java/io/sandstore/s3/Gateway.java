@@ -29,8 +29,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class Gateway implements Closeable {
 
-  private static final Logger log = LoggerFactory.getLogger(Gateway.class);
-
   private static final int CONNECTIONS_MAX = 4096;
   private static final int HEADER_BYTES_MAX = 32 << 10;
 
@@ -38,7 +36,6 @@ public final class Gateway implements Closeable {
   private static final Duration IDLE_MAX = Duration.ofMinutes(1);
 
   private static final int THREADS = 16;
-  private static final Duration SWEEP_EVERY = Duration.ofHours(1);
 
   /**
    * @param listen host:port; port 0: any that is free
@@ -53,13 +50,13 @@ public final class Gateway implements Closeable {
   private final Server server;
   private final ServerConnector connector;
   private final DrainingHandler handler;
-  private final ScheduledExecutorService sweeper;
+  private final Sweeper sweeper;
 
   private Gateway(
       Server server,
       ServerConnector connector,
       DrainingHandler handler,
-      ScheduledExecutorService sweeper) {
+      Sweeper sweeper) {
     this.handler = handler;
     this.server = server;
     this.connector = connector;
@@ -97,9 +94,7 @@ public final class Gateway implements Closeable {
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
     DrainingHandler handler = new DrainingHandler(new S3Handler(store, signatures, options));
     server.setHandler(handler);
-    ScheduledExecutorService sweeper =
-        Executors.newSingleThreadScheduledExecutor(
-            Thread.ofPlatform().daemon().name("s3 uploads").factory());
+    Sweeper sweeper = new Sweeper(store, options.uploadsKept());
     Gateway gateway = new Gateway(server, connector, handler, sweeper);
     try {
       server.start();
@@ -107,11 +102,7 @@ public final class Gateway implements Closeable {
       gateway.close();
       throw new IOException("cannot listen on " + options.listen() + ": " + e.getMessage(), e);
     }
-    sweeper.scheduleWithFixedDelay(
-        () -> sweep(store, options.uploadsKept()),
-        SWEEP_EVERY.toSeconds(),
-        SWEEP_EVERY.toSeconds(),
-        TimeUnit.SECONDS);
+    sweeper.start();
     return gateway;
   }
 
@@ -122,32 +113,6 @@ public final class Gateway implements Closeable {
     http.setHeaderCacheCaseSensitive(true); // headers are signed as they were sent
     http.setUriCompliance(UriCompliance.UNSAFE); // any key is one, and none is a path here
     return http;
-  }
-
-  private static void sweep(ObjectStore store, Duration kept) {
-    try {
-      removeForgotten(store, kept);
-      UserStores users = new UserStores(store);
-      for (String user : users.uploaders()) {
-        try {
-          removeForgotten(users.forUploads(user), kept); // as that one, who may have laid links
-        } catch (IOException e) {
-          log.debug("cannot remove abandoned uploads of {}; will retry: {}", user, e.getMessage());
-        }
-      }
-    } catch (IOException | RuntimeException | Error e) { // else there is no next time
-      log.warn("cannot remove abandoned uploads; will retry: {}", e.getMessage());
-    }
-  }
-
-  private static void removeForgotten(ObjectStore store, Duration kept) throws IOException {
-    Uploads uploads = new Uploads(store, new SecureRandom());
-    for (String bucket : uploads.buckets()) {
-      int removed = uploads.removeForgotten(bucket, Instant.now(), kept);
-      if (removed > 0) {
-        log.info("removed {} abandoned uploads from bucket {}", removed, bucket);
-      }
-    }
   }
 
   /** Machines that have a connection now. */
@@ -193,7 +158,7 @@ public final class Gateway implements Closeable {
   /** Ends what is under way, and serves no more. */
   @Override
   public void close() throws IOException {
-    sweeper.shutdownNow();
+    sweeper.close();
     try {
       server.stop();
     } catch (Exception e) {
