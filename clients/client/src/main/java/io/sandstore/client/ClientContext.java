@@ -31,6 +31,7 @@ final class ClientContext {
   private volatile @Nullable WriteBack writeBack;
   private final GroupCommit groupCommit = new GroupCommit(this);
   private final List<DoorSign> registrations = new CopyOnWriteArrayList<>();
+  private final PermissionKeeper permissionKeeper = new PermissionKeeper();
   private volatile boolean closed;
 
   /**
@@ -60,6 +61,10 @@ final class ClientContext {
 
   ClusterClient clusterClient() {
     return clusterClient;
+  }
+
+  PermissionKeeper permissionKeeper() {
+    return permissionKeeper;
   }
 
   Session session() {

@@ -51,7 +51,9 @@ final class LocalCommands {
    */
   static boolean mayHandle(Command command) {
     return switch (command.getOpCase()) {
-      case CREATE, MKDIR, SYMLINK, UNLINK, RMDIR, RENAME -> true;
+      case CREATE, SYMLINK, UNLINK, RENAME -> true;
+      case MKDIR -> !command.getMkdir().getImplicit();
+      case RMDIR -> !command.getRmdir().getOnlyImplicit();
       case SET_ATTRIBUTES -> !command.getSetAttributes().hasSize();
       case WRITE -> command.getWrite().getExtentsCount() == 0;
       default -> false;

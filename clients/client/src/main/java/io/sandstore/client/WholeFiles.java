@@ -1,5 +1,7 @@
 package io.sandstore.client;
 
+import io.sandstore.wire.KeepPermissions;
+import io.sandstore.wire.Outcome;
 import com.google.protobuf.ByteString;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
@@ -40,9 +42,31 @@ public final class WholeFiles {
   public static final int PUBLISHED_BYTES_MAX = 32 << 10;
 
   private final SandstoreClient client;
+  private final Optional<KeepPermissions> keep;
 
   public WholeFiles(SandstoreClient client) {
+    this(client, Optional.empty());
+  }
+
+  private WholeFiles(SandstoreClient client, Optional<KeepPermissions> keep) {
     this.client = client;
+    this.keep = keep;
+  }
+
+  /**
+   * Returns a view in which a new file takes the owner, group and mode of the regular file that it
+   * replaces. A caller that may not write the old file stays the owner, and no group gains access.
+   * Below feature level 10 this takes extra requests, and only root preserves another's ownership.
+   *
+   * @param modeMask the permission bits that may carry over
+   * @param otherName a file in the same directory that counts as replaced if the name is free; may
+   *     be empty
+   */
+  public WholeFiles keepingPermissions(int modeMask, String otherName) {
+    return new WholeFiles(
+        client,
+        Optional.of(
+            KeepPermissions.newBuilder().setModeMask(modeMask).setOtherName(otherName).build()));
   }
 
   /** What must have a name for something to be done to it. */
@@ -71,9 +95,19 @@ public final class WholeFiles {
 
   /** What a path names, if there is anything. A link at its end is followed. */
   public Optional<Described> find(String path, String... xattrs) throws IOException {
+    return find(path, false, xattrs);
+  }
+
+  /** As {@link #find}, but returns a link at the end of the path itself. */
+  public Optional<Described> findNoFollow(String path, String... xattrs) throws IOException {
+    return find(path, true, xattrs);
+  }
+
+  private Optional<Described> find(String path, boolean noFollow, String[] xattrs) throws IOException {
     Lookup op =
         Lookup.newBuilder()
             .setLocation(MetadataClient.location(path))
+            .setNoFollow(noFollow)
             .addAllXattrs(List.of(xattrs))
             .build();
     try {
@@ -178,8 +212,13 @@ public final class WholeFiles {
         (name, value) ->
             op.addXattrs(Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(value))));
     expected(condition).ifPresent(op::setExpected);
-    return FileStat.of(
-        client.metadata().mutate(Command.newBuilder().setPublish(op)).getAttributes());
+    return keep.isPresent()
+        ? client.context().permissionKeeper().publish(client, op.setKeep(keep.get()), this::send)
+        : FileStat.of(send(op).getAttributes());
+  }
+
+  private Outcome send(Publish.Builder op) throws IOException {
+    return client.metadata().mutate(Command.newBuilder().setPublish(op));
   }
 
   /**

@@ -141,7 +141,7 @@ final class CommandExecutor {
       case LINK -> names.link(command.getLink());
       case UNLINK -> names.unlink(command.getUnlink());
       case PUBLISH -> names.publish(command.getPublish());
-      case RMDIR -> names.rmdir(command.getRmdir().getLocation());
+      case RMDIR -> names.rmdir(command.getRmdir());
       case RENAME -> names.rename(command.getRename());
       case EXCHANGE -> names.exchange(command.getExchange());
       case SET_XATTR -> {

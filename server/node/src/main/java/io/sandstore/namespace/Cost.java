@@ -46,7 +46,8 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
   public static Cost of(Command command) {
     return switch (command.getOpCase()) {
       case CREATE -> command.getCreate().getNoCreate() ? frees(command) : grows(command, 0);
-      case MKDIR, SYMLINK, LINK, MAKE_NODE, CREATE_UNNAMED -> grows(command, 0);
+      case MKDIR -> grows(command, command.getMkdir().getImplicit() ? 2L * XATTR_BYTES : 0);
+      case SYMLINK, LINK, MAKE_NODE, CREATE_UNNAMED -> grows(command, 0);
       case PUBLISH -> grows(command, (long) XATTR_BYTES * command.getPublish().getXattrsCount());
       case SET_XATTR -> command.getSetXattr().getRemove() ? frees(command) : grows(command, 0);
       case WRITE -> grows(command, (long) WRITTEN_BYTES * command.getWrite().getExtentsCount());

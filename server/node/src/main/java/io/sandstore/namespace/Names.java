@@ -1,5 +1,6 @@
 package io.sandstore.namespace;
 
+import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.Errno;
@@ -33,11 +34,13 @@ final class Names {
   private final NamespaceState namespace;
   private final Tree tree;
   private final Contents contents;
+  private final ObjectRules objects;
 
   Names(NamespaceState namespace, Contents contents) {
     this.namespace = namespace;
     this.tree = namespace.tree;
     this.contents = contents;
+    this.objects = new ObjectRules(namespace);
   }
 
   private long nowMs() {
@@ -117,8 +120,14 @@ final class Names {
 
   Outcome mkdir(Mkdir op) {
     int mode = namespace.isPosix() ? op.getMode() & MKDIR_MASK : op.getMode();
-    return make(
+    Outcome made = make(
         op.getLocation(), new Inode.Draft(FileType.DIRECTORY, mode, op.getUid(), op.getGid()));
+    if (!op.getImplicit() || !objects.inForce()) {
+      return made;
+    }
+    Inode directory = tree.inode(made.getAttributes().getInode());
+    objects.markImplicit(directory);
+    return ObjectRules.honored(directory);
   }
 
   Outcome symlink(Symlink op) {
@@ -223,11 +232,15 @@ final class Names {
               drop(replaced);
             });
     Inode named = withAnotherName(file, place).movedTo(place.directory().id(), nowMs());
+    boolean keeps = op.hasKeep() && objects.inForce();
+    if (keeps && file.links() == 0) {
+      named = objects.withKeptPermissions(named, place, op.getKeep());
+    }
     tree.inodes.put(id, named);
     namespace.orphans.remove(id);
     link(place, named);
     tree.touch(place.directory().id(), 0, nowMs());
-    return Outcomes.attributes(named);
+    return keeps ? ObjectRules.honored(named) : Outcomes.attributes(named);
   }
 
   private Inode withAnotherName(Inode file, Tree.Place place) {
@@ -348,8 +361,8 @@ final class Names {
     return true;
   }
 
-  Outcome rmdir(Location location) {
-    Tree.Place place = tree.resolve(location, false, namespace.caller);
+  Outcome rmdir(Rmdir op) {
+    Tree.Place place = tree.resolve(op.getLocation(), false, namespace.caller);
     if (place.isBase()) {
       if (releaseCopy(place.directory())) {
         return Outcome.getDefaultInstance();
@@ -360,6 +373,9 @@ final class Names {
     requireRemove(place, inode);
     if (!inode.isDirectory()) {
       throw place.notADirectory();
+    }
+    if (op.getOnlyImplicit() && objects.inForce() && !objects.isImplicit(inode)) {
+      throw new Refused(Errno.EEXIST, place.name() + " is not an implicit directory");
     }
     removeDirectory(place, inode);
     return Outcome.getDefaultInstance();

@@ -1,0 +1,98 @@
+package io.sandstore.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Rmdir;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * Directories that exist only to hold files, as the prefixes of an object store do, and may be
+ * removed once they are empty. A directory stops being implicit when its mode or owner changes or
+ * it gets an extended attribute. Thread-safe.
+ *
+ * <p>From feature level 10 on, creating and removing one are atomic.
+ */
+public final class ImplicitDirectories {
+
+  /** The octal mode, uid and gid with which the directory was created. */
+  private static final String MARK = "user.sandstore.implicit";
+
+  private final SandstoreClient client;
+
+  public ImplicitDirectories(SandstoreClient client) {
+    this.client = client;
+  }
+
+  /** Creates one. Fails as {@link SandstoreClient#mkdir} does. */
+  public void create(String path, int mode) throws IOException {
+    Mkdir.Builder op =
+        Mkdir.newBuilder()
+            .setLocation(MetadataClient.location(path))
+            .setMode(client.metadata().applyUmask(mode))
+            .setImplicit(true);
+    Outcome outcome = client.metadata().mutate(Command.newBuilder().setMkdir(op));
+    if (outcome.getValue() == 0) {
+      FileStat created = FileStat.of(outcome.getAttributes());
+      client.inode(created.inode()).xattrs().set(MARK, mark(created));
+    }
+  }
+
+  /**
+   * Returns true if a directory is implicit.
+   *
+   * @throws PosixException ESTALE if it no longer exists
+   */
+  public boolean isImplicit(FileStat directory) throws IOException {
+    ExtendedAttributes xattrs = client.inode(directory.inode()).xattrs();
+    try {
+      return xattrs.list().equals(List.of(MARK))
+          && Arrays.equals(xattrs.get(MARK), mark(directory));
+    } catch (PosixException e) {
+      if (e.errno() == Errno.ENODATA) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Returns true if a directory has extended attributes besides the mark of an implicit one.
+   *
+   * @throws PosixException ESTALE if it no longer exists
+   */
+  public boolean hasOtherAttributes(FileStat directory) throws IOException {
+    return !client.inode(directory.inode()).xattrs().list().stream().allMatch(MARK::equals);
+  }
+
+  /**
+   * Removes an empty directory if it is implicit.
+   *
+   * @return false if it is not
+   * @throws PosixException as {@link SandstoreClient#rmdir}; EEXIST or ESTALE if it has just changed
+   */
+  public boolean remove(String path) throws IOException {
+    if (!isImplicit(client.lstat(path))) {
+      return false;
+    }
+    Rmdir.Builder op =
+        Rmdir.newBuilder().setLocation(MetadataClient.location(path)).setOnlyImplicit(true);
+    client.metadata().mutate(Command.newBuilder().setRmdir(op));
+    return true;
+  }
+
+  private static byte[] mark(FileStat directory) {
+    return String.join(
+            " ",
+            Integer.toOctalString(directory.mode()),
+            Integer.toUnsignedString(directory.uid()),
+            Integer.toUnsignedString(directory.gid()))
+        .getBytes(UTF_8);
+  }
+}

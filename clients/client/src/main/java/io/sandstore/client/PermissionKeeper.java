@@ -1,0 +1,93 @@
+package io.sandstore.client;
+
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Publish;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Publishes files with {@code Publish.keep}, which a cluster below feature level 10 ignores. Until
+ * the cluster has honored it once, this class looks up the old file, publishes the new one with no
+ * more permissions than that, and then sets its owner and mode. Thread-safe.
+ */
+final class PermissionKeeper {
+
+  interface Sender {
+    Outcome send(Publish.Builder op) throws IOException;
+  }
+
+  /** The feature level never falls. */
+  private volatile boolean honored;
+
+  /** The operation's location must be an absolute path. */
+  FileStat publish(SandstoreClient client, Publish.Builder op, Sender sender) throws IOException {
+    Optional<FileStat> replaced = honored ? Optional.empty() : replaced(client, op);
+    int mode = replaced.map(FileStat::mode).orElse(0) & op.getKeep().getModeMask() & 0777;
+    if (replaced.isPresent()) {
+      restrict(client, op, mode);
+    }
+    Outcome outcome = sender.send(op);
+    FileStat file = FileStat.of(outcome.getAttributes());
+    if (outcome.getValue() != 0) {
+      honored = true;
+      return file;
+    }
+    return replaced.isEmpty() ? file : restore(client, file, replaced.get(), mode);
+  }
+
+  private static Optional<FileStat> replaced(SandstoreClient client, Publish.Builder op)
+      throws IOException {
+    String path = op.getTo().getPath();
+    String other = op.getKeep().getOtherName();
+    String otherPath = path.substring(0, path.lastIndexOf('/') + 1) + other;
+    for (String candidate : other.isEmpty() ? List.of(path) : List.of(path, otherPath)) {
+      try {
+        return Optional.of(client.lstat(candidate)).filter(FileStat::isFile);
+      } catch (PosixException e) {
+        if (e.errno() != Errno.ENOENT) {
+          throw e;
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Limits the new file to what the mode allows whatever the file's group is. */
+  private static void restrict(SandstoreClient client, Publish.Builder op, int mode)
+      throws IOException {
+    int everyone = mode >> 3 & mode & 7;
+    int mask = 0700 | everyone << 3 | everyone;
+    if (op.getInode() == 0) {
+      op.setMode(op.getMode() & mask);
+      return;
+    }
+    SandInode open = client.inode(op.getInode());
+    FileStat stat = open.stat();
+    if (stat.links() == 0 && (stat.mode() & ~mask) != 0) {
+      open.setattr(AttributeChange.NONE.withMode(stat.mode() & mask));
+    }
+  }
+
+  /** Only root can restore the owner, and only a member the group. */
+  private static FileStat restore(SandstoreClient client, FileStat file, FileStat old, int mode)
+      throws IOException {
+    boolean same = file.mode() == mode && file.uid() == old.uid() && file.gid() == old.gid();
+    if (same || file.links() > 1) {
+      return file;
+    }
+    AttributeChange group = AttributeChange.NONE.withMode(mode).withGid(old.gid());
+    for (AttributeChange change : List.of(group.withUid(old.uid()), group)) {
+      try {
+        return client.inode(file.inode()).setattr(change);
+      } catch (PosixException e) {
+        if (e.errno() != Errno.EPERM && e.errno() != Errno.ESTALE) {
+          throw e;
+        }
+      }
+    }
+    return file;
+  }
+}

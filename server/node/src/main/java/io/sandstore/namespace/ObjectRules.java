@@ -1,0 +1,84 @@
+package io.sandstore.namespace;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.wire.KeepPermissions;
+import io.sandstore.wire.Outcome;
+import java.util.Optional;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Keeps permissions intact when files are used as objects: {@code Publish.keep}, {@code
+ * Mkdir.implicit} and {@code Rmdir.only_implicit}.
+ *
+ * <p>Below feature level 10 these fields are ignored instead of rejected, because a primary of an
+ * older release passes them into the log and applies the command without them.
+ */
+@NullMarked
+final class ObjectRules {
+
+  /** The mode, uid and gid with which an implicit directory was created. */
+  static final String IMPLICIT = "user.sandstore.implicit";
+
+  private final NamespaceState state;
+
+  ObjectRules(NamespaceState state) {
+    this.state = state;
+  }
+
+  boolean inForce() {
+    return state.level.includes(FeatureLevel.RELEASE_0_3);
+  }
+
+  /** Tells the client that its request took effect. */
+  static Outcome honored(Inode inode) {
+    return Outcome.newBuilder().setAttributes(inode.attributes()).setValue(1).build();
+  }
+
+  /**
+   * Returns a file with the permissions of the one that it replaces. A caller that could not have
+   * overwritten that one in place stays the owner.
+   */
+  Inode withKeptPermissions(Inode file, Tree.Place place, KeepPermissions keep) {
+    Access caller = state.caller;
+    Optional<Inode> replaced =
+        place.inode().or(() -> sibling(place, keep.getOtherName())).filter(Inode::isRegular);
+    if (replaced.isEmpty() || !caller.owns(file)) {
+      return file;
+    }
+    Inode old = replaced.get();
+    int mode = old.mode() & keep.getModeMask() & 0777;
+    if (caller.owns(old) || caller.may(old, Access.WRITE)) {
+      return file.withOwner(mode, old.uid(), old.gid(), file.ctimeMs());
+    }
+    if (caller.isIn(old.gid())) {
+      return file.withOwner(mode, file.uid(), old.gid(), file.ctimeMs());
+    }
+    int everyone = mode >> 3 & mode & 7;
+    return file.withMode((mode & 0700) | everyone << 3 | everyone);
+  }
+
+  private Optional<Inode> sibling(Tree.Place place, String name) {
+    Long id = state.tree.dentries.get(new Keys.Dentry(place.directory().id(), name));
+    return Optional.ofNullable(id).map(state.tree::inode);
+  }
+
+  void markImplicit(Inode directory) {
+    state.xattrs.keep(new Keys.Xattr(directory.id(), IMPLICIT), mark(directory));
+  }
+
+  /** Returns true if a directory has the mark, the mode and owner in it, and no other attribute. */
+  boolean isImplicit(Inode directory) {
+    var xattrs = state.xattrs.of(directory.id());
+    return xattrs.size() == 1
+        && mark(directory).equals(xattrs.get(new Keys.Xattr(directory.id(), IMPLICIT)));
+  }
+
+  private static ByteString mark(Inode directory) {
+    return ByteString.copyFromUtf8(
+        String.join(
+            " ",
+            Integer.toOctalString(directory.mode()),
+            Integer.toUnsignedString(directory.uid()),
+            Integer.toUnsignedString(directory.gid())));
+  }
+}
