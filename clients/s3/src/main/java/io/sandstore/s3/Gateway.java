@@ -6,12 +6,9 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import org.eclipse.jetty.http.UriCompliance;
 import org.eclipse.jetty.io.EndPoint;
 import org.eclipse.jetty.server.HttpConfiguration;
@@ -20,8 +17,6 @@ import org.eclipse.jetty.server.NetworkConnectionLimit;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A cluster as an object store over HTTP. Keeps nothing of its own: any number of gateways may
@@ -53,10 +48,7 @@ public final class Gateway implements Closeable {
   private final Sweeper sweeper;
 
   private Gateway(
-      Server server,
-      ServerConnector connector,
-      DrainingHandler handler,
-      Sweeper sweeper) {
+      Server server, ServerConnector connector, DrainingHandler handler, Sweeper sweeper) {
     this.handler = handler;
     this.server = server;
     this.connector = connector;
