@@ -75,7 +75,8 @@ public final class ImplicitDirectories {
    * Removes an empty directory if it is implicit.
    *
    * @return false if it is not
-   * @throws PosixException as {@link SandstoreClient#rmdir}; EEXIST or ESTALE if it has just changed
+   * @throws PosixException as {@link SandstoreClient#rmdir}; EEXIST or ESTALE if it has just
+   *     changed
    */
   public boolean remove(String path) throws IOException {
     if (!isImplicit(client.lstat(path))) {

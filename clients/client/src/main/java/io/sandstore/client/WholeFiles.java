@@ -1,15 +1,15 @@
 package io.sandstore.client;
 
-import io.sandstore.wire.KeepPermissions;
-import io.sandstore.wire.Outcome;
 import com.google.protobuf.ByteString;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Expected;
+import io.sandstore.wire.KeepPermissions;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
+import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Publish;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadDirectory;
@@ -103,7 +103,8 @@ public final class WholeFiles {
     return find(path, true, xattrs);
   }
 
-  private Optional<Described> find(String path, boolean noFollow, String[] xattrs) throws IOException {
+  private Optional<Described> find(String path, boolean noFollow, String[] xattrs)
+      throws IOException {
     Lookup op =
         Lookup.newBuilder()
             .setLocation(MetadataClient.location(path))

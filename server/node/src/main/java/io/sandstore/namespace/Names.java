@@ -1,6 +1,5 @@
 package io.sandstore.namespace;
 
-import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.Errno;
@@ -14,6 +13,7 @@ import io.sandstore.wire.Mkdir;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Publish;
 import io.sandstore.wire.Rename;
+import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.Symlink;
 import io.sandstore.wire.Unlink;
 import java.nio.charset.StandardCharsets;
@@ -120,8 +120,8 @@ final class Names {
 
   Outcome mkdir(Mkdir op) {
     int mode = namespace.isPosix() ? op.getMode() & MKDIR_MASK : op.getMode();
-    Outcome made = make(
-        op.getLocation(), new Inode.Draft(FileType.DIRECTORY, mode, op.getUid(), op.getGid()));
+    Outcome made =
+        make(op.getLocation(), new Inode.Draft(FileType.DIRECTORY, mode, op.getUid(), op.getGid()));
     if (!op.getImplicit() || !objects.inForce()) {
       return made;
     }

@@ -24,14 +24,22 @@ class ObjectRulesTest {
       replace.setKeep(KeepPermissions.newBuilder().setModeMask(0777));
     }
     Batch.Builder batch = Batch.newBuilder();
-    batch.addCommandsBuilder().setPublish(Publish.newBuilder().setTo(at("/f")).setMode(0600).setUid(7));
+    batch
+        .addCommandsBuilder()
+        .setPublish(Publish.newBuilder().setTo(at("/f")).setMode(0600).setUid(7));
     batch.addCommandsBuilder().setPublish(replace);
     for (String path : List.of("/changed", "/unchanged")) {
-      batch.addCommandsBuilder().setMkdir(Mkdir.newBuilder().setLocation(at(path)).setMode(0755).setImplicit(withFields));
+      batch
+          .addCommandsBuilder()
+          .setMkdir(Mkdir.newBuilder().setLocation(at(path)).setMode(0755).setImplicit(withFields));
     }
-    batch.addCommandsBuilder().setSetAttributes(SetAttributes.newBuilder().setLocation(at("/changed")).setMode(0700));
+    batch
+        .addCommandsBuilder()
+        .setSetAttributes(SetAttributes.newBuilder().setLocation(at("/changed")).setMode(0700));
     for (String path : List.of("/changed", "/unchanged")) {
-      batch.addCommands(Command.newBuilder().setRmdir(Rmdir.newBuilder().setLocation(at(path)).setOnlyImplicit(withFields)));
+      batch.addCommands(
+          Command.newBuilder()
+              .setRmdir(Rmdir.newBuilder().setLocation(at(path)).setOnlyImplicit(withFields)));
     }
     return TestNamespace.empty(FeatureLevel.newest(), level).apply(1, batch.build());
   }
