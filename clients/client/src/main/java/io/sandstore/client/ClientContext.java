@@ -30,6 +30,7 @@ final class ClientContext {
   private volatile @Nullable CacheSession cache;
   private volatile @Nullable WriteBack writeBack;
   private final GroupCommit groupCommit = new GroupCommit(this);
+  private final GroupPublish groupPublish = new GroupPublish(this);
   private final List<DoorSign> registrations = new CopyOnWriteArrayList<>();
   private final PermissionKeeper permissionKeeper = new PermissionKeeper();
   private volatile boolean closed;
@@ -113,6 +114,10 @@ final class ClientContext {
 
   GroupCommit groupCommit() {
     return groupCommit;
+  }
+
+  GroupPublish groupPublish() {
+    return groupPublish;
   }
 
   /** Returns true if durable commands may be combined. With write-back, the journal does that. */

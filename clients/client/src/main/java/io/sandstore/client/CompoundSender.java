@@ -12,11 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.Semaphore;
 
-/**
- * Commits steps as one compound command, with the data of all their writes in one block.
- * Thread-safe.
- */
+/** Commits steps as one compound command, with all their data in one block. Thread-safe. */
 final class CompoundSender {
 
   /** The largest write that shares a block with others. */
@@ -26,13 +24,27 @@ final class CompoundSender {
 
   private static final int BLOCK_BYTES = 4 << 20;
 
+  /** Further concurrent uploads pack their block on the heap. */
+  private static final int DIRECT_BUFFERS = 2;
+
   /** Leaves room for inline data and credentials in a command of 256 KiB. */
   private static final int STEP_BYTES_MAX = 160 << 10;
 
-  /** A step and whose it is. A write has its data inline, however long that is. */
+  /** A step and whose it is. It has its data inline, however long that is. */
   record Item(MetadataClient caller, Compound.Step step) {
     ByteString data() {
-      return step.getWrite().getInlineData();
+      return step.hasPublish() ? step.getPublish().getData() : step.getWrite().getInlineData();
+    }
+
+    /** Returns the step with a range of the shared block in place of its data. */
+    Compound.Step.Builder sharing(int offset) {
+      Compound.Step.Builder shared = step.toBuilder();
+      if (step.hasPublish()) {
+        shared.getPublishBuilder().clearData();
+      } else {
+        shared.getWriteBuilder().clearInlineData();
+      }
+      return shared.setBlockOffset(offset).setBlockLength(data().size());
     }
 
     boolean hasCallerOf(Item other) {
@@ -41,7 +53,8 @@ final class CompoundSender {
   }
 
   private final ClientContext context;
-  private final Queue<ByteBuffer> buffers = new ArrayBlockingQueue<>(2);
+  private final Queue<ByteBuffer> buffers = new ArrayBlockingQueue<>(DIRECT_BUFFERS);
+  private final Semaphore directBuffers = new Semaphore(DIRECT_BUFFERS);
 
   CompoundSender(ClientContext context) {
     this.context = context;
@@ -85,47 +98,40 @@ final class CompoundSender {
 
   /** The first half of {@link #send}: stores the data, and returns the command. */
   Compound.Builder upload(List<Item> items) throws IOException {
-    List<Item> writes = items.stream().filter(item -> !item.data().isEmpty()).toList();
-    boolean inline =
-        writes.size() == 1 && writes.getFirst().data().size() <= context.config().inlineBytes();
     Compound.Builder compound = Compound.newBuilder();
-    if (writes.isEmpty() || inline) {
-      items.forEach(item -> compound.addSteps(item.step));
-    } else {
-      ByteBuffer spare = buffers.poll();
-      ByteBuffer data = spare == null ? ByteBuffer.allocateDirect(BLOCK_BYTES) : spare.clear();
-      try {
-        pack(items, data, compound);
-      } finally {
-        buffers.offer(data);
-      }
+    int bytes = 0;
+    for (Item item : items) {
+      compound.addSteps(item.data().isEmpty() ? item.step : item.sharing(bytes).build());
+      bytes += item.data().size();
     }
-    return compound;
+    if (bytes <= context.config().inlineBytes()) {
+      return compound.setData(ByteString.copyFrom(items.stream().map(Item::data).toList()));
+    }
+    if (!directBuffers.tryAcquire()) {
+      return compound.setBlock(store(items, ByteBuffer.allocate(bytes)));
+    }
+    ByteBuffer data = buffers.poll();
+    try {
+      data = data == null ? ByteBuffer.allocateDirect(BLOCK_BYTES) : data.clear();
+      return compound.setBlock(store(items, data));
+    } finally {
+      if (data != null) {
+        buffers.add(data);
+      }
+      directBuffers.release();
+    }
   }
 
-  private void pack(List<Item> items, ByteBuffer data, Compound.Builder compound)
-      throws IOException {
-    for (Item item : items) {
-      if (item.data().isEmpty()) {
-        compound.addSteps(item.step);
-      } else {
-        compound.addSteps(
-            item.step.toBuilder()
-                .setWrite(item.step.getWrite().toBuilder().clearInlineData())
-                .setBlockOffset(data.position())
-                .setBlockLength(item.data().size()));
-        item.data().copyTo(data);
-      }
-    }
+  private NewExtent.Builder store(List<Item> items, ByteBuffer data) throws IOException {
+    items.forEach(item -> item.data().copyTo(data));
     int length = data.flip().remaining();
     try {
       WriteBlockReply stored = context.clusterClient().store(data, context.deadline());
-      compound.setBlock(
-          NewExtent.newBuilder()
-              .setLength(length)
-              .setBlock(stored.getBlock())
-              .setCapability(stored.getCapability())
-              .setWhere(stored.getWhere()));
+      return NewExtent.newBuilder()
+          .setLength(length)
+          .setBlock(stored.getBlock())
+          .setCapability(stored.getCapability())
+          .setWhere(stored.getWhere());
     } catch (InterruptedException e) {
       throw ClientContext.interrupted(e);
     }

@@ -5,6 +5,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Expected;
 import io.sandstore.wire.KeepPermissions;
 import io.sandstore.wire.Location;
@@ -38,8 +39,14 @@ public final class WholeFiles {
    */
   public static final String SUMS = "user.sandstore.sums";
 
-  /** As many bytes as {@link #publish(String, byte[], int, Map, Condition)} takes. */
+  /**
+   * As many bytes as {@link #publish(String, byte[], int, Map, Condition)} takes at any feature
+   * level.
+   */
   public static final int PUBLISHED_BYTES_MAX = 32 << 10;
+
+  /** As many bytes as it takes from feature level 10 on. */
+  public static final int SHARED_BYTES_MAX = CompoundSender.WRITE_BYTES_MAX;
 
   private final SandstoreClient client;
   private final Optional<KeepPermissions> keep;
@@ -164,12 +171,14 @@ public final class WholeFiles {
   }
 
   /**
-   * Makes a file of these bytes under a name, in one round trip; what had the name loses it.
+   * Creates a file of these bytes with one command, replacing any file of that name. Concurrent
+   * calls share a block and a commit.
    *
-   * @param bytes at most {@link #PUBLISHED_BYTES_MAX}
+   * @param bytes at most {@link #SHARED_BYTES_MAX}
    * @param mode permission bits
    * @throws PosixException EEXIST or ENOENT if the condition does not hold, ENOENT also without the
-   *     directory, EISDIR if one has the name
+   *     directory, EISDIR if one has the name; EPROTO if the cluster does not take more than {@link
+   *     #PUBLISHED_BYTES_MAX} now, in which case an unnamed file can be published instead
    */
   public FileStat publish(
       String path, byte[] bytes, int mode, Map<String, byte[]> xattrs, Condition condition)
@@ -180,6 +189,12 @@ public final class WholeFiles {
   FileStat publish(
       Location to, byte[] bytes, int mode, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
+    if (bytes.length > SHARED_BYTES_MAX) {
+      throw new PosixException(
+          Errno.EINVAL,
+          "cannot publish %d bytes at once: the limit is %d"
+              .formatted(bytes.length, SHARED_BYTES_MAX));
+    }
     return publish(
         Publish.newBuilder()
             .setData(ByteString.copyFrom(bytes))
@@ -219,7 +234,9 @@ public final class WholeFiles {
   }
 
   private Outcome send(Publish.Builder op) throws IOException {
-    return client.metadata().mutate(Command.newBuilder().setPublish(op));
+    return op.getInode() == 0
+        ? client.context().groupPublish().publish(client.metadata(), op.build())
+        : client.metadata().mutate(Command.newBuilder().setPublish(op));
   }
 
   /**

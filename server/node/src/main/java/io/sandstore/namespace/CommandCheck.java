@@ -277,7 +277,7 @@ public final class CommandCheck {
     long bytes = 0;
     for (Xattr xattr : op.getXattrsList()) {
       Xattrs.checkName(xattr.getName());
-      boolean ofUsers = xattr.getName().matches("(?s)user\\..+");
+      boolean ofUsers = xattr.getName().startsWith("user.") && !xattr.getName().equals("user.");
       if (!ofUsers || !names.add(xattr.getName())) {
         throw new Refused(
             Errno.EINVAL,
@@ -347,28 +347,38 @@ public final class CommandCheck {
     if (op.hasBlock()) {
       check(op.getBlock());
     }
+    checkCount("inline bytes", op.getData().size(), 0, op.hasBlock() ? 0 : Limits.INLINE_BYTES_MAX);
+    int sharedBytes = op.getBlock().getLength() + op.getData().size();
     for (Compound.Step step : op.getStepsList()) {
-      checkOperation(Steps.command(step).build());
-      checkId("inode", Steps.inode(step));
-      for (Location name : Steps.names(step)) {
-        checkId("directory", name.getBase());
-        if (name.getPath().isEmpty() || name.getPath().contains("/")) {
-          throw new Refused(Errno.EINVAL, "a step needs a single name, not a path");
-        }
+      if (step.hasPublish() != Steps.publishes(op) || step.getPublish().getInode() != 0) {
+        throw new Refused(Errno.EINVAL, "either all steps or none must publish a new file");
       }
-      if (step.hasCreate()
-          && (!step.getCreate().getExclusive() || step.getCreate().getNoCreate())) {
-        throw new Refused(Errno.EINVAL, "a step must create its file exclusively");
-      }
-      checkCount("extents of a step", step.getWrite().getExtentsCount(), 0, 0);
-      int shared =
-          step.hasWrite() && step.getWrite().getInlineData().isEmpty()
-              ? op.getBlock().getLength()
-              : 0;
-      checkCount("bytes in the shared block", step.getBlockLength(), 0, shared);
-      checkCount(
-          "offset in the shared block", step.getBlockOffset(), 0, shared - step.getBlockLength());
+      check(step, sharedBytes);
     }
+  }
+
+  private static void check(Compound.Step step, int sharedBytes) {
+    checkOperation(Steps.command(step).build());
+    if (!step.hasPublish()) {
+      checkId("inode", Steps.inode(step));
+    }
+    for (Location name : Steps.names(step)) {
+      checkId("directory", name.getBase());
+      if (name.getPath().isEmpty() || name.getPath().contains("/")) {
+        throw new Refused(Errno.EINVAL, "a step needs a single name, not a path");
+      }
+    }
+    if (step.hasCreate() && (!step.getCreate().getExclusive() || step.getCreate().getNoCreate())) {
+      throw new Refused(Errno.EINVAL, "a step must create its file exclusively");
+    }
+    checkCount("extents of a step", step.getWrite().getExtentsCount(), 0, 0);
+    boolean lacksData =
+        (step.hasWrite() && step.getWrite().getInlineData().isEmpty())
+            || (step.hasPublish() && step.getPublish().getData().isEmpty());
+    int shared = lacksData ? sharedBytes : 0;
+    checkCount("bytes in the shared block", step.getBlockLength(), 0, shared);
+    checkCount(
+        "offset in the shared block", step.getBlockOffset(), 0, shared - step.getBlockLength());
   }
 
   private static void checkTarget(String target) {

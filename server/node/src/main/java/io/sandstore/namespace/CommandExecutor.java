@@ -44,7 +44,7 @@ final class CommandExecutor {
     this.treeCopies = treeCopies;
     this.lockCommands = lockCommands;
     this.reaper = new OrphanReaper(state, names);
-    this.compounds = new CompoundCommands(state, contents, this::execute);
+    this.compounds = new CompoundCommands(state, names, contents, this::execute);
   }
 
   /**

@@ -17,15 +17,20 @@ final class CompoundCommands {
   /** How far a client may backdate a step. */
   static final long BACKDATED_MS_MAX = 10_000;
 
+  private static final long NO_BLOCK = -1;
+
   private final NamespaceState state;
+  private final Names names;
   private final Contents contents;
   private final Function<Command, Outcome> executor;
 
   /**
    * @param executor applies one step with all the checks of a command
    */
-  CompoundCommands(NamespaceState state, Contents contents, Function<Command, Outcome> executor) {
+  CompoundCommands(
+      NamespaceState state, Names names, Contents contents, Function<Command, Outcome> executor) {
     this.state = state;
+    this.names = names;
     this.contents = contents;
     this.executor = executor;
   }
@@ -39,27 +44,51 @@ final class CompoundCommands {
 
   Outcome apply(Command command) {
     Compound op = command.getCompound();
-    NewExtent block = op.getBlock();
-    if (op.hasBlock()) {
-      state.blocks.checkNew(block.getBlock(), block.getWhere());
-      state.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
-      state.blocks.spent.put(block.getBlock(), true); // It may be deleted right away.
+    long block = addSharedBlock(op);
+    Outcome outcome =
+        Steps.publishes(op) ? applyEach(command, block) : applyInOrder(command, block);
+    if (block != NO_BLOCK) {
+      state.blocks.release(block); // Each step has taken its own reference.
     }
+    return outcome;
+  }
+
+  private long addSharedBlock(Compound op) {
+    if (!op.hasBlock()) {
+      return op.getData().isEmpty() ? NO_BLOCK : contents.newBlock(op.getData());
+    }
+    NewExtent block = op.getBlock();
+    state.blocks.checkNew(block.getBlock(), block.getWhere());
+    state.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
+    state.blocks.spent.put(block.getBlock(), true); // It may be deleted right away.
+    return block.getBlock();
+  }
+
+  private Outcome applyEach(Command command, long block) {
+    Outcome.Builder outcome = Outcome.newBuilder();
+    for (Compound.Step step : command.getCompound().getStepsList()) {
+      try {
+        outcome.addSteps(apply(command, step, block));
+      } catch (Refused refused) {
+        outcome.addSteps(Outcomes.fault(refused));
+      }
+    }
+    return outcome.build();
+  }
+
+  private Outcome applyInOrder(Command command, long block) {
     ClusterTime now = state.time;
     Outcome.Builder outcome = Outcome.newBuilder();
     try {
-      for (Compound.Step step : op.getStepsList()) {
+      for (Compound.Step step : command.getCompound().getStepsList()) {
         state.time = step.getTimeMs() == 0 ? now : backdated(now, step.getTimeMs());
-        Outcome applied = apply(command, step);
+        Outcome applied = apply(command, step, block);
         outcome.setValue(outcome.getValue() + 1).setAttributes(applied.getAttributes());
       }
     } catch (Refused refused) {
       outcome.setStepFault(refused.fault());
     } finally {
       state.time = now;
-    }
-    if (op.hasBlock()) {
-      state.blocks.release(block.getBlock()); // Each write has taken its own reference.
     }
     return outcome.build();
   }
@@ -69,7 +98,7 @@ final class CompoundCommands {
     return new ClusterTime(date, now.ageMs(), now.strayedBy(), now.strayedMs());
   }
 
-  private Outcome apply(Command compound, Compound.Step step) {
+  private Outcome apply(Command compound, Compound.Step step, long block) {
     Command.Builder command = Steps.command(step);
     if (compound.hasCredentials()) {
       command.setCredentials(compound.getCredentials());
@@ -81,13 +110,14 @@ final class CompoundCommands {
       if (state.caller instanceof Confined user) {
         user.check(command.build());
       }
-      long block = compound.getCompound().getBlock().getBlock();
-      return contents.writeShared(
-          step.getWrite(), new Keys.Run(step.getBlockLength(), block, step.getBlockOffset()));
+      Keys.Run data = new Keys.Run(step.getBlockLength(), block, step.getBlockOffset());
+      return step.hasPublish()
+          ? names.publish(step.getPublish(), made -> contents.begin(made, data))
+          : contents.writeShared(step.getWrite(), data);
     }
-    List<Location> names = Steps.names(step);
-    for (int i = 0; i < names.size(); i++) {
-      requireUnchanged(names.get(i), i == 0 ? step.getInode() : step.getReplaced());
+    List<Location> changed = Steps.names(step);
+    for (int i = 0; i < changed.size(); i++) {
+      requireUnchanged(changed.get(i), i == 0 ? step.getInode() : step.getReplaced());
     }
     return executor.apply(command.build());
   }

@@ -220,11 +220,23 @@ final class Contents {
 
   /** Bytes that came with a command become a block of their own. */
   private void insert(long inode, long offset, ByteString data) {
+    namespace.extents.insert(inode, offset, new Keys.Run(data.size(), newBlock(data), 0));
+  }
+
+  /** Stores inline data as a block with one reference, and returns its ID. */
+  long newBlock(ByteString data) {
     long block = namespace.blocks.allocate(1);
     namespace.blocks.add(block, data.size(), namespace.blocks.everywhere());
     sink.stage(block, data.toByteArray());
     staged = true;
-    namespace.extents.insert(inode, offset, new Keys.Run(data.size(), block, 0));
+    return block;
+  }
+
+  /** Fills a new file with a range of a block that several files share. */
+  Inode begin(Inode made, Keys.Run data) {
+    namespace.blocks.reference(data.block());
+    namespace.extents.insert(made.id(), 0, data);
+    return made.withContent(data.length(), namespace.time.dateMs());
   }
 
   /** The first bytes of a file that was just made. */

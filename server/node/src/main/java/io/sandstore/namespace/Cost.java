@@ -133,15 +133,15 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
   private static int inlineBytes(Command command) {
     int bytes = command.getWrite().getInlineData().size() + command.getPublish().getData().size();
     for (Compound.Step step : command.getCompound().getStepsList()) {
-      bytes += step.getWrite().getInlineData().size();
+      bytes += step.getWrite().getInlineData().size() + step.getPublish().getData().size();
     }
-    return bytes;
+    return bytes + command.getCompound().getData().size();
   }
 
   /** Returns the maximum size of the blocks that are made of a command's inline data. */
   static long blockBytes(Command command) {
     int bytes = inlineBytes(command);
-    long blocks = Math.max(1, command.getCompound().getStepsCount());
+    long blocks = 1L + command.getCompound().getStepsCount();
     return bytes == 0 ? 0 : bytes + blocks * SMALL_BLOCK_BYTES;
   }
 }

@@ -18,6 +18,7 @@ import io.sandstore.wire.Symlink;
 import io.sandstore.wire.Unlink;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /**
  * Commands that change which names there are, and what they name. Where more than one rule refuses,
@@ -208,6 +209,13 @@ final class Names {
    * A whole file gets a name; nobody sees it without its attributes, or the name without a file.
    */
   Outcome publish(Publish op) {
+    return publish(op, made -> contents.begin(made, op.getData()));
+  }
+
+  /**
+   * @param fill gives a new file its data
+   */
+  Outcome publish(Publish op, UnaryOperator<Inode> fill) {
     Tree.Place place = tree.resolve(op.getTo(), false, namespace.caller);
     if (place.isBase() || place.slash() || place.inode().filter(Inode::isDirectory).isPresent()) {
       throw new Refused(Errno.EISDIR, place.name() + " is a directory");
@@ -217,7 +225,7 @@ final class Names {
     }
     namespace.caller.requireAdd(place.directory());
     place.inode().ifPresent(replaced -> requireRemove(place, replaced));
-    Inode file = op.getInode() == 0 ? publishedNew(op, place) : publishedOpen(op);
+    Inode file = op.getInode() == 0 ? fill.apply(publishedNew(op, place)) : publishedOpen(op);
     long id = file.id();
     op.getXattrsList()
         .forEach(x -> namespace.xattrs.keep(new Keys.Xattr(id, x.getName()), x.getValue()));
@@ -255,7 +263,7 @@ final class Names {
   private Inode publishedNew(Publish op, Tree.Place place) {
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
     Inode made = tree.createUnnamed(place.directory(), draft, nowMs(), namespace.caller);
-    return contents.begin(made.withLinks(0, nowMs()), op.getData());
+    return made.withLinks(0, nowMs());
   }
 
   private Inode publishedOpen(Publish op) {

@@ -24,11 +24,15 @@ public final class Steps {
       case RENAME -> command.setRename(step.getRename());
       case SET_ATTRIBUTES -> command.setSetAttributes(step.getSetAttributes());
       case WRITE -> command.setWrite(step.getWrite());
+      case PUBLISH -> command.setPublish(step.getPublish());
       case OP_NOT_SET -> command;
     };
   }
 
-  /** Returns the names that a step adds or removes. A rename has its source first. */
+  /**
+   * Returns the names that a step adds or removes, unless it gives a path. A rename has its source
+   * first.
+   */
   static List<Location> names(Compound.Step step) {
     return switch (step.getOpCase()) {
       case CREATE -> List.of(step.getCreate().getLocation());
@@ -37,7 +41,7 @@ public final class Steps {
       case UNLINK -> List.of(step.getUnlink().getLocation());
       case RMDIR -> List.of(step.getRmdir().getLocation());
       case RENAME -> List.of(step.getRename().getFrom(), step.getRename().getTo());
-      case SET_ATTRIBUTES, WRITE, OP_NOT_SET -> List.of();
+      case SET_ATTRIBUTES, WRITE, PUBLISH, OP_NOT_SET -> List.of();
     };
   }
 
@@ -48,6 +52,11 @@ public final class Steps {
       case WRITE -> step.getWrite().getInode();
       default -> step.getInode();
     };
+  }
+
+  /** Returns true if each step of a command publishes a file, independently of the others. */
+  public static boolean publishes(Compound op) {
+    return op.getStepsCount() > 0 && op.getSteps(0).hasPublish();
   }
 
   static boolean creates(Compound.Step step) {

@@ -221,6 +221,11 @@ final class StoredFaults {
 
   private static Outcome convert(
       Outcome outcome, Function<Wording, Template> from, Function<Wording, Template> to) {
+    if (outcome.getStepsList().stream().anyMatch(Outcome::hasFault)) {
+      List<Outcome> steps =
+          outcome.getStepsList().stream().map(step -> convert(step, from, to)).toList();
+      return outcome.toBuilder().clearSteps().addAllSteps(steps).build();
+    }
     if (outcome.hasStepFault()) {
       return outcome.toBuilder().setStepFault(convert(outcome.getStepFault(), from, to)).build();
     }

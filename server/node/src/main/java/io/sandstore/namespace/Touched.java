@@ -115,8 +115,12 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
       inodes.add(id);
     }
 
-    /** A step is refused unless its names have the inodes that it states. */
+    /** A step with single names is refused unless they have the inodes that it states. */
     private void step(Compound.Step step) {
+      if (step.hasPublish()) {
+        name(step.getPublish().getTo()); // No earlier step can change where this path leads.
+        return;
+      }
       for (long id : new long[] {Steps.inode(step), step.getReplaced()}) {
         Inode known = tree.inodes.get(id);
         if (id != 0) {

@@ -109,15 +109,16 @@ public final class Audit {
     for (int i = 0; i < steps.size() && i < logged; i++) {
       Command step = Steps.command(steps.get(i)).build();
       String what = step.getOpCase().name().toLowerCase(Locale.ROOT);
-      boolean refused = applied.hasStepFault() && i == applied.getValue();
-      logRequest(
-          caller,
-          from,
-          request,
-          what,
-          step,
-          refused ? applied.getStepFault().getErrno().name() : outcome);
+      logRequest(caller, from, request, what, step, stepOutcome(applied, i, outcome));
     }
+  }
+
+  private static String stepOutcome(Outcome applied, int step, String ofCommand) {
+    if (step < applied.getStepsCount() && applied.getSteps(step).hasFault()) {
+      return applied.getSteps(step).getFault().getErrno().name();
+    }
+    boolean refused = applied.hasStepFault() && step == applied.getValue();
+    return refused ? applied.getStepFault().getErrno().name() : ofCommand;
   }
 
   /** Somebody asked for a change by another way than the protocol. */

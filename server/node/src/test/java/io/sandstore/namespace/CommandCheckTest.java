@@ -260,6 +260,11 @@ class CommandCheckTest {
                 .setWrite(Write.newBuilder().setInode(FILE).setAppend(true))
                 .setBlockOffset(2)
                 .setBlockLength(8)),
+        compound(
+            Compound.Step.newBuilder()
+                .setPublish(Publish.newBuilder().setTo(at("/d/packed")).setMode(0644))
+                .setBlockOffset(2)
+                .setBlockLength(8)),
         Command.newBuilder()
             .setCompact(
                 Compact.newBuilder()

@@ -221,6 +221,71 @@ class CompoundCommandsTest {
     assertApplied(compound(BLOCK, write(first, 9, 1)), 1, Errno.OK);
   }
 
+  private static String publish(String path, int offset, int length, String more) {
+    return "steps { publish { to { path: '%s' } mode: 0644 %s } block_offset: %d block_length: %d }"
+        .formatted(path, more, offset, length);
+  }
+
+  private static List<Errno> errnos(Outcome outcome) {
+    return outcome.getStepsList().stream().map(step -> step.getFault().getErrno()).toList();
+  }
+
+  @Test
+  void eachPublishSucceedsOrFailsAloneAndARetryHasTheSameOutcomes() throws IOException {
+    String[] steps = {
+      BLOCK,
+      publish("/d/a", 0, 3, ""),
+      publish("/d/a", 3, 1, "expected {}"),
+      publish("/missing/b", 4, 1, ""),
+      publish("/d/empty", 0, 0, ""),
+      publish("/d/c", 5, 5, "")
+    };
+    Outcome outcome = compound(steps);
+    assertThat(errnos(outcome))
+        .containsExactly(Errno.OK, Errno.EEXIST, Errno.ENOENT, Errno.OK, Errno.OK);
+    assertThat(names()).containsExactly("a", "c", "empty");
+    assertThat(test.namespace.piecesFrom(0, 0, 9))
+        .containsExactly(
+            new Piece(outcome.getSteps(0).getAttributes().getInode(), 0, 3, 1, 0),
+            new Piece(outcome.getSteps(4).getAttributes().getInode(), 0, 5, 1, 5));
+    sequence--;
+    assertThat(compound(steps)).isEqualTo(outcome);
+  }
+
+  @Test
+  void inlineDataBecomesOneBlockOrNoneIfNoStepUsesIt() throws IOException {
+    compound("data: 'abc'", publish("/missing/a", 0, 3, ""));
+    assertThat(blocks()).isEmpty();
+    compound("data: 'abc'", publish("/d/a", 0, 1, ""), publish("/d/b", 1, 2, ""));
+    assertThat(blocks()).hasSize(1);
+    assertThat(test.namespace.piecesFrom(0, 0, 9)).hasSize(2);
+  }
+
+  @Test
+  void publishesAreNotMixedAndStayWithinTheirData() throws IOException {
+    String most = "data: '%s'".formatted("x".repeat(Limits.INLINE_BYTES_MAX));
+    String file = publish("/d/a", 0, 1, "");
+    assertRejected(compound(BLOCK, file, create("b", first)), Errno.EINVAL);
+    assertRejected(compound(BLOCK, create("b", first), file), Errno.EINVAL);
+    assertRejected(compound(publish("/d/a", 0, 0, "inode: 1")), Errno.EINVAL);
+    assertRejected(compound(BLOCK, publish("/d/a", 0, 1, "data: 'x'")), Errno.EINVAL);
+    assertRejected(compound(BLOCK, "data: 'x'", file), Errno.EINVAL);
+    assertRejected(compound("data: 'x'", publish("/d/a", 1, 1, "")), Errno.EINVAL);
+    assertRejected(compound(most.replaceFirst("x", "xx"), file), Errno.EINVAL);
+    assertThat(errnos(compound(most, file))).containsExactly(Errno.OK);
+  }
+
+  @Test
+  void publishNeedsThePermissionsOfItsCaller() throws IOException {
+    test.apply(AccountsTest.add(AccountsTest.user("eve", "user")));
+    admin("mkdir { location { path: '/roots' } mode: 0755 }");
+    caller = Credentials.newBuilder().setUser("eve").setItself(true).build();
+    openSession(2);
+    Outcome outcome = compound(BLOCK, publish("/roots/a", 0, 1, ""), publish("/d/a", 1, 1, ""));
+    assertThat(errnos(outcome)).containsExactly(Errno.EACCES, Errno.OK);
+    assertThat(outcome.getSteps(1).getAttributes().getUid()).isEqualTo(1_000_001);
+  }
+
   @Test
   void usersStepsAreCheckedLikeCommands() throws IOException {
     compound(create("roots", first));
