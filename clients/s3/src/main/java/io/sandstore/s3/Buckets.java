@@ -1,7 +1,9 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -10,25 +12,19 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Base64;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.UnaryOperator;
 
-/** What is asked of buckets, and of what is in them. */
+/** Handles the requests that list, create, describe and delete buckets. */
 final class Buckets {
 
-  private static final int KEYS_MAX = 1000;
+  private static final String REGION = "us-east-1";
   private static final int BUCKETS_MAX = 10_000;
   private static final String OWNER = "sandstore";
 
   private final ObjectStore store;
-  private final Documents documents;
 
-  Buckets(ObjectStore store, Documents documents) {
+  Buckets(ObjectStore store) {
     this.store = store;
-    this.documents = documents;
   }
 
   /** Also a host's, but not its address. */
@@ -52,18 +48,18 @@ final class Buckets {
     }
     String prefix = exchange.parameter("prefix");
     String after = decoded(exchange.parameter("continuation-token"));
-    List<DirectoryPage.Entry> found =
-        store.client().readdir(store.root()).stream()
-            .filter(entry -> entry.stat().isDirectory() && isName(entry.name()))
-            .filter(entry -> entry.name().startsWith(prefix) && entry.name().compareTo(after) > 0)
-            .sorted(Comparator.comparing(DirectoryPage.Entry::name))
-            .toList();
-    List<DirectoryPage.Entry> shown = found.subList(0, Math.min(most, found.size()));
+    String region = exchange.parameter("bucket-region");
+    List<Described> found =
+        region.isEmpty() || region.equals(REGION)
+            ? page(store, prefix, after, most + 1)
+            : List.of();
+    List<Described> shown = found.subList(0, Math.min(most, found.size()));
     Xml xml = owner(Xml.document("ListAllMyBucketsResult"), "Owner").open("Buckets");
-    for (DirectoryPage.Entry entry : shown) {
+    for (Described entry : shown) {
       xml.open("Bucket")
           .element("Name", entry.name())
-          .element("CreationDate", iso(entry.stat().ctime()))
+          .element("CreationDate", iso(created(entry.stat())))
+          .element("BucketRegion", REGION)
           .close();
     }
     xml.close();
@@ -74,6 +70,29 @@ final class Buckets {
       xml.element("ContinuationToken", encoded(shown.getLast().name()));
     }
     exchange.answer(200, xml);
+  }
+
+  /** Returns at most {@code limit} buckets that have a prefix and follow a name, in order. */
+  static List<Described> page(ObjectStore store, String prefix, String after, int limit)
+      throws IOException {
+    List<Described> buckets = new ArrayList<>();
+    WholeFiles.Page page;
+    String last = after;
+    do {
+      page = store.files().list(store.root(), last, 0);
+      for (Described entry : page.entries()) {
+        last = entry.name();
+        if (entry.stat().isDirectory() && isName(last) && last.startsWith(prefix)) {
+          buckets.add(entry);
+        }
+      }
+    } while (page.more() && buckets.size() < limit);
+    return buckets.subList(0, Math.min(limit, buckets.size()));
+  }
+
+  /** Neither reads nor new entries change a directory's access time. */
+  private static Instant created(FileStat directory) {
+    return directory.atime().isBefore(directory.ctime()) ? directory.atime() : directory.ctime();
   }
 
   void create(Exchange exchange) throws IOException {
@@ -88,50 +107,35 @@ final class Buckets {
       if (e.errno() != Errno.EEXIST) {
         throw e;
       }
-      // Whoever makes it again has it, as in the region that this seems to be.
-      if (store.files().find(path).filter(found -> found.stat().isDirectory()).isEmpty()) {
-        throw S3Error.BUCKET_EXISTS.with(
-            "cannot create bucket " + exchange.bucket() + ": a file with that name exists");
-      }
+      requireWritableBucket(exchange.bucket()); // creating it again succeeds, as in us-east-1
     }
     exchange.set("Location", "/" + exchange.bucket());
     exchange.answer(200);
   }
 
-  /** Directories without objects do not keep a bucket. */
-  void delete(Exchange exchange) throws IOException {
-    String path = store.path(exchange.bucket());
-    store.requireBucket(exchange.bucket());
-    KeyStream keys = new KeyStream(store.files(), path, "", 2);
-    List<String> directories = new ArrayList<>();
-    for (Optional<KeyStream.Node> node = keys.next(); node.isPresent(); node = keys.next()) {
-      switch (node.get()) {
-        case KeyStream.Below below when directories.size() < KEYS_MAX -> {
-          directories.add(below.path());
-          keys.open(below);
-        }
-        default ->
-            throw S3Error.BUCKET_NOT_EMPTY.with(
-                "cannot delete the bucket: it contains objects; delete them first");
-      }
+  private void requireWritableBucket(String bucket) throws IOException {
+    String path = store.path(bucket);
+    if (store.files().find(path).filter(found -> found.stat().isDirectory()).isEmpty()) {
+      throw S3Error.BUCKET_EXISTS.with(
+          "cannot create bucket " + bucket + ": a file with that name exists");
     }
     try {
-      for (String directory : directories.reversed()) {
-        store.client().rmdir(directory);
-      }
-      store.client().rmdir(path);
+      store.client().access(path, SandstoreClient.WRITE);
     } catch (PosixException e) {
-      if (e.errno() == Errno.ENOTEMPTY) {
-        throw S3Error.BUCKET_NOT_EMPTY.with("cannot delete the bucket: its directory is not empty");
-      }
-      throw e;
+      throw e.errno() == Errno.EACCES
+          ? S3Error.BUCKET_EXISTS.with("cannot create bucket " + bucket + ": another user has it")
+          : e;
     }
+  }
+
+  void delete(Exchange exchange) throws IOException {
+    new BucketRemoval(store).remove(exchange.bucket());
     exchange.answer(204);
   }
 
   void head(Exchange exchange) throws IOException {
     store.requireBucket(exchange.bucket());
-    exchange.set("x-amz-bucket-region", "us-east-1");
+    exchange.set("x-amz-bucket-region", REGION);
     exchange.answer(200);
   }
 
@@ -179,163 +183,15 @@ final class Buckets {
     exchange.answer(200);
   }
 
-  /** Lists of both versions, and that of versions, of which each object has one. */
-  void listObjects(Exchange exchange) throws IOException {
-    boolean versions = exchange.has("versions");
-    boolean second = exchange.parameter("list-type").equals("2");
-    int most = exchange.number("max-keys", KEYS_MAX, KEYS_MAX);
-    String delimiter = exchange.parameter("delimiter");
-    String prefix = exchange.parameter("prefix");
-    Listing.Query query = new Listing.Query(prefix, "", delimiter, most);
-    String token = exchange.parameter("continuation-token");
-    String marker = exchange.parameter(versions ? "key-marker" : second ? "start-after" : "marker");
-    if (second && exchange.has("continuation-token")) {
-      query = query.from(decoded(token));
-    } else if (!marker.isEmpty()) {
-      query = query.behind(marker);
-    }
-    Listing found;
-    try {
-      found = Listing.of(store.files(), store.path(exchange.bucket()), query, WholeFiles.SUMS);
-    } catch (PosixException e) {
-      if (e.errno() == Errno.ENOENT || e.errno() == Errno.ENOTDIR) {
-        store.requireBucket(exchange.bucket());
-      }
-      throw e;
-    }
-    boolean encodes = exchange.parameter("encoding-type").equals("url");
-    UnaryOperator<String> text = encodes ? key -> Uris.encode(key, true) : key -> key;
-    Xml xml = Xml.document(versions ? "ListVersionsResult" : "ListBucketResult");
-    xml.element("Name", exchange.bucket());
-    xml.element("Prefix", text.apply(prefix));
-    xml.element("MaxKeys", most);
-    if (!delimiter.isEmpty()) {
-      xml.element("Delimiter", text.apply(delimiter));
-    }
-    if (encodes) {
-      xml.element("EncodingType", "url");
-    }
-    xml.element("IsTruncated", Boolean.toString(found.next().isPresent()));
-    if (second) {
-      xml.element("KeyCount", found.objects().size() + found.prefixes().size());
-      if (exchange.has("continuation-token")) {
-        xml.element("ContinuationToken", token);
-      }
-      if (!marker.isEmpty()) {
-        xml.element("StartAfter", text.apply(marker));
-      }
-      found.next().ifPresent(next -> xml.element("NextContinuationToken", encoded(next)));
-    } else {
-      xml.element(versions ? "KeyMarker" : "Marker", text.apply(marker));
-      if (found.next().isPresent()) {
-        xml.element(versions ? "NextKeyMarker" : "NextMarker", text.apply(found.last()));
-        if (versions) {
-          xml.element("NextVersionIdMarker", "null");
-        }
-      }
-    }
-    boolean owners = !second || exchange.parameter("fetch-owner").equals("true");
-    for (KeyStream.Found object : found.objects()) {
-      Attributes attributes = Attributes.of(object.file().xattrs());
-      xml.open(versions ? "Version" : "Contents");
-      xml.element("Key", text.apply(object.from()));
-      if (versions) {
-        xml.element("VersionId", "null").element("IsLatest", "true");
-      }
-      xml.element("LastModified", iso(object.file().stat().mtime()));
-      xml.element("ETag", '"' + attributes.etag(object.file().stat()) + '"');
-      xml.element("Size", object.file().stat().size());
-      if (owners) {
-        owner(xml, "Owner");
-      }
-      xml.element("StorageClass", "STANDARD").close();
-    }
-    for (String common : found.prefixes()) {
-      xml.open("CommonPrefixes").element("Prefix", text.apply(common)).close();
-    }
-    exchange.answer(200, xml);
-  }
-
-  private static String encoded(String key) {
+  static String encoded(String key) {
     return Base64.getUrlEncoder().encodeToString(key.getBytes(StandardCharsets.UTF_8));
   }
 
-  private static String decoded(String token) throws S3Exception {
+  static String decoded(String token) throws S3Exception {
     try {
       return new String(Base64.getUrlDecoder().decode(token), StandardCharsets.UTF_8);
     } catch (IllegalArgumentException e) {
       throw S3Error.INVALID_ARGUMENT.with("invalid continuation token: restart the listing");
     }
-  }
-
-  /**
-   * One of several objects that are to go.
-   *
-   * @param understood false: on a condition that is not supported, which must not be taken for one
-   *     that is met
-   */
-  private record Unwanted(String key, String etag, boolean understood) {
-
-    static Unwanted of(Xml.Element object) {
-      String version = object.child("VersionId");
-      boolean conditions =
-          !object.all("LastModifiedTime").isEmpty() || !object.all("Size").isEmpty();
-      boolean understood = !conditions && (version.isEmpty() || version.equals("null"));
-      return new Unwanted(object.child("Key"), object.child("ETag"), understood);
-    }
-  }
-
-  /** Several objects; each goes or is said why not. */
-  void deleteObjects(Exchange exchange) throws IOException {
-    List<Unwanted> objects = new ArrayList<>();
-    AtomicBoolean quiet = new AtomicBoolean();
-    Xml.Reader reader =
-        child -> {
-          switch (child.name()) {
-            case "Quiet" -> quiet.set(child.text().toString().equals("true"));
-            case "Object" -> {
-              if (objects.size() == KEYS_MAX) {
-                throw wrongNumber();
-              }
-              objects.add(Unwanted.of(child));
-            }
-            default -> {}
-          }
-        };
-    try (Documents.Room _ = documents.read(exchange.body(), "Delete", reader)) {
-      if (objects.isEmpty()) {
-        throw wrongNumber();
-      }
-      store.requireBucket(exchange.bucket());
-      delete(exchange, objects, quiet.get());
-    }
-  }
-
-  private static S3Exception wrongNumber() {
-    return S3Error.MALFORMED_XML.with(
-        "a delete request must list 1 to %d objects".formatted(KEYS_MAX));
-  }
-
-  private void delete(Exchange exchange, List<Unwanted> objects, boolean quiet) throws IOException {
-    Xml xml = Xml.document("DeleteResult");
-    for (Unwanted object : objects) {
-      try {
-        if (!object.understood) {
-          throw S3Error.NOT_IMPLEMENTED.with(
-              "deleting by version, or with a condition other than ETag, is not supported");
-        }
-        store.delete(exchange.bucket(), object.key, new Conditions(object.etag, "", "", ""));
-        if (!quiet) {
-          xml.open("Deleted").element("Key", object.key).close();
-        }
-      } catch (S3Exception e) {
-        xml.open("Error")
-            .element("Key", object.key)
-            .element("Code", e.error().code)
-            .element("Message", e.message())
-            .close();
-      }
-    }
-    exchange.answer(200, xml);
   }
 }

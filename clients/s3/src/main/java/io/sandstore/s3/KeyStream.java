@@ -2,6 +2,8 @@ package io.sandstore.s3;
 
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
@@ -12,6 +14,11 @@ import java.util.PriorityQueue;
  * What is in a bucket in the order of whole keys, from one of them on. Directories are read in
  * pages and only where that is asked for, so that it costs as much as is taken from it: names are
  * in the order of keys but for directories, whose keys have a slash behind the name.
+ *
+ * <p>A symbolic link to a file is an object. A link to a directory is never entered, so a recursive
+ * copy or delete stays inside the bucket. An empty directory is an object whose key ends with a
+ * slash. Whatever disappears meanwhile is left out, and so is an unreadable directory unless the
+ * prefix leads into it.
  */
 final class KeyStream {
 
@@ -39,22 +46,27 @@ final class KeyStream {
       new PriorityQueue<>(
           Comparator.comparing(Node::from, KeyNames.ORDER).thenComparingInt(KeyStream::rank));
   private final WholeFiles files;
+  private final KeyDirectories directories;
+  private final String prefix;
+  private final boolean links;
   private final String start;
   private final int page;
   private final String[] xattrs;
 
   /**
-   * @param bucket path of its directory
-   * @param start the first key that may come
+   * @param query its start must begin with its prefix; keys beyond the prefix may still come
    * @param page how many are likely to be taken
    */
-  KeyStream(WholeFiles files, String bucket, String start, int page, String... xattrs)
+  KeyStream(ObjectStore store, String bucket, Listing.Query query, int page, String... xattrs)
       throws IOException {
-    this.files = files;
-    this.start = start;
+    this.files = store.files();
+    this.directories = store.directories();
+    this.prefix = query.prefix();
+    this.links = query.links();
+    this.start = query.start();
     this.page = Math.clamp(page, 2, PAGE_MAX);
     this.xattrs = xattrs;
-    open(new Below("", bucket));
+    open(new Below("", store.path(bucket)));
   }
 
   private static int rank(Node node) {
@@ -73,9 +85,19 @@ final class KeyStream {
         case null -> {
           return Optional.empty();
         }
-        case Rest rest -> read(rest);
+        case Rest rest -> {
+          try {
+            read(rest);
+          } catch (PosixException e) {
+            skip(rest.directory, e);
+          }
+        }
         case Found found -> {
-          return Optional.of(found);
+          Optional<Node> object =
+              found.file.stat().isSymlink() ? follow(found) : Optional.of(found);
+          if (object.isPresent()) {
+            return object;
+          }
         }
         case Below below -> {
           return Optional.of(below);
@@ -84,19 +106,53 @@ final class KeyStream {
     }
   }
 
+  private Optional<Node> follow(Found link) throws IOException {
+    try {
+      return files
+          .find(link.path, xattrs)
+          .filter(target -> target.stat().isFile())
+          .map(target -> new Found(link.from, target, link.path));
+    } catch (PosixException e) {
+      if (!isUnreachable(e) && e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private static boolean isUnreachable(PosixException e) {
+    return ObjectStore.isMissing(e) || e.errno() == Errno.ESTALE || e.errno() == Errno.ENAMETOOLONG;
+  }
+
+  /** Rethrows a failure to read a directory, unless the listing can continue without it. */
+  private void skip(Below directory, PosixException e) throws PosixException {
+    boolean requested = prefix.startsWith(directory.from);
+    if (!isUnreachable(e) && (e.errno() != Errno.EACCES || requested)) {
+      throw e;
+    }
+  }
+
   /** Goes on with what is in a directory. */
   void open(Below directory) throws IOException {
-    String prefix = directory.from;
-    if (KeyNames.ORDER.compare(prefix, start) >= 0) {
-      readFirst(directory);
-    } else if (start.startsWith(prefix)) {
-      seek(directory, start.substring(prefix.length()));
+    try {
+      if (KeyNames.ORDER.compare(directory.from, start) >= 0) {
+        readFirst(directory);
+      } else if (start.startsWith(directory.from)) {
+        seek(directory, start.substring(directory.from.length()));
+      }
+    } catch (PosixException e) {
+      skip(directory, e);
     }
   }
 
   /** As a rule all is in one page, whatever its names begin with. */
   private void readFirst(Below directory) throws IOException {
     WholeFiles.Page entries = files.list(directory.path, "", page, xattrs);
+    if (entries.entries().isEmpty() && directory.from.endsWith("/")) {
+      directories
+          .findExplicit(directory.path, xattrs)
+          .ifPresent(empty -> nodes.add(new Found(directory.from, empty, directory.path)));
+    }
     for (Described entry : entries.entries()) {
       String mark = entries.more() ? "" : markOf(entry.name());
       add(directory, mark, entry);
@@ -136,6 +192,9 @@ final class KeyStream {
         look(directory, KeyNames.CONTINUED, name);
       }
     }
+    if (prefix.indexOf('/', directory.from.length()) >= 0) {
+      return; // the prefix selects one subdirectory, so this one need not be readable
+    }
     look(directory, KeyNames.OBJECT, first);
     nodes.add(new Rest(directory.from + first, directory, "", first));
     for (String mark : List.of(KeyNames.OBJECT, KeyNames.DIRECTORY, KeyNames.CONTINUED)) {
@@ -149,7 +208,7 @@ final class KeyStream {
     boolean possible = !name.isEmpty() && name.indexOf('\0') < 0;
     if (possible && KeyNames.bytes(name) <= KeyNames.NAME_BYTES_MAX) {
       files
-          .find(directory.path + "/" + name, xattrs)
+          .findNoFollow(directory.path + "/" + name, xattrs)
           .map(found -> new Described(name, found.stat(), found.xattrs()))
           .ifPresent(found -> add(directory, mark, found));
     }
@@ -186,8 +245,9 @@ final class KeyStream {
     String key = directory.from + entry.name().substring(mark.length());
     String path = directory.path + "/" + entry.name();
     boolean isObject = mark.isEmpty() || mark.equals(KeyNames.OBJECT);
-    if (entry.stat().isFile() && isObject) {
-      if (KeyNames.ORDER.compare(key, start) >= 0) {
+    if ((entry.stat().isFile() || (links && entry.stat().isSymlink())) && isObject) {
+      boolean searchable = entry.stat().links() > 0; // otherwise only the type is known
+      if (searchable && KeyNames.ORDER.compare(key, start) >= 0) {
         nodes.add(new Found(key, entry, path));
       }
     } else if (entry.stat().isDirectory() && !mark.equals(KeyNames.OBJECT)) {

@@ -1,6 +1,5 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.WholeFiles;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,20 +19,25 @@ record Listing(
    * @param start the first key that may come
    * @param delimiter empty: keys as they are
    * @param most keys and prefixes together
+   * @param links whether symbolic links to files are objects
    */
-  record Query(String prefix, String start, String delimiter, int most) {
+  record Query(String prefix, String start, String delimiter, int most, boolean links) {
 
-    /** The first key behind another; behind all of a prefix if that is one of this list. */
+    Query(String prefix, String start, String delimiter, int most) {
+      this(prefix, start, delimiter, most, true);
+    }
+
+    /** Starts after a key, and after all of the common prefix that it belongs to. */
     Query behind(String key) {
-      String commonPrefix = common(key).orElse("");
       return from(
-          commonPrefix.equals(key) && !key.isEmpty()
-              ? KeyNames.after(key)
-              : key + Character.MIN_VALUE);
+          common(key)
+              .map(KeyNames::after)
+              .filter(next -> !next.isEmpty())
+              .orElse(key + Character.MIN_VALUE));
     }
 
     Query from(String key) {
-      return new Query(prefix, key, delimiter, most);
+      return new Query(prefix, key, delimiter, most, links);
     }
 
     /** The part of a key up to the delimiter that comes after the prefix. */
@@ -46,14 +50,29 @@ record Listing(
     }
   }
 
-  static Listing of(WholeFiles files, String bucket, Query query, String... xattrs)
+  /**
+   * @throws S3Exception NoSuchBucket
+   */
+  static Listing of(ObjectStore store, String bucket, Query query, String... xattrs)
+      throws IOException {
+    Listing page = read(store, bucket, query, xattrs);
+    if (page.objects.isEmpty() && page.prefixes.isEmpty()) {
+      store.requireBucket(bucket);
+    }
+    return page;
+  }
+
+  private static Listing read(ObjectStore store, String bucket, Query query, String[] xattrs)
       throws IOException {
     List<KeyStream.Found> objects = new ArrayList<>();
     List<String> prefixes = new ArrayList<>();
     String last = "";
     String from =
         KeyNames.ORDER.compare(query.prefix, query.start) > 0 ? query.prefix : query.start;
-    KeyStream keys = new KeyStream(files, bucket, from, query.most + 1, xattrs);
+    if (!from.startsWith(query.prefix)) {
+      return new Listing(objects, prefixes, Optional.empty(), last);
+    }
+    KeyStream keys = new KeyStream(store, bucket, query.from(from), query.most + 1, xattrs);
     while (query.most > 0) {
       Optional<KeyStream.Node> node = keys.next();
       String key = node.map(KeyStream.Node::from).orElse("");
@@ -80,11 +99,11 @@ record Listing(
         prefixes.add(shown);
         if (!shown.equals(key)) { // others may begin like it: past all of them at once
           String behind = KeyNames.after(shown);
-          if (behind.isEmpty()) {
+          if (behind.isEmpty() || !behind.startsWith(query.prefix)) {
             break;
           }
           int left = query.most - objects.size() - prefixes.size();
-          keys = new KeyStream(files, bucket, behind, left + 1, xattrs);
+          keys = new KeyStream(store, bucket, query.from(behind), left + 1, xattrs);
         }
       } else if (node.get() instanceof KeyStream.Found found) {
         objects.add(found);

@@ -40,6 +40,21 @@ record ObjectName(List<String> path, List<String> beside) {
     return new ObjectName(path, joined(directories, KeyNames.besideDirectory(last)));
   }
 
+  /** The places where the object can be, in the order in which to look. */
+  List<List<String>> candidates() {
+    return path.equals(beside) ? List.of(path) : List.of(path, beside);
+  }
+
+  /** The directories above the object's file. */
+  List<String> directories() {
+    return path.subList(0, path.size() - 1);
+  }
+
+  /** The object's other name; empty if that is too long for the same directory. */
+  String besideInSameDirectory() {
+    return beside.size() == path.size() ? beside.getLast() : "";
+  }
+
   private static List<String> joined(List<String> directories, List<String> names) {
     List<String> all = new ArrayList<>(directories);
     all.addAll(names);

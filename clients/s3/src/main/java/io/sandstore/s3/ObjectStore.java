@@ -28,10 +28,10 @@ final class ObjectStore {
   private static final String SCRATCH = ".s3-uploads";
 
   private static final int FILE_MODE = 0644;
-  private static final int DIRECTORY_MODE = 0755;
 
   private final SandstoreClient client;
   private final WholeFiles files;
+  private final KeyDirectories directories;
   private final String root;
   private final String scratch;
 
@@ -49,6 +49,7 @@ final class ObjectStore {
     this.scratch = scratch;
     this.client = client;
     this.files = new WholeFiles(client);
+    this.directories = new KeyDirectories(client, files);
     this.root = root.equals("/") ? "" : root;
   }
 
@@ -58,6 +59,10 @@ final class ObjectStore {
 
   WholeFiles files() {
     return files;
+  }
+
+  KeyDirectories directories() {
+    return directories;
   }
 
   String root() {
@@ -99,17 +104,36 @@ final class ObjectStore {
 
   // --- Reading ---
 
+  /** The result's file is a directory if the key ends with a slash and names an empty one. */
   Optional<StoredObject> find(String bucket, String key) throws IOException {
     ObjectName name = ObjectName.of(key);
-    for (List<String> names : List.of(name.path(), name.beside())) {
+    for (List<String> names : name.candidates()) {
       String path = path(bucket, names);
-      Optional<Described> found = files.find(path, Attributes.ALL);
-      if (found.isPresent() && found.get().stat().isFile()) {
-        return Optional.of(
-            new StoredObject(path, found.get().stat(), Attributes.of(found.get().xattrs())));
+      Optional<StoredObject> found = findFile(path).map(file -> object(path, file));
+      if (found.isPresent()) {
+        return found;
       }
     }
-    return Optional.empty();
+    if (!key.endsWith("/")) {
+      return Optional.empty();
+    }
+    String directory = path(bucket, name.directories());
+    return directories.findEmpty(directory, Attributes.ALL).map(empty -> object(directory, empty));
+  }
+
+  private Optional<Described> findFile(String path) throws IOException {
+    try {
+      return files.find(path, Attributes.ALL).filter(found -> found.stat().isFile());
+    } catch (PosixException e) {
+      if (isMissing(e)) {
+        return Optional.empty();
+      }
+      throw e;
+    }
+  }
+
+  private static StoredObject object(String path, Described file) {
+    return new StoredObject(path, file.stat(), Attributes.of(file.xattrs()));
   }
 
   StoredObject require(String bucket, String key) throws IOException {
@@ -136,7 +160,7 @@ final class ObjectStore {
   /** Opens it to read. */
   OpenObject open(String bucket, String key) throws IOException {
     ObjectName name = ObjectName.of(key);
-    for (List<String> names : List.of(name.path(), name.beside())) {
+    for (List<String> names : name.candidates()) {
       String path = path(bucket, names);
       try {
         WholeFiles.Opened opened = files.open(path, Attributes.ALL);
@@ -152,8 +176,9 @@ final class ObjectStore {
     throw missing(bucket, key);
   }
 
-  private static boolean isMissing(PosixException e) {
-    return e.errno() == Errno.ENOENT || e.errno() == Errno.ENOTDIR;
+  /** Returns true if a path leads nowhere. */
+  static boolean isMissing(PosixException e) {
+    return e.errno() == Errno.ENOENT || e.errno() == Errno.ENOTDIR || e.errno() == Errno.ELOOP;
   }
 
   // --- Writing ---
@@ -173,7 +198,7 @@ final class ObjectStore {
 
   /** Something that can be given a name, in one command. */
   private interface Draft {
-    FileStat publish(String path, Condition condition) throws IOException;
+    FileStat publish(WholeFiles target, String path, Condition condition) throws IOException;
   }
 
   StoredObject put(
@@ -184,45 +209,81 @@ final class ObjectStore {
         key,
         attributes,
         conditions,
-        (path, condition) -> files.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
+        0777,
+        (target, path, condition) ->
+            target.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
   }
 
   StoredObject put(
       String bucket, String key, SandFile file, Attributes attributes, Conditions conditions)
       throws IOException {
+    return put(bucket, key, file, attributes, conditions, List.of());
+  }
+
+  /**
+   * @param sources the files whose bytes the object has; it is no more readable than they are
+   */
+  StoredObject put(
+      String bucket,
+      String key,
+      SandFile file,
+      Attributes attributes,
+      Conditions conditions,
+      List<FileStat> sources)
+      throws IOException {
+    int keptBits = 0777;
+    if (sources.stream().anyMatch(PrivateCopies::isPrivate)) {
+      PrivateCopies.restrict(file, sources);
+      keptBits = PrivateCopies.keptBits(sources, find(bucket, key).map(StoredObject::file));
+    }
     return publish(
         bucket,
         key,
         attributes,
         conditions,
-        (path, condition) -> files.publish(file, path, attributes.xattrs(), condition));
+        keptBits,
+        (target, path, condition) -> target.publish(file, path, attributes.xattrs(), condition));
   }
 
+  /**
+   * @param keptBits the permission bits that the object takes from one that it replaces
+   */
   private StoredObject publish(
-      String bucket, String key, Attributes attributes, Conditions conditions, Draft draft)
+      String bucket,
+      String key,
+      Attributes attributes,
+      Conditions conditions,
+      int keptBits,
+      Draft draft)
       throws IOException {
     ObjectName name = ObjectName.of(key);
+    WholeFiles target = files.keepingPermissions(keptBits, name.besideInSameDirectory());
     String path = path(bucket, name.path());
+    Optional<FileStat> link = Optional.empty();
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       Condition condition = WholeFiles.ANYTHING;
       if (!conditions.isEmptyForWrites()) {
         Optional<StoredObject> now = find(bucket, key);
         conditions.requireToWrite(now);
-        path = now.map(StoredObject::path).orElse(path);
+        Optional<StoredObject> file = now.filter(object -> object.file().isFile());
+        path = file.map(StoredObject::path).orElse(path);
         condition =
-            now.<Condition>map(object -> new Condition.Unchanged(object.file()))
+            link.or(() -> file.map(StoredObject::file))
+                .<Condition>map(Condition.Unchanged::new)
                 .orElse(WholeFiles.NOTHING);
+        link = Optional.empty();
       }
       try {
-        return new StoredObject(path, draft.publish(path, condition), attributes);
+        return new StoredObject(path, draft.publish(target, path, condition), attributes);
       } catch (PosixException e) {
         switch (e.errno()) {
           case EISDIR -> path = path(bucket, name.beside());
           case ENOENT, ENOTDIR -> {
             requireBucket(bucket);
-            makeDirectories(path(bucket), parents(path, bucket));
+            directories.create(path(bucket), parents(path, bucket));
           }
-          case EEXIST -> {} // it is another one by now: judged anew
+          // Another file has the name by now, or a link, which is then replaced itself.
+          case EEXIST -> link = directories.lstat(path).filter(FileStat::isSymlink);
           default -> throw e;
         }
       }
@@ -235,150 +296,75 @@ final class ObjectStore {
     return names.subList(0, names.size() - 1);
   }
 
-  /** Makes what is missing of a chain of directories; objects in its way go beside it. */
-  private void makeDirectories(String above, List<String> names) throws IOException {
-    int known = names.size();
-    while (known > 0 && !isDirectory(above + "/" + String.join("/", names.subList(0, known)))) {
-      known--;
-    }
-    for (int i = known; i < names.size(); i++) {
-      String parent = String.join("/", names.subList(0, i));
-      String directory = parent.isEmpty() ? above : above + "/" + parent;
-      try {
-        client.mkdir(directory + "/" + names.get(i), DIRECTORY_MODE);
-      } catch (PosixException e) {
-        if (e.errno() == Errno.EEXIST) {
-          moveBeside(directory, names.get(i));
-        } else if (!isMissing(e)) {
-          throw e;
-        }
-        return; // something else is there than before: whoever needs the directories asks again
-      }
-    }
-  }
-
-  private boolean isDirectory(String path) throws IOException {
-    return files.find(path).filter(found -> found.stat().isDirectory()).isPresent();
-  }
-
-  /**
-   * Gives an object its other name first: whoever looks for it finds it all the time. What gets
-   * that name is what has the plain one at that moment, not what had it when this began: others may
-   * have moved it meanwhile, and put a newer one in its place.
-   */
-  private void moveBeside(String directory, String name) throws IOException {
-    String path = directory + "/" + name;
-    List<String> names = KeyNames.besideDirectory(name);
-    String beside = directory + "/" + String.join("/", names);
-    Optional<Described> older = files.find(beside);
-    Optional<FileStat> found = named(path);
-    if (found.isEmpty() || found.get().isDirectory()) {
-      return;
-    }
-    if (!found.get().isFile()) {
-      throw S3Error.CONFLICT.with(
-          "a prefix of the key is a symbolic link or a special file, not a directory");
-    }
-    makeDirectories(directory, names.subList(0, names.size() - 1));
-    try {
-      if (older.isPresent() && older.get().stat().inode() != found.get().inode()) {
-        files.unlink(beside, new Condition.Unchanged(older.get().stat())); // the plain one counts
-      }
-      client.link(path, beside);
-    } catch (PosixException e) {
-      if (!isOvertaken(e)) {
-        throw e;
-      }
-    }
-    try {
-      if (isNamed(beside, found.get())) {
-        files.unlink(path, new Condition.Unchanged(found.get()));
-      }
-    } catch (PosixException e) {
-      if (!isOvertaken(e)) {
-        throw e;
-      }
-    }
-  }
-
-  /** It is another one by now, or a directory, or moved by somebody else. */
-  private static boolean isOvertaken(PosixException e) {
-    return isMissing(e)
-        || e.errno() == Errno.EEXIST
-        || e.errno() == Errno.EPERM
-        || e.errno() == Errno.EISDIR;
-  }
-
-  /** What has a name, be it a link. */
-  private Optional<FileStat> named(String path) throws IOException {
-    try {
-      return Optional.of(client.lstat(path));
-    } catch (PosixException e) {
-      if (isMissing(e)) {
-        return Optional.empty();
-      }
-      throw e;
-    }
-  }
-
-  private boolean isNamed(String path, FileStat file) throws IOException {
-    return named(path).filter(found -> found.inode() == file.inode()).isPresent();
-  }
-
   // --- Removing ---
 
-  /** Removes an object, if it is there, and the directories that become empty. */
+  /** Checks the current state of a key, and throws to leave it as it is. */
+  interface Precondition {
+    void check(Optional<StoredObject> object) throws IOException;
+  }
+
+  /** Removes an object if it exists, and the implicit directories that become empty. */
   void delete(String bucket, String key, Conditions conditions) throws IOException {
+    deleteIf(bucket, key, conditions::requireToWrite);
+  }
+
+  /** As {@link #delete}. It removes only the version of the object that passed the check. */
+  void deleteIf(String bucket, String key, Precondition precondition) throws IOException {
     ObjectName name = ObjectName.of(key);
+    Optional<FileStat> link = Optional.empty();
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       Optional<StoredObject> now = find(bucket, key);
       if (now.isEmpty()) {
         requireBucket(bucket);
-        if (!conditions.match().isEmpty()) {
-          conditions.requireToWrite(now);
+      }
+      precondition.check(now);
+      if (now.isEmpty()) {
+        if (key.endsWith("/")) {
+          directories.prune(path(bucket), name.directories());
         }
         return;
       }
-      conditions.requireToWrite(now);
+      StoredObject object = now.get();
       try {
-        String beside = path(bucket, name.beside());
-        Optional<Described> older =
-            now.get().path().equals(beside) ? Optional.empty() : files.find(beside);
-        if (older.isPresent()) { // which must not come back
-          files.unlink(beside, new Condition.Unchanged(older.get().stat()));
+        if (object.file().isDirectory()) {
+          client.rmdir(object.path());
+        } else if (!unlink(
+            object.path(), link.orElse(object.file()), path(bucket, name.beside()))) {
+          link = Optional.empty();
+          continue;
+        } else if (key.endsWith("/")) {
+          directories.removeIfPlain(path(bucket, name.directories()));
         }
-        files.unlink(now.get().path(), new Condition.Unchanged(now.get().file()));
-        if (isNamed(beside, now.get().file())) {
-          continue; // somebody who needs a directory gave it that name meanwhile
-        }
-        removeEmpty(bucket, parents(now.get().path(), bucket));
+        directories.prune(path(bucket), parents(object.path(), bucket));
         return;
       } catch (PosixException e) {
-        if (!isMissing(e) && e.errno() != Errno.EEXIST) {
+        if (!isMissing(e) && e.errno() != Errno.EEXIST && e.errno() != Errno.ENOTEMPTY) {
           throw e;
         }
-        Optional<FileStat> link = named(now.get().path()).filter(FileStat::isSymlink);
-        if (link
-            .isPresent()) { // somebody who has the cluster mounted made it: it goes, not its file
-          files.unlink(now.get().path(), new Condition.Unchanged(link.get()));
-          return;
-        }
+        link = directories.lstat(object.path()).filter(FileStat::isSymlink); // not its target
       }
     }
     throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
   }
 
-  private void removeEmpty(String bucket, List<String> names) throws IOException {
-    try {
-      for (int i = names.size(); i > 0; i--) {
-        String directory = path(bucket, names.subList(0, i));
-        if (!files.list(directory, "", 1).entries().isEmpty()) {
-          return;
-        }
-        client.rmdir(directory);
-      }
-    } catch (PosixException e) {
-      // Somebody uses it again, or was faster.
+  /**
+   * Unlinks a file, and first the older object that it hides under its other name.
+   *
+   * @return false if a concurrent request has moved the file to that name
+   */
+  private boolean unlink(String path, FileStat file, String beside) throws IOException {
+    if (path.equals(beside)) {
+      files.unlink(path, new Condition.Unchanged(file));
+      return true;
     }
+    Optional<FileStat> hidden = directories.lstat(beside);
+    if (hidden.isPresent()) {
+      if (!directories.isNamed(path, file)) {
+        throw new PosixException(Errno.EEXIST, path + " has changed"); // the other may be newer
+      }
+      files.unlink(beside, new Condition.Unchanged(hidden.get()));
+    }
+    files.unlink(path, new Condition.Unchanged(file));
+    return !directories.isNamed(beside, file);
   }
 }

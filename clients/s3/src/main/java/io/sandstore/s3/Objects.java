@@ -6,6 +6,7 @@ import io.sandstore.client.WholeFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
@@ -173,9 +174,12 @@ final class Objects {
   /** Also of a HEAD, which gets the same headers. */
   void get(Exchange exchange) throws IOException {
     boolean head = exchange.message().method().equals("HEAD");
-    if (head) {
-      answer(exchange, store.require(exchange.bucket(), exchange.key()), Optional.empty());
-      return;
+    if (head || exchange.key().endsWith("/")) {
+      StoredObject object = store.require(exchange.bucket(), exchange.key());
+      if (head || object.file().isDirectory()) {
+        answer(exchange, object, Optional.empty());
+        return;
+      }
     }
     try (ObjectStore.OpenObject open = store.open(exchange.bucket(), exchange.key())) {
       answer(exchange, open.object(), Optional.of(open.file()));
@@ -343,7 +347,8 @@ final class Objects {
               exchange.key(),
               file,
               attributes,
-              Conditions.of(exchange::header, ""));
+              Conditions.of(exchange::header, ""),
+              List.of(source.file()));
     }
     exchange.answer(
         200,

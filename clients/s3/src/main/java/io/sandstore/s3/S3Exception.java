@@ -1,5 +1,6 @@
 package io.sandstore.s3;
 
+import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 
 /** A refusal that the client is told of. */
@@ -12,6 +13,17 @@ final class S3Exception extends IOException {
   S3Exception(S3Error error, String message) {
     super(message);
     this.error = error;
+  }
+
+  /** Translates an error of the cluster. */
+  static S3Exception of(PosixException e) {
+    return switch (e.errno()) {
+      case ETIMEDOUT, EAGAIN ->
+          S3Error.SLOW_DOWN.with("the request to the cluster timed out: retry later");
+      case ENAMETOOLONG -> S3Error.KEY_TOO_LONG.with("the key is too long");
+      case EACCES, EPERM -> S3Error.ACCESS_DENIED.with("the cluster denied access");
+      default -> S3Error.INTERNAL.with(e.errno() + ": " + e.getMessage());
+    };
   }
 
   S3Error error() {

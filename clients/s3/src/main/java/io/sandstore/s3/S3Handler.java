@@ -254,16 +254,11 @@ final class S3Handler extends Handler.Abstract {
     }
 
     private S3Exception refusal(PosixException e) {
-      return switch (e.errno()) {
-        case ETIMEDOUT, EAGAIN ->
-            S3Error.SLOW_DOWN.with("the request to the cluster timed out: retry later");
-        case ENAMETOOLONG -> S3Error.KEY_TOO_LONG.with("the key is too long");
-        case EACCES, EPERM -> S3Error.ACCESS_DENIED.with("the cluster denied access");
-        default -> {
-          log.warn("{} {} failed", title, resource, e);
-          yield S3Error.INTERNAL.with(e.errno() + ": " + e.getMessage());
-        }
-      };
+      S3Exception refusal = S3Exception.of(e);
+      if (refusal.error() == S3Error.INTERNAL) {
+        log.warn("{} {} failed", title, resource, e);
+      }
+      return refusal;
     }
   }
 
@@ -321,7 +316,7 @@ final class S3Handler extends Handler.Abstract {
   }
 
   private void answer(Operation operation, Exchange exchange, ObjectStore view) throws IOException {
-    Buckets buckets = new Buckets(view, documents);
+    Buckets buckets = new Buckets(view);
     Objects objects = own.of(view);
     Parts parts = new Parts(view, objects, new Uploads(view, random), documents);
     switch (operation) {
@@ -333,8 +328,8 @@ final class S3Handler extends Handler.Abstract {
       case GET_BUCKET_VERSIONING -> buckets.versioning(exchange);
       case GET_ACL -> buckets.accessControl(exchange);
       case PUT_ACL -> buckets.setAccessControl(exchange);
-      case LIST_OBJECTS -> buckets.listObjects(exchange);
-      case DELETE_OBJECTS -> buckets.deleteObjects(exchange);
+      case LIST_OBJECTS -> new ObjectLists(view, true).list(exchange);
+      case DELETE_OBJECTS -> new BulkDelete(view, documents).handle(exchange);
       case GET_OBJECT -> objects.get(exchange);
       case PUT_OBJECT -> objects.put(exchange);
       case COPY_OBJECT -> objects.copy(exchange);

@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
+import io.sandstore.node.Build;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Random;
@@ -58,7 +59,12 @@ public final class Simulated {
 
   /** Runs that as a process beside three nodes, all of which are whole. */
   public static void cluster(Use use) throws Exception {
-    CalmCluster cluster = new CalmCluster(Map.of());
+    cluster(Build.THIS, use);
+  }
+
+  /** Likewise, with nodes that know a limited feature level. */
+  public static void cluster(Build build, Use use) throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of(), build);
     cluster.run(
         host -> {
           cluster.awaitAll(host);

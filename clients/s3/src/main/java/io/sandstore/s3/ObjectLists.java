@@ -1,0 +1,101 @@
+package io.sandstore.s3;
+
+import io.sandstore.client.WholeFiles;
+import java.io.IOException;
+import java.util.function.UnaryOperator;
+
+/**
+ * Handles ListObjects, ListObjectsV2 and ListObjectVersions. Every object has the version "null".
+ */
+final class ObjectLists {
+
+  private static final int KEYS_MAX = 1000;
+
+  private final ObjectStore store;
+  private final boolean links;
+
+  /**
+   * @param links whether to list symbolic links to files, which public reads do not follow
+   */
+  ObjectLists(ObjectStore store, boolean links) {
+    this.links = links;
+    this.store = store;
+  }
+
+  void list(Exchange exchange) throws IOException {
+    boolean versions = exchange.has("versions");
+    boolean second = exchange.parameter("list-type").equals("2");
+    int most = exchange.number("max-keys", KEYS_MAX, KEYS_MAX);
+    String delimiter = exchange.parameter("delimiter");
+    String prefix = exchange.parameter("prefix");
+    Listing.Query query = new Listing.Query(prefix, "", delimiter, most, links);
+    String token = exchange.parameter("continuation-token");
+    String marker = exchange.parameter(versions ? "key-marker" : second ? "start-after" : "marker");
+    if (second && exchange.has("continuation-token")) {
+      query = query.from(Buckets.decoded(token));
+    } else if (!marker.isEmpty()) {
+      query = query.behind(marker);
+    }
+    if (exchange.has("encoding-type") && !exchange.parameter("encoding-type").equals("url")) {
+      throw S3Error.INVALID_ARGUMENT.with("encoding-type must be url");
+    }
+    Listing found = Listing.of(store, exchange.bucket(), query, WholeFiles.SUMS);
+    boolean encodes = exchange.parameter("encoding-type").equals("url");
+    UnaryOperator<String> text = encodes ? key -> Uris.encode(key, true) : key -> key;
+    Xml xml = Xml.document(versions ? "ListVersionsResult" : "ListBucketResult");
+    xml.element("Name", exchange.bucket());
+    // botocore does not decode the prefix of a version 1 list, and other SDKs do.
+    boolean literal =
+        !second && !versions && prefix.matches("[^%+\\x00-\\x08\\x0b-\\x1f\\ufffe\\uffff]*");
+    xml.element("Prefix", literal ? prefix : text.apply(prefix));
+    xml.element("MaxKeys", most);
+    if (!delimiter.isEmpty()) {
+      xml.element("Delimiter", text.apply(delimiter));
+    }
+    if (encodes) {
+      xml.element("EncodingType", "url");
+    }
+    xml.element("IsTruncated", Boolean.toString(found.next().isPresent()));
+    if (second) {
+      xml.element("KeyCount", found.objects().size() + found.prefixes().size());
+      if (exchange.has("continuation-token")) {
+        xml.element("ContinuationToken", token);
+      }
+      if (!marker.isEmpty()) {
+        xml.element("StartAfter", text.apply(marker));
+      }
+      found.next().ifPresent(next -> xml.element("NextContinuationToken", Buckets.encoded(next)));
+    } else {
+      xml.element(versions ? "KeyMarker" : "Marker", text.apply(marker));
+      if (versions) {
+        xml.element("VersionIdMarker", exchange.parameter("version-id-marker"));
+      }
+      if (found.next().isPresent()) {
+        xml.element(versions ? "NextKeyMarker" : "NextMarker", text.apply(found.last()));
+        if (versions) {
+          xml.element("NextVersionIdMarker", "null");
+        }
+      }
+    }
+    boolean owners = !second || exchange.parameter("fetch-owner").equals("true");
+    for (KeyStream.Found object : found.objects()) {
+      Attributes attributes = Attributes.of(object.file().xattrs());
+      xml.open(versions ? "Version" : "Contents");
+      xml.element("Key", text.apply(object.from()));
+      if (versions) {
+        xml.element("VersionId", "null").element("IsLatest", "true");
+      }
+      xml.element("LastModified", Buckets.iso(object.file().stat().mtime()));
+      xml.element("ETag", '"' + attributes.etag(object.file().stat()) + '"');
+      xml.element("Size", object.file().stat().size());
+      if (owners) {
+        Buckets.owner(xml, "Owner");
+      }
+      xml.element("StorageClass", "STANDARD").close();
+    }
+    for (String common : found.prefixes()) {
+      xml.open("CommonPrefixes").element("Prefix", text.apply(common)).close();
+    }
+    exchange.answer(200, xml);
+  }
+}
