@@ -22,6 +22,7 @@ flow_targets := k8s-% compose-% parity e2e% $(if $(filter k8s,$(WHERE)),experime
 override WIPE := $(call boolean,WIPE,down)
 override S3 := $(call boolean,S3,up $(flow_targets))
 override INSECURE := $(call boolean,INSECURE,up chaos $(flow_targets))
+override HTTPS := $(call boolean,HTTPS,up)
 override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,%)
 override ALLOW_DOWNTIME := $(call boolean,ALLOW_DOWNTIME,%)
 override FOLLOW := $(if $(and $(strip $(FOLLOW)),$(filter k8s-logs,$(MAKECMDGOALS))),$(or $(call parse_boolean,FOLLOW),0),1)
@@ -42,8 +43,8 @@ help: ## list the targets
 demo: build ## start three nodes, copy files in and out, kill the primary, then clean up: PROFILE=raft
 	@bin/sandstore demo --profile '$(PROFILE)'
 
-up: build ## start a local three-node cluster: PROFILE=raft or a .conf file; S3=1 adds a gateway; INSECURE=1 disables TLS; HEAP=2GiB
-	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(INSECURE),--insecure) $(if $(HEAP),--heap '$(HEAP)')
+up: build ## start a local three-node cluster: PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB
+	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(HTTPS),--https) $(if $(INSECURE),--insecure) $(if $(HEAP),--heap '$(HEAP)')
 
 status: build ## show the status of the local cluster
 	@bin/sandstore status

@@ -78,8 +78,9 @@ render_secrets() {
   COPYFILE_DISABLE=1 tar -czf "$authorities.tgz" -C "$authorities" store etcd # macOS would add files of its own
   {
     secret $AUTHORITIES "$1" "archive=$authorities.tgz"
-    for each in $(holders); do
+    for each in $(holders) sandstore-https-tls=store/sandstore-https; do
       own=$authorities/${each#*=}
+      [ "${each%=*}" != sandstore-https-tls ] || [ -d "$own" ] || continue # only the chart asks for it
       secret "${each%=*}" "$1" "tls.crt=$own/cert.pem" "tls.key=$own/key.pem" "ca.crt=$own/ca.pem" "crl.pem=$own/crl.pem"
     done
   } >"$scratch/secrets.yaml"

@@ -13,6 +13,9 @@ scrape_configs:
       - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_scrape], regex: "true", action: keep}
       - {source_labels: [__address__, __meta_kubernetes_pod_annotation_prometheus_io_port], regex: "([^:]+)(?::\\d+)?;(\\d+)", replacement: "$1:$2", target_label: __address__}
       - {source_labels: [__meta_kubernetes_pod_name], target_label: instance}
+      - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_scheme], regex: (https), target_label: __scheme__}
+    # For nodes that serve HTTPS, with ca.crt of the Secret sandstore-https-tls:
+    # tls_config: {ca_file: /etc/sandstore/ca.crt, server_name: sandstore-headless}
   # The three nodes of 'make up'.
   - job_name: sandstore-local
     static_configs:

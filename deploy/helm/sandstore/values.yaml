@@ -41,6 +41,15 @@ s3:
   # A Secret whose key "keys" has lines of an access key and its secret. Default: a random key in sandstore-s3.
   keysSecret: ""
 
+# HTTPS instead of HTTP. "secret" names a Secret of yours with tls.crt and tls.key. Without one, the certificate comes
+# from the cluster's CA, or from tls.certManager.issuer.
+https:
+  s3: {enabled: false, secret: ""}
+  # Probes, metrics and the dashboard on port 9080.
+  nodes: {enabled: false, secret: ""}
+  # Host names and IP addresses for that certificate, in addition to localhost and the Services' names.
+  hosts: []
+
 tls:
   # generate: a Job creates the certificates and a CronJob renews them.
   # existing: you create the Secrets; see docs/operations/kubernetes.md.

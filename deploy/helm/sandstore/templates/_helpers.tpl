@@ -67,6 +67,24 @@ topologySpreadConstraints:
 {{- range $i := until (int .Values.replicas) }}{{ if $i }},{{ end }}sandstore-{{ $i }}.sandstore-headless:9070{{ end }}
 {{- end }}
 
+{{/* The Secret with the HTTPS certificate of "s3" or "nodes"; empty for plain HTTP. Takes the root and that name. */}}
+{{- define "sandstore.httpsSecret" -}}
+{{- $https := dig (index . 1) dict (default dict (index . 0).Values.https) }}
+{{- if $https.enabled }}{{ $https.secret | default "sandstore-https-tls" }}{{ end }}
+{{- end }}
+
+{{/* The hosts of the HTTPS certificate, separated by commas; empty if the chart need not provide one. */}}
+{{- define "sandstore.httpsHosts" -}}
+{{- if has "sandstore-https-tls" (list (include "sandstore.httpsSecret" (list . "s3")) (include "sandstore.httpsSecret" (list . "nodes"))) }}
+{{- $hosts := list "localhost" "127.0.0.1" }}
+{{- range list "sandstore-s3" "sandstore-headless" "*.sandstore-headless" }}
+{{- $name := printf "%s.%s" . $.Release.Namespace }}
+{{- $hosts = concat $hosts (list $name (printf "%s.svc" $name) (printf "%s.svc.cluster.local" $name)) }}
+{{- end }}
+{{- concat $hosts (list "sandstore-s3" "sandstore-headless") (default list .Values.https.hosts) | uniq | join "," }}
+{{- end }}
+{{- end }}
+
 {{/* The values that cannot change after the installation. */}}
 {{- define "sandstore.fixed" -}}
 {{- $sizes := include "sandstore.sizes" . | fromYaml -}}

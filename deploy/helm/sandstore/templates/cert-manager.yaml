@@ -19,6 +19,27 @@ spec:
   # A node reads its key only at start.
   privateKey: {algorithm: ECDSA, size: 256, encoding: PKCS8, rotationPolicy: Never}
 {{- end }}
+{{- with include "sandstore.httpsHosts" . }}
+{{- $names := list }}
+{{- $addresses := list }}
+{{- range splitList "," . }}
+{{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $names = append $names . }}{{ end }}
+{{- end }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: sandstore-https-tls
+  labels: { {{ include "sandstore.labels" $ }} }
+spec:
+  secretName: sandstore-https-tls
+  issuerRef: {{ toJson $.Values.tls.certManager.issuer }}
+  commonName: sandstore-s3
+  dnsNames: {{ toJson $names }}
+  ipAddresses: {{ toJson $addresses }}
+  usages: [digital signature, server auth]
+  privateKey: {algorithm: ECDSA, size: 256, encoding: PKCS8}
+{{- end }}
 {{- range $secret, $user := dict "etcd-cluster-tls" "root" "sandstore-etcd-tls" "sandstore" }}
 ---
 apiVersion: cert-manager.io/v1

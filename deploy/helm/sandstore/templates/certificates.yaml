@@ -21,6 +21,8 @@ template:
           {{- end }}
           {{- if ne .Values.tls.mode "generate" }}
           - --existing
+          {{- else if include "sandstore.httpsHosts" . }}
+          - {{ printf "--https-host=%s" (include "sandstore.httpsHosts" .) | quote }}
           {{- end }}
           - --nodes={{ .Values.replicas }}
           - --instance=helm
@@ -66,6 +68,9 @@ rules:
       - sandstore-4-tls
       - sandstore-5-tls
       - sandstore-6-tls
+      {{- if include "sandstore.httpsHosts" . }}
+      - sandstore-https-tls
+      {{- end }}
     {{- if $generate }}
     verbs: [get, create, patch]
     {{- else }}

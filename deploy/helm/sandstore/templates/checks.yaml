@@ -17,7 +17,32 @@
 {{- if and .Values.s3.enabled (eq (toString .Values.s3.nodePort) $sizes.nodePort) }}
   {{- fail "s3.nodePort and nodePort must differ" }}
 {{- end }}
+{{- $https := default dict .Values.https }}
+{{- $ownHttps := list }}
+{{- range $part := list "s3" "nodes" }}
+  {{- $secret := dig $part "secret" "" $https }}
+  {{- $enabled := dig $part "enabled" false $https }}
+  {{- if and $secret (not $enabled) }}
+    {{- fail (printf "https.%s.secret has no effect: set https.%s.enabled=true" $part $part) }}
+  {{- end }}
+  {{- if eq $secret "sandstore-https-tls" }}
+    {{- fail (printf "https.%s.secret cannot be sandstore-https-tls, which is the chart's own Secret" $part) }}
+  {{- end }}
+  {{- if and $enabled (not $secret) (eq $.Values.tls.mode "existing") }}
+    {{- fail (printf "https.%s.secret is required with tls.mode=existing" $part) }}
+  {{- end }}
+  {{- $ownHttps = append $ownHttps $secret }}
+{{- end }}
+{{- if and (dig "s3" "enabled" false $https) (not .Values.s3.enabled) }}
+  {{- fail "https.s3.enabled has no effect: set s3.enabled=true" }}
+{{- end }}
+{{- if and $https.hosts (not (include "sandstore.httpsHosts" .)) }}
+  {{- fail "https.hosts has no effect: it needs https.s3.enabled or https.nodes.enabled without a secret" }}
+{{- end }}
 {{- range $name, $_ := .Values.settings }}
+  {{- if regexMatch "^SANDSTORE_HTTP_(CERT|KEY)$" $name }}
+    {{- fail (printf "settings.%s cannot be set: use https.nodes" $name) }}
+  {{- end }}
   {{- if regexMatch "^SANDSTORE_(NAME|PROFILE.*|DATA_DIR|NODES|MEMBERS|DISCOVERY|SERVICE|ADDRESS|ETCD.*|CERTS|KEY_FILE|LISTEN|HTTP|POD_LABEL|MEMORY_MB|BUFFERS|HEAP)$" $name }}
     {{- fail (printf "settings.%s cannot be set: the chart derives it from profile, replicas, nodeMb and cacheMb" $name) }}
   {{- end }}
@@ -33,7 +58,7 @@
 
 {{/* The rest needs a cluster: 'helm template' finds nothing. */}}
 {{- if or (lookup "v1" "ServiceAccount" .Release.Namespace "default") (lookup "v1" "Namespace" "" "kube-system") }}
-  {{- $needed := concat .Values.imagePullSecrets (compact (list (ternary .Values.s3.keysSecret "" .Values.s3.enabled))) }}
+  {{- $needed := concat .Values.imagePullSecrets (compact $ownHttps) (compact (list (ternary .Values.s3.keysSecret "" .Values.s3.enabled))) }}
   {{- if eq .Values.tls.mode "existing" }}
     {{- $needed = concat $needed (list "sandstore-client-tls" "sandstore-etcd-tls" "etcd-cluster-tls") }}
     {{- range until (int .Values.replicas) }}{{ $needed = append $needed (printf "sandstore-%d-tls" .) }}{{ end }}

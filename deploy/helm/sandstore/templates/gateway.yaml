@@ -1,4 +1,5 @@
 {{- if .Values.s3.enabled }}
+{{- $https := include "sandstore.httpsSecret" (list . "s3") }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -26,6 +27,9 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9000"
         prometheus.io/path: /-/metrics
+        {{- if $https }}
+        prometheus.io/scheme: https
+        {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -51,6 +55,9 @@ spec:
             - --listen=0.0.0.0:9000
             - --keys=/tmp/keys
             - --drain=5
+            {{- if $https }}
+            - --tls-cert=/https
+            {{- end }}
             - --target={{ include "sandstore.addresses" . }}
           env:
             - {name: SANDSTORE_CERTS, value: /certs}
@@ -63,7 +70,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /-/healthz, port: s3}
+            httpGet: {path: /-/healthz, port: s3{{ if $https }}, scheme: HTTPS{{ end }}}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 8
@@ -74,7 +81,14 @@ spec:
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
             - {name: certs, mountPath: /certs, readOnly: true}
+            {{- if $https }}
+            - {name: https, mountPath: /https, readOnly: true}
+            {{- end }}
       volumes:
+        {{- if $https }}
+        - name: https
+          secret: {secretName: {{ quote $https }}}
+        {{- end }}
         - name: certs
           secret: {secretName: sandstore-client-tls}
         - name: keys

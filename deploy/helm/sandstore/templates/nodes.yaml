@@ -1,5 +1,7 @@
 {{- $sizes := include "sandstore.sizes" . | fromYaml }}
 {{- $edge := eq .Values.environment "edge" }}
+{{- $https := include "sandstore.httpsSecret" (list . "nodes") }}
+{{- $scheme := ternary ", scheme: HTTPS" "" (ne $https "") }}
 # The reasons for these fields are in deploy/k8s/statefulset-sandstore.yaml.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -27,6 +29,9 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9080"
         prometheus.io/path: /metrics
+        {{- if $https }}
+        prometheus.io/scheme: https
+        {{- end }}
     spec:
       serviceAccountName: sandstore
       automountServiceAccountToken: true
@@ -73,6 +78,9 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - {name: SANDSTORE_CERTS, value: "$(SANDSTORE_CERTS)/$(SANDSTORE_NAME)"}
             - {name: SANDSTORE_KEY_FILE, value: /key/key.pem}
+            {{- if $https }}
+            - {name: SANDSTORE_HTTP_CERT, value: /https}
+            {{- end }}
             {{- with include "sandstore.javaOptions" $sizes }}
             - {name: _JAVA_OPTIONS, value: {{ quote . }}}
             {{- end }}
@@ -90,19 +98,19 @@ spec:
             - {name: http, containerPort: 9080}
           {{- if $edge }}
           startupProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /livez, port: http{{ $scheme }}}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 300
           {{- end }}
           livenessProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /livez, port: http{{ $scheme }}}
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: http{{ $scheme }}}
             periodSeconds: 1
             timeoutSeconds: 2
             failureThreshold: 8
@@ -116,7 +124,14 @@ spec:
             - {name: certs, mountPath: /certs, readOnly: true}
             - {name: keys, mountPath: /key/key.pem, subPathExpr: "$(SANDSTORE_NAME)/key.pem", readOnly: true}
             - {name: etcd-certs, mountPath: /etcd-certs, readOnly: true}
+            {{- if $https }}
+            - {name: https, mountPath: /https, readOnly: true}
+            {{- end }}
       volumes:
+        {{- if $https }}
+        - name: https
+          secret: {secretName: {{ quote $https }}, defaultMode: 288}
+        {{- end }}
         - name: certs
           projected:
             defaultMode: 288 # 0440

@@ -146,6 +146,12 @@ class ChartTest {
         "settings.SANDSTORE_DATA_DIR=/tmp | cannot be set",
         "settings.LOG_LEVEL=DEBUG | LOG_LEVEL",
         "tls.mode=none | mode",
+        "https.s3.enabled=true | set s3.enabled=true",
+        "https.nodes.secret=web | set https.nodes.enabled=true",
+        "https.nodes.enabled=true tls.mode=existing | https.nodes.secret is required",
+        "https.hosts={s3.example} | https.hosts has no effect",
+        "https.nodes.enabled=true https.hosts={a_b} | hosts",
+        "settings.SANDSTORE_HTTP_CERT=/web | use https.nodes",
         "tls.mode=cert-manager | two different CAs"
       })
   void invalidValueIsRejectedByName(String values, String message) throws Exception {
@@ -175,6 +181,58 @@ class ChartTest {
     assertThat(objects.toString())
         .contains("--existing", "verbs=[get]")
         .doesNotContain("get, create");
+  }
+
+  private static String print(
+      List<Map<String, Object>> objects, String kind, String name, String template) {
+    return objects.stream()
+        .filter(object -> object.get("kind").equals(kind))
+        .filter(object -> text(".metadata.name", object).startsWith(name))
+        .map(object -> JsonPath.print(template, object))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  @Test
+  void httpsSwitchesProbesAndScrapingAndProvidesTheCertificates() throws Exception {
+    List<Map<String, Object>> objects =
+        objects(
+            "environment=edge s3.enabled=true https.s3.enabled=true https.s3.secret=web https.nodes.enabled=true https.hosts={192.0.2.7}");
+    String pod = ".spec.template.spec";
+    String container = pod + ".containers[0]";
+    String common =
+        "{%s.readinessProbe.httpGet.scheme} {%s.volumes[0].secret.secretName}"
+            .formatted(container, pod);
+    assertThat(
+            print(objects, "Deployment", "sandstore-s3", common + " {" + container + ".args[*]}"))
+        .startsWith("HTTPS web ")
+        .contains("--tls-cert=/https");
+    String more =
+        " {%1$s.livenessProbe.httpGet.scheme} {%1$s.startupProbe.httpGet.scheme} {%1$s.env[*].name}"
+            .formatted(container);
+    assertThat(print(objects, "StatefulSet", "sandstore", common + more))
+        .startsWith("HTTPS sandstore-https-tls HTTPS HTTPS ")
+        .contains("SANDSTORE_HTTP_CERT");
+    assertThat(print(objects, "Job", "sandstore-setup", "{" + container + ".args[*]}"))
+        .containsPattern("--https-host=localhost,\\S*sandstore-s3.default.svc,\\S*,192.0.2.7 ");
+    assertThat(print(objects, "Role", "sandstore-certificates", "{.rules[0].resourceNames[*]}"))
+        .contains("sandstore-https-tls");
+    assertThat(objects.toString().split("prometheus.io/scheme=https", -1)).hasSize(3);
+  }
+
+  @Test
+  void certManagerIsAskedForTheHttpsCertificate() throws Exception {
+    List<Map<String, Object>> objects =
+        objects(
+            "tls.mode=cert-manager tls.certManager.issuer.name=store tls.certManager.etcdIssuer.name=etcd https.nodes.enabled=true https.hosts={192.0.2.7,s3.example}");
+    assertThat(
+            print(
+                objects,
+                "Certificate",
+                "sandstore-https-tls",
+                "{.spec.ipAddresses[*]}|{.spec.dnsNames[*]}"))
+        .startsWith("127.0.0.1 192.0.2.7|localhost ")
+        .endsWith(" s3.example");
   }
 
   @Test

@@ -30,8 +30,15 @@ public final class BackupBucket implements BackupPlace {
    *
    * @param endpoint as {@code https://host[:port]}; the bucket's name goes into the path
    * @param token of a session; empty: none
+   * @param caBundle PEM file of the CAs to trust for HTTPS; empty: those of the Java runtime
    */
-  public record Access(URI endpoint, String region, String key, String secret, String token) {
+  public record Access(
+      URI endpoint, String region, String key, String secret, String token, String caBundle) {
+
+    /** Trusts the CAs of the Java runtime. */
+    public Access(URI endpoint, String region, String key, String secret, String token) {
+      this(endpoint, region, key, secret, token, "");
+    }
 
     /** Of the variables that all tools of S3 read. */
     public static Access of(Map<String, String> environment) {
@@ -55,7 +62,8 @@ public final class BackupBucket implements BackupPlace {
           region,
           key,
           secret,
-          environment.getOrDefault("AWS_SESSION_TOKEN", ""));
+          environment.getOrDefault("AWS_SESSION_TOKEN", ""),
+          environment.getOrDefault("AWS_CA_BUNDLE", ""));
     }
 
     @Override

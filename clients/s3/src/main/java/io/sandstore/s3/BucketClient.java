@@ -1,11 +1,13 @@
 package io.sandstore.s3;
 
+import io.sandstore.host.jvm.CaBundle;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.net.URI;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -13,6 +15,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import javax.net.ssl.SSLHandshakeException;
+import javax.net.ssl.TrustManager;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
 import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
@@ -76,7 +80,7 @@ final class BucketClient {
             .endpointUrl(EndpointUrl.fromString(server + "/" + Uris.encode(bucket, false)))
             .build();
     SdkHttpClient http =
-        UrlConnectionHttpClient.builder()
+        httpClient(access)
             .connectionTimeout(CONNECT_TIMEOUT)
             .socketTimeout(timeout)
             .proxyConfiguration(proxy -> proxy.useEnvironmentVariablesValues(false))
@@ -109,6 +113,19 @@ final class BucketClient {
                                 .circuitBreakerEnabled(false)
                                 .build()))
             .build();
+  }
+
+  private static UrlConnectionHttpClient.Builder httpClient(BackupBucket.Access access) {
+    UrlConnectionHttpClient.Builder http = UrlConnectionHttpClient.builder();
+    if (access.caBundle().isEmpty() || !"https".equalsIgnoreCase(access.endpoint().getScheme())) {
+      return http;
+    }
+    try {
+      TrustManager[] trust = CaBundle.trustManagers(Path.of(access.caBundle()));
+      return http.tlsTrustManagersProvider(() -> trust);
+    } catch (IOException e) {
+      throw new IllegalArgumentException("AWS_CA_BUNDLE: " + e.getMessage(), e);
+    }
   }
 
   private static String region(BackupBucket.Access access) {
@@ -224,6 +241,10 @@ final class BucketClient {
           "%s: the backup store returned HTTP %d %s".formatted(what, service.statusCode(), code),
           e);
     }
-    return new IOException(endpoint + ": " + e.getMessage(), e);
+    String remedy =
+        e.getCause() instanceof SSLHandshakeException
+            ? "; to trust a private CA, set AWS_CA_BUNDLE to its PEM file"
+            : "";
+    return new IOException(endpoint + ": " + e.getMessage() + remedy, e);
   }
 }

@@ -2,12 +2,14 @@ package io.sandstore.s3;
 
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.jvm.ServerCertificate;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.concurrent.Executors;
 import org.eclipse.jetty.http.UriCompliance;
 import org.eclipse.jetty.io.EndPoint;
@@ -63,6 +65,19 @@ public final class Gateway implements Closeable {
    */
   public static Gateway start(SandstoreClient client, AccessKeys keys, Options options)
       throws IOException {
+    return start(client, keys, options, Optional.empty());
+  }
+
+  /**
+   * Like {@link #start(SandstoreClient, AccessKeys, Options)}, but serves HTTPS instead of HTTP if
+   * there is a certificate.
+   */
+  public static Gateway start(
+      SandstoreClient client,
+      AccessKeys keys,
+      Options options,
+      Optional<ServerCertificate> certificate)
+      throws IOException {
     URI address = URI.create("http://" + options.listen());
     if (address.getHost() == null || address.getPort() < 0) {
       throw new IOException(
@@ -77,7 +92,11 @@ public final class Gateway implements Closeable {
     threads.setDaemon(true);
     threads.setName("s3");
     Server server = new Server(threads);
-    ServerConnector connector = new ServerConnector(server, new HttpConnectionFactory(http()));
+    HttpConnectionFactory http = new HttpConnectionFactory(http());
+    ServerConnector connector =
+        certificate.isPresent()
+            ? new ServerConnector(server, HttpsConnections.around(http, certificate.get()))
+            : new ServerConnector(server, http);
     connector.setHost(address.getHost());
     connector.setPort(address.getPort());
     connector.setIdleTimeout(IDLE_MAX.toMillis());

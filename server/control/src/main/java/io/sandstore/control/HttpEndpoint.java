@@ -3,9 +3,12 @@ package io.sandstore.control;
 import ch.qos.logback.classic.Level;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.sandstore.config.NodeConfig;
+import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.node.Audit;
 import io.sandstore.node.Node;
 import io.sandstore.rpc.Caller;
@@ -25,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Probes and metrics over HTTP. These tell numbers only, and are for everybody who gets to the
- * port; the rest is not ({@link HttpLogin}).
+ * Probes and metrics over HTTP or HTTPS. These tell numbers only, and are for everybody who gets to
+ * the port; the rest is not ({@link HttpLogin}).
  *
  * <ul>
  *   <li>{@code /livez}: 200 while this process works. Nothing that a restart would not mend counts.
@@ -74,7 +77,7 @@ final class HttpEndpoint implements Closeable {
       throw new IOException("SANDSTORE_HTTP must be host:port, not '" + address + "'");
     }
     try {
-      server = HttpServer.create(new InetSocketAddress(uri.getHost(), uri.getPort()), BACKLOG);
+      server = listen(new InetSocketAddress(uri.getHost(), uri.getPort()), config.operations());
     } catch (IOException e) {
       throw new IOException("cannot listen on " + address + ": " + e.getMessage(), e);
     }
@@ -96,8 +99,21 @@ final class HttpEndpoint implements Closeable {
     serve("/ui/events", dashboard::events);
     serve("/log-level", exchange -> logLevel(exchange, login.caller(exchange)));
     serve("/", HttpEndpoint::home);
-    server.setExecutor(threads);
+    server.setExecutor(NoReverseLookups.in(threads));
     server.start();
+  }
+
+  private static HttpServer listen(InetSocketAddress address, NodeConfig.Operations settings)
+      throws IOException {
+    if (settings.httpCert().isEmpty()) {
+      return HttpServer.create(address, BACKLOG);
+    }
+    ServerCertificate certificate =
+        ServerCertificate.load(settings.httpCert(), settings.httpKey(), "SANDSTORE_HTTP_CERT");
+    HttpsServer https = HttpsServer.create(address, BACKLOG);
+    https.setHttpsConfigurator(new HttpsConfigurator(certificate.sslContext()));
+    log.info("the HTTP port serves HTTPS with the certificate {}", settings.httpCert());
+    return https;
   }
 
   private interface Page {

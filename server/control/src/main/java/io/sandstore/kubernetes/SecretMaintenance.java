@@ -69,12 +69,27 @@ public final class SecretMaintenance {
    * @return the directory of etcd's root certificate
    */
   public Path provide(Path work, Instant due) throws IOException, InterruptedException {
+    return provide(work, due, List.of());
+  }
+
+  /**
+   * Like {@link #provide(Path, Instant)}, and also maintains a server certificate for HTTPS.
+   *
+   * @param httpsHosts its host names and IP addresses; if there are none, it is not created
+   */
+  public Path provide(Path work, Instant due, List<String> httpsHosts)
+      throws IOException, InterruptedException {
     Optional<Secret> stored = secrets.get(AuthorityArchive.SECRET);
     if (stored.isPresent()) {
       AuthorityArchive.unpack(stored.get().data(), work);
     } else {
       for (TlsSecret secret : TlsSecret.all(nodes)) {
         if (secrets.get(secret.name()).isPresent()) {
+          if (!httpsHosts.isEmpty()) {
+            throw new IllegalArgumentException(
+                "cannot issue a certificate for HTTPS without the Secret %s: provide your own"
+                    .formatted(AuthorityArchive.SECRET));
+          }
           report.accept(
               "%s exists without %s: using your own certificates"
                   .formatted(secret.name(), AuthorityArchive.SECRET));
@@ -86,11 +101,15 @@ public final class SecretMaintenance {
     }
     boolean renewed = renewIfDue(work, due);
     boolean issued = issueMissing(work);
+    issued |= !httpsHosts.isEmpty() && issueHttps(work, Authority.normalize(httpsHosts));
     if (renewed || issued) {
       write(AuthorityArchive.SECRET, stored, AuthorityArchive.pack(work));
     }
     for (TlsSecret secret : TlsSecret.all(nodes)) {
       publish(secret, work);
+    }
+    if (!httpsHosts.isEmpty()) {
+      publish(TlsSecret.HTTPS, work);
     }
     return directory(work, TlsSecret.ETCD_ROOT);
   }
@@ -130,6 +149,18 @@ public final class SecretMaintenance {
       }
     }
     return issued;
+  }
+
+  /** Issues the HTTPS certificate unless it exists with these hosts. */
+  private static boolean issueHttps(Path work, List<String> hosts) throws IOException {
+    Path file = directory(work, TlsSecret.HTTPS).resolve(Certificates.CERTIFICATE);
+    if (Files.exists(file) && Authority.hosts(Certificates.read(file).getFirst()).equals(hosts)) {
+      return false;
+    }
+    Authority.in(work.resolve(TlsSecret.STORE))
+        .naming(hosts)
+        .issue(TlsSecret.HTTPS.role(), TlsSecret.HTTPS.holder());
+    return true;
   }
 
   private void publish(TlsSecret secret, Path work) throws IOException, InterruptedException {

@@ -18,6 +18,10 @@ record TlsSecret(String name, String authority, String holder, Role role) {
   static final TlsSecret ETCD_ROOT =
       new TlsSecret("etcd-cluster-tls", ETCD, EtcdUsers.ROOT, Role.ADMIN);
 
+  /** The optional server certificate of the HTTP ports. Its role grants no access. */
+  static final TlsSecret HTTPS =
+      new TlsSecret("sandstore-https-tls", STORE, "sandstore-https", Role.GUEST);
+
   /** Returns the Secrets that a deployment with this many nodes mounts. */
   static List<TlsSecret> all(int nodes) {
     List<TlsSecret> all = new ArrayList<>();

@@ -1,12 +1,22 @@
 package io.sandstore.control;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.etcd.EtcdClient;
 import io.sandstore.host.Host;
+import io.sandstore.host.Subject;
+import io.sandstore.host.jvm.Authority;
+import io.sandstore.host.jvm.CaBundle;
+import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.node.Node;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -17,14 +27,19 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.Certificate;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
+import java.util.concurrent.LinkedBlockingQueue;
+import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 
 /** A real node with what surrounds it, on this machine. */
 @Tag("slow")
@@ -70,6 +85,16 @@ class NodeServicesTest {
     HttpResponse<String> get(String path) throws Exception {
       try (HttpClient client = HttpClient.newHttpClient()) {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + http + path)).build();
+        return client.send(request, HttpResponse.BodyHandlers.ofString());
+      }
+    }
+
+    /** Uses a new connection, and trusts only the CAs in the file. */
+    HttpResponse<String> getOverTls(String path, Path authorities) throws Exception {
+      SSLContext trust = SSLContext.getInstance("TLS");
+      trust.init(null, CaBundle.trustManagers(authorities), null);
+      try (HttpClient client = HttpClient.newBuilder().sslContext(trust).build()) {
+        HttpRequest request = HttpRequest.newBuilder(URI.create("https://" + http + path)).build();
         return client.send(request, HttpResponse.BodyHandlers.ofString());
       }
     }
@@ -124,6 +149,47 @@ class NodeServicesTest {
       assertThat(node.get("/readyz/x").statusCode()).isEqualTo(404);
       assertThat(node.get("/").headers().firstValue("Location")).contains("/ui");
       assertThat(node.get("/ui").body()).contains("<title>Sand Store</title>");
+    }
+  }
+
+  @Test
+  void httpsPortFollowsItsCertificateFilesAndLogsABrokenOne() throws Exception {
+    Authority authority = Authority.create(directory.resolve("certs"), "");
+    authority.naming(List.of("127.0.0.1")).issue(Subject.Role.GUEST, "web");
+    Path own = directory.resolve("certs/web");
+    Path ca = own.resolve("ca.pem");
+    BlockingQueue<String> logged = new LinkedBlockingQueue<>();
+    AppenderBase<ILoggingEvent> appender =
+        new AppenderBase<>() {
+          @Override
+          protected void append(ILoggingEvent event) {
+            logged.add(event.getFormattedMessage());
+          }
+        };
+    appender.start();
+    Logger logger = (Logger) LoggerFactory.getLogger(ServerCertificate.class);
+    logger.setLevel(Level.WARN);
+    logger.addAppender(appender);
+    try (Running node = new Running("a", Map.of("SANDSTORE_HTTP_CERT", own.toString()))) {
+      await(() -> node.getOverTls("/readyz", ca).statusCode() == 200);
+      assertThat(node.getOverTls("/metrics", ca).body()).contains("sandstore_ready 1.0");
+      assertThat(node.getOverTls("/ui", ca).body()).contains("<title>Sand Store</title>");
+      assertThatIOException().isThrownBy(() -> node.get("/livez"));
+      Callable<Certificate> presented =
+          () -> node.getOverTls("/livez", ca).sslSession().orElseThrow().getPeerCertificates()[0];
+      Certificate first = presented.call();
+
+      Files.writeString(own.resolve("key.pem"), "-----BEGIN PRIVATE KEY-----\nMEEC");
+      await(() -> presented.call().equals(first) && !logged.isEmpty());
+      assertThat(logged.peek()).contains("keeping the previous", "no complete PEM private key");
+
+      authority.renew();
+      Certificate renewed = Certificates.read(own.resolve("cert.pem")).getFirst();
+      assertThat(renewed).isNotEqualTo(first);
+      await(() -> presented.call().equals(renewed));
+    } finally {
+      logger.detachAppender(appender);
+      logger.setLevel(null);
     }
   }
 

@@ -3,13 +3,18 @@ package io.sandstore.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.sandstore.host.Subject;
+import io.sandstore.host.jvm.Authority;
+import io.sandstore.host.jvm.Certificates;
 import io.sandstore.kubernetes.Secrets.Secret;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -45,9 +50,11 @@ class SecretMaintenanceTest {
       secrets.put(name, new Secret("v" + written.size(), data));
     }
 
-    void provide(int renewDays) throws IOException, InterruptedException {
+    void provide(int renewDays, String... httpsHosts) throws IOException, InterruptedException {
       maintenance.provide(
-          Files.createTempDirectory(temporary, ""), Instant.now().plus(Duration.ofDays(renewDays)));
+          Files.createTempDirectory(temporary, ""),
+          Instant.now().plus(Duration.ofDays(renewDays)),
+          List.of(httpsHosts));
     }
 
     void check() throws IOException, InterruptedException {
@@ -142,5 +149,21 @@ class SecretMaintenanceTest {
     namespace.maintenance.provideS3Key();
     namespace.maintenance.provideS3Key();
     assertThat(namespace.written).containsExactly("sandstore-s3");
+  }
+
+  @Test
+  void httpsCertificateIsIssuedAgainOnlyWhenItsHostsChange() throws Exception {
+    String secret = "sandstore-https-tls";
+    namespace.provide(90, "*.s3.example", "192.0.2.7", "::1");
+    namespace.provide(90, "*.s3.example", "192.0.2.7", "::1");
+    assertThat(namespace.written).containsExactly(AuthorityArchive.SECRET, secret);
+    assertThat(namespace.secrets.get(secret).data())
+        .containsEntry("ca.crt", original(CLIENT, "ca.crt"));
+    namespace.provide(90, "s3.example");
+    byte[] pem = Base64.getDecoder().decode(namespace.secrets.get(secret).data().get("tls.crt"));
+    X509Certificate issued =
+        Certificates.read(Files.write(temporary.resolve("https"), pem)).getFirst();
+    assertThat(Authority.hosts(issued)).containsExactly("s3.example");
+    assertThat(Certificates.named(issued).orElseThrow().role()).isEqualTo(Subject.Role.GUEST);
   }
 }

@@ -102,6 +102,8 @@ public record NodeConfig(
    * @param drain how long a node that stops goes on serving after it has handed over what it does
    *     for the others
    * @param keyFile this node's private key; empty: it is in {@code certificates}
+   * @param httpCert certificate file or directory of the HTTP port; empty: it serves plain HTTP
+   * @param httpKey its private key; empty: it is next to the certificate
    */
   public record Operations(
       List<String> etcd,
@@ -115,7 +117,9 @@ public record NodeConfig(
       String logFormat,
       boolean metrics,
       Duration slow,
-      String keyFile) {
+      String keyFile,
+      String httpCert,
+      String httpKey) {
 
     /** For a node whose private key is in the directory of its certificate. */
     public Operations(
@@ -142,6 +146,8 @@ public record NodeConfig(
           logFormat,
           metrics,
           slow,
+          "",
+          "",
           "");
     }
 
@@ -233,6 +239,14 @@ public record NodeConfig(
               "SANDSTORE_HTTP",
               "",
               "host:port for health probes, metrics and the dashboard at /ui; empty disables them"),
+          new Key(
+              "SANDSTORE_HTTP_CERT",
+              "",
+              "PEM certificate chain, or a certificate directory; makes SANDSTORE_HTTP serve HTTPS"),
+          new Key(
+              "SANDSTORE_HTTP_KEY",
+              "",
+              "its private key, if it is not key.pem or tls.key next to the certificate"),
           new Key(
               "SANDSTORE_POD_LABEL",
               "",
@@ -371,6 +385,9 @@ public record NodeConfig(
         !operations.http.equals(listen),
         "SANDSTORE_HTTP and SANDSTORE_LISTEN are both '%s': use different addresses"
             .formatted(listen));
+    require(
+        operations.httpKey.isEmpty() || !operations.httpCert.isEmpty(),
+        "SANDSTORE_HTTP_KEY needs SANDSTORE_HTTP_CERT: set both for HTTPS, or neither");
     return this;
   }
 
@@ -595,7 +612,9 @@ public record NodeConfig(
           text("LOG_FORMAT"),
           flag("METRICS"),
           Duration.ofMillis(number("SLOW_MS", 0)),
-          optional("KEY_FILE"));
+          optional("KEY_FILE"),
+          optional("HTTP_CERT"),
+          optional("HTTP_KEY"));
     }
   }
 

@@ -106,6 +106,12 @@ class NodeConfigTest {
       if (key.name().equals("SANDSTORE_MEMBERS")) {
         environment = new HashMap<>(BASE);
         environment.put(key.name(), "a=h:9,b=h:2");
+      } else if (key.name().equals("SANDSTORE_HTTP_KEY")) {
+        assertThatThrownBy(() -> with(key.name(), "/key"))
+            .hasMessageContaining("needs SANDSTORE_HTTP_CERT");
+        environment.put("SANDSTORE_HTTP_CERT", "/chain");
+        environment.put(key.name(), "/key");
+        assertThat(NodeConfig.of(environment).operations().httpKey()).isEqualTo("/key");
       } else {
         environment.put(
             key.name(), other.getOrDefault(key.name(), bounded.getOrDefault(key.name(), "77")));

@@ -61,7 +61,8 @@ final class CertsCommand {
               names = "--host",
               paramLabel = "NAME",
               split = ",",
-              description = "additional host name in the certificates; etcd needs it, nodes do not")
+              description =
+                  "host name, *.DOMAIN or IP address in the certificates; only HTTPS and etcd need one")
           List<String> hosts,
       @Option(
               names = "--role",
@@ -104,6 +105,7 @@ final class CertsCommand {
             "certificate already exists; replace it with 'sandstore certs rotate'");
       }
     }
+    List<String> names = Authority.normalize(hosts == null ? List.of() : hosts);
     Authority authority =
         Authority.isIn(home) ? Authority.in(home) : Authority.create(home, cluster);
     if (!cluster.isEmpty() && !cluster.equals(authority.cluster())) {
@@ -112,7 +114,7 @@ final class CertsCommand {
               .formatted(home, authority.cluster(), cluster));
     }
     for (Map.Entry<String, Role> each : wanted.entrySet()) {
-      authority.naming(hosts == null ? List.of() : hosts).issue(each.getValue(), each.getKey());
+      authority.naming(names).issue(each.getValue(), each.getKey());
       System.out.println(home.resolve(each.getKey()));
     }
     return ExitCode.DONE.number();

@@ -4,6 +4,7 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.jvm.Certificates;
+import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
@@ -78,6 +79,12 @@ final class ClusterCommand {
                   "disable TLS and authentication: anyone who can connect has full access")
           boolean insecure,
       @Option(
+              names = "--https",
+              description =
+                  "serve the dashboards and S3 over HTTPS, with the certificate in "
+                      + "SANDSTORE_HTTP_CERT or else one from the cluster's CA")
+          boolean https,
+      @Option(
               names = "--heap",
               paramLabel = "SIZE",
               description =
@@ -91,6 +98,13 @@ final class ClusterCommand {
       String source = heap == null ? NodeMemory.HEAP : "--heap";
       caller.put(NodeMemory.HEAP, NodeMemory.heapMebibytes(source, size) + "MiB");
     }
+    if (https && Seeds.environment(LocalCluster.HTTP_CERT).isEmpty()) {
+      if (insecure) {
+        throw new IllegalArgumentException(
+            "--https with --insecure needs SANDSTORE_HTTP_CERT, because the cluster has no CA");
+      }
+      caller.put(LocalCluster.HTTP_CERT, ownHttpsCertificate().toString());
+    }
     LocalNodes.warnings(profile, caller).forEach(LocalNodes::warn);
     Map<String, String> environment = LocalNodes.environment(profile, 0, caller);
     return alone(
@@ -100,7 +114,14 @@ final class ClusterCommand {
         });
   }
 
-  /** Adds the remembered heap size, and reports settings that running nodes do not get. */
+  private Path ownHttpsCertificate() {
+    return LocalCluster.httpsCertificate(directory.toAbsolutePath().normalize());
+  }
+
+  /**
+   * Adds the remembered heap size and HTTPS settings, and reports settings that running nodes do
+   * not get.
+   */
   void reconcile(Map<String, String> environment, Set<String> chosen, Consumer<String> warnings)
       throws IOException {
     StartSettings last = new StartSettings(directory);
@@ -112,11 +133,14 @@ final class ClusterCommand {
       return;
     }
     List<String> changed = last.changed(chosen, environment);
-    if (changed.contains(NodeMemory.HEAP)) {
-      throw new IllegalArgumentException(
-          "cannot apply %s=%s to running nodes: stop them first (sandstore cluster down)"
-              .formatted(NodeMemory.HEAP, environment.get(NodeMemory.HEAP)));
+    for (String name : List.of(NodeMemory.HEAP, LocalCluster.HTTP_CERT, LocalNodes.HTTP_KEY)) {
+      if (changed.contains(name)) {
+        throw new IllegalArgumentException(
+            "cannot apply %s=%s to running nodes: stop them first (sandstore cluster down)"
+                .formatted(name, environment.get(name)));
+      }
     }
+    environment.putAll(last.https());
     for (String name : changed) {
       warnings.accept(
           name
@@ -145,6 +169,15 @@ final class ClusterCommand {
               + "cluster down) and delete "
               + LocalCluster.certificates(directory));
     }
+    String certificate = environment.getOrDefault(LocalCluster.HTTP_CERT, "");
+    String key = environment.getOrDefault(LocalNodes.HTTP_KEY, "");
+    boolean ownCertificate = certificate.equals(ownHttpsCertificate().toString());
+    if (ownCertificate) {
+      cluster.issueHttpsCertificate();
+    }
+    if (!certificate.isEmpty()) {
+      ServerCertificate.load(certificate, key, LocalCluster.HTTP_CERT); // fail before nodes do
+    }
     cluster.startAll();
     String primary = cluster.awaitPrimary(cluster.names().size(), Duration.ofSeconds(60));
     refuseOthers(cluster, Profile.named(profile).name());
@@ -160,12 +193,16 @@ final class ClusterCommand {
       System.out.println("heap of each node: " + environment.get(NodeMemory.HEAP));
     }
     System.out.println("dashboard: " + cluster.dashboard(primary));
+    if (ownCertificate) {
+      System.out.println(
+          "HTTPS clients must trust " + ownHttpsCertificate().resolve(Certificates.AUTHORITIES));
+    }
     if (s3) {
       LocalGateway gateway = new LocalGateway(directory.toAbsolutePath());
-      gateway.startForUser(cluster.seeds());
+      gateway.startForUser(cluster.seeds(), certificate, key);
       System.out.println(
-          "S3: http://%s, key and secret in %s"
-              .formatted(LocalGateway.ADDRESS, gateway.keySource()));
+          "S3: %s://%s, key and secret in %s"
+              .formatted(gateway.scheme(), LocalGateway.ADDRESS, gateway.keySource()));
     }
     return 0;
   }

@@ -4,11 +4,14 @@ import io.sandstore.host.jvm.Certificates;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.ProcessFile;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.Stream;
@@ -49,15 +52,35 @@ final class LocalGateway {
 
   /** Starts it unless it runs, and waits until it can be used. */
   void start(String address, String seeds) throws IOException, InterruptedException {
-    start(address, seeds, false);
+    start(address, seeds, false, List.of());
   }
 
-  /** Starts it with the keys in the environment, if there are any. */
-  void startForUser(String seeds) throws IOException, InterruptedException {
-    start(ADDRESS, seeds, hasKeysInEnvironment());
+  /**
+   * Starts it with the keys in the environment, if there are any.
+   *
+   * @param certificate for HTTPS; empty: it serves plain HTTP
+   */
+  void startForUser(String seeds, String certificate, String key)
+      throws IOException, InterruptedException {
+    List<String> tls =
+        certificate.isEmpty()
+            ? List.of()
+            : List.of("--tls-cert=" + certificate, "--tls-key=" + key);
+    start(ADDRESS, seeds, hasKeysInEnvironment(), tls);
   }
 
-  private void start(String address, String seeds, boolean keysFromEnvironment)
+  /** Returns the scheme of the running gateway, which an earlier command may have started. */
+  String scheme() throws IOException {
+    try (Stream<String> lines = Files.lines(file("log"), StandardCharsets.ISO_8859_1)) {
+      String started = lines.filter(line -> line.contains(READY)).findFirst().orElse("");
+      return started.contains(S3Command.OVER_HTTPS) ? "https" : "http";
+    } catch (NoSuchFileException e) {
+      return "http";
+    }
+  }
+
+  private void start(
+      String address, String seeds, boolean keysFromEnvironment, List<String> options)
       throws IOException, InterruptedException {
     if (running().process().isPresent()) {
       return;
@@ -89,11 +112,12 @@ final class LocalGateway {
                     seeds))
             .redirectErrorStream(true)
             .redirectOutput(file("log").toFile());
+    List<String> command = new ArrayList<>(builder.command());
+    command.addAll(options);
     if (!keysFromEnvironment) {
-      builder.command(
-          Stream.concat(builder.command().stream(), Stream.of("--keys", keys().toString()))
-              .toList());
+      command.addAll(List.of("--keys", keys().toString()));
     }
+    builder.command(command);
     String own = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
     builder.environment().put(Certificates.VARIABLE, own);
     Process process = builder.start();

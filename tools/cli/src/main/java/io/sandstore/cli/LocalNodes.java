@@ -26,6 +26,8 @@ final class LocalNodes {
       "profile of the nodes: a name from 'sandstore profile list', or a file such as "
           + "mine.conf (default: ${DEFAULT-VALUE})";
 
+  static final String HTTP_KEY = "SANDSTORE_HTTP_KEY";
+
   private static final String PREFIX = "SANDSTORE_";
   private static final String PROFILE = "SANDSTORE_PROFILE";
   private static final String RESERVE = "SANDSTORE_RESERVE_MB";

@@ -2,12 +2,14 @@ package io.sandstore.cli;
 
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.Gateway;
 import io.sandstore.text.Units;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -25,6 +27,9 @@ final class S3Command implements Callable<Integer> {
   /** Lines of access keys, where there is no file. */
   static final String VARIABLE = "SANDSTORE_S3_KEYS";
 
+  /** Marks the start message of a gateway that has a certificate. */
+  static final String OVER_HTTPS = " over HTTPS";
+
   private static final Duration FINISH_LIMIT = Duration.ofSeconds(20);
 
   @Mixin final Seeds seeds = new Seeds();
@@ -34,6 +39,20 @@ final class S3Command implements Callable<Integer> {
       paramLabel = "HOST:PORT",
       description = "address to listen on (default: 127.0.0.1:9000)")
   String listen = "127.0.0.1:9000";
+
+  @Option(
+      names = "--tls-cert",
+      paramLabel = "PATH",
+      description =
+          "serve HTTPS with this PEM certificate chain, or with a directory from 'sandstore "
+              + "certs create --host'. Changed files are reloaded (default: plain HTTP)")
+  Optional<String> tlsCert = Optional.empty();
+
+  @Option(
+      names = "--tls-key",
+      paramLabel = "FILE",
+      description = "its PEM private key (default: key.pem or tls.key next to the certificate)")
+  String tlsKey = "";
 
   @Mixin final OwnKeys keys = new OwnKeys();
 
@@ -66,19 +85,32 @@ final class S3Command implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     Duration accepting = Duration.ofSeconds(Units.SECONDS.parse("--drain", drain, 0, 300));
+    Optional<ServerCertificate> certificate = certificate();
     AccessKeys known = keys.read();
     Gateway.Options options =
         new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7));
     try (SandstoreClient client =
             new SandstoreClient(seeds.host(32), ClientConfig.of(seeds.text()));
-        Gateway gateway = Gateway.start(client, known, options)) {
+        Gateway gateway = Gateway.start(client, known, options, certificate)) {
       Runtime.getRuntime().addShutdownHook(new Thread(() -> drain(gateway, accepting)));
       System.out.println(
-          "S3 for %s on port %d, with %s".formatted(seeds.text(), gateway.port(), known));
+          "S3 for %s on port %d%s, with %s"
+              .formatted(
+                  seeds.text(), gateway.port(), certificate.isPresent() ? OVER_HTTPS : "", known));
       Doors.show(client, "s3", gateway.port(), gateway::clients);
       gateway.awaitEnd();
     }
     return 0;
+  }
+
+  private Optional<ServerCertificate> certificate() {
+    if (tlsCert.filter(String::isBlank).isPresent()) {
+      throw new IllegalArgumentException("--tls-cert is empty: give a path, or omit it for HTTP");
+    }
+    if (tlsCert.isEmpty() && !tlsKey.isEmpty()) {
+      throw new IllegalArgumentException("--tls-key needs --tls-cert");
+    }
+    return tlsCert.map(path -> ServerCertificate.load(path, tlsKey, "--tls-cert"));
   }
 
   private static void drain(Gateway gateway, Duration accepting) {

@@ -76,6 +76,14 @@ final class SecretsCommands {
         description = "also create the Secret sandstore-s3 with a random key, if it is missing")
     boolean s3Key;
 
+    @Option(
+        names = "--https-host",
+        paramLabel = "NAME",
+        split = ",",
+        description =
+            "also maintain the Secret sandstore-https-tls, for these host names and IP addresses")
+    List<String> httpsHosts = List.of();
+
     @Override
     public Integer call() throws Exception {
       Instant due =
@@ -101,7 +109,7 @@ final class SecretsCommands {
       if (s3Key) {
         secrets.provideS3Key();
       }
-      return existing ? secrets.checkExisting(work) : secrets.provide(work, due);
+      return existing ? secrets.checkExisting(work) : secrets.provide(work, due, httpsHosts);
     }
 
     private String restrict(EtcdClient etcd) throws IOException {

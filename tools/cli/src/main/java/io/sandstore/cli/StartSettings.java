@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.NodeMemory;
 import java.io.IOException;
 import java.io.InputStream;
@@ -42,6 +43,14 @@ final class StartSettings {
   /** Returns the last heap size. It is reused, because the metadata may need it by now. */
   Optional<String> heap() throws IOException {
     return Optional.ofNullable(read().getProperty(NodeMemory.HEAP));
+  }
+
+  /** Returns the certificate and key settings of the HTTP ports, which are empty for plain HTTP. */
+  Map<String, String> https() throws IOException {
+    Properties settings = read();
+    return Map.of(
+        LocalCluster.HTTP_CERT, settings.getProperty(LocalCluster.HTTP_CERT, ""),
+        LocalNodes.HTTP_KEY, settings.getProperty(LocalNodes.HTTP_KEY, ""));
   }
 
   /** Returns the chosen settings that the running nodes are not known to have. */

@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
@@ -107,6 +108,29 @@ class ClusterCommandTest {
     new ProcessFile(node.resolve("pid")).write(ProcessHandle.current());
     Result result = cluster(0, "cluster", "up", "--heap", "1g", "--dir", directory.toString());
     assertThat(result.err).contains("cannot apply SANDSTORE_HEAP=1024MiB to running nodes");
+  }
+
+  @Test
+  void httpsCannotChangeWhileNodesRun() throws IOException {
+    Path node = Files.createDirectory(directory.resolve("sandstore-0"));
+    new ProcessFile(node.resolve("pid")).write(ProcessHandle.current());
+    assertThat(cluster(0, "cluster", "up", "--https", "--dir", directory.toString()).err)
+        .contains("cannot apply SANDSTORE_HTTP_CERT=");
+
+    new StartSettings(directory).write(Map.of(LocalCluster.HTTP_CERT, "/web"));
+    ClusterCommand command = new ClusterCommand();
+    command.directory = directory;
+    Map<String, String> environment = new HashMap<>();
+    command.reconcile(environment, Set.of(), _ -> {});
+    assertThat(LocalCluster.standard(directory, environment).dashboard("sandstore-0"))
+        .startsWith("https://");
+  }
+
+  @Test
+  void httpsWithoutAnyCaIsRejected() {
+    assertThat(
+            cluster(0, "cluster", "up", "--https", "--insecure", "--dir", directory.toString()).err)
+        .contains("--https with --insecure needs SANDSTORE_HTTP_CERT");
   }
 
   @Test

@@ -44,6 +44,11 @@ public final class LocalCluster {
   /** Name of the client that has a certificate. */
   private static final String CLIENT = "client";
 
+  /** The setting that makes the nodes' HTTP ports serve HTTPS. */
+  public static final String HTTP_CERT = "SANDSTORE_HTTP_CERT";
+
+  private static final String HTTPS = "https";
+
   private static final String ETCD = "SANDSTORE_ETCD";
 
   /** By name: this module must not depend on the command line, which depends on it. */
@@ -150,9 +155,25 @@ public final class LocalCluster {
     authority.issueIfMissing(Subject.Role.ADMIN, CLIENT);
   }
 
+  /** Returns the directory of the certificate that {@link #issueHttpsCertificate} issues. */
+  public static Path httpsCertificate(Path directory) {
+    return certificates(directory).resolve(HTTPS);
+  }
+
+  /**
+   * Issues a server certificate for loopback unless there is one. Its role grants no access to the
+   * cluster. Call {@link #secure} first.
+   */
+  public void issueHttpsCertificate() throws IOException {
+    Authority.in(certificates())
+        .naming(List.of("localhost", "127.0.0.1", "::1"))
+        .issueIfMissing(Subject.Role.GUEST, HTTPS);
+  }
+
   /** Where the dashboard of a node is, if it has one. */
   public String dashboard(String name) {
-    return "http://127.0.0.1:" + pagePort(name) + "/ui";
+    String scheme = environment.getOrDefault(HTTP_CERT, "").isBlank() ? "http" : "https";
+    return scheme + "://127.0.0.1:" + pagePort(name) + "/ui";
   }
 
   private int pagePort(String name) {

@@ -6,6 +6,7 @@ import io.sandstore.host.Subject;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.math.BigInteger;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -77,14 +78,41 @@ public final class Authority {
     this.hosts = List.copyOf(hosts);
   }
 
-  /** The same, whose certificates also name hosts: etcd and its clients ask for that. */
+  /**
+   * Returns this CA with host names for the certificates that it issues, as HTTPS and etcd need.
+   *
+   * @param names DNS names, which may start with {@code *.}, or IP addresses
+   */
   public Authority naming(List<String> names) {
-    for (String name : names) {
-      if (!name.matches("[A-Za-z0-9][A-Za-z0-9.-]*")) {
-        throw new IllegalArgumentException("'" + name + "' is not a valid host name");
+    return new Authority(home, normalize(names));
+  }
+
+  /**
+   * Checks host names, and writes IP addresses as {@link #hosts} returns them.
+   *
+   * @throws IllegalArgumentException if one is neither a DNS name nor an IP address
+   */
+  public static List<String> normalize(List<String> hosts) {
+    return hosts.stream().map(Authority::normalize).distinct().toList();
+  }
+
+  private static String normalize(String host) {
+    String problem = "'" + host + "' is not a valid host name or IP address";
+    if (isAddress(host)) {
+      try {
+        return InetAddress.ofLiteral(host).getHostAddress();
+      } catch (IllegalArgumentException e) {
+        throw new IllegalArgumentException(problem, e);
       }
     }
-    return new Authority(home, names);
+    if (!host.matches("(\\*\\.)?[A-Za-z0-9][A-Za-z0-9.-]*")) {
+      throw new IllegalArgumentException(problem);
+    }
+    return host;
+  }
+
+  private static boolean isAddress(String host) {
+    return host.matches("\\d+(\\.\\d+){3}|[0-9A-Fa-f.]*:[0-9A-Fa-f.:]*");
   }
 
   /** True if there is one in a directory. */
@@ -213,7 +241,10 @@ public final class Authority {
     try {
       Files.copy(home.resolve(FILE), store);
       KeyStore before = open(store);
-      String also = hosts.stream().map(host -> ",dns:" + host).collect(Collectors.joining());
+      String also =
+          hosts.stream()
+              .map(host -> (isAddress(host) ? ",ip:" : ",dns:") + host)
+              .collect(Collectors.joining());
       String signer = aliases(before).getFirst();
       List<String> contents =
           List.of(
@@ -437,16 +468,21 @@ public final class Authority {
   }
 
   private static List<String> hostsOf(Path member) throws IOException {
-    final int dns = 2; // GeneralName of RFC 5280
-    X509Certificate certificate =
-        Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst();
+    return hosts(Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst());
+  }
+
+  /** Returns the DNS names and IP addresses in a certificate. */
+  public static List<String> hosts(X509Certificate certificate) throws IOException {
+    Set<Integer> dnsOrAddress = Set.of(2, 7); // GeneralName of RFC 5280
     try {
-      return certificate.getSubjectAlternativeNames().stream()
-          .filter(name -> name.getFirst().equals(dns))
+      return Optional.ofNullable(certificate.getSubjectAlternativeNames())
+          .orElse(List.of())
+          .stream()
+          .filter(name -> dnsOrAddress.contains(name.getFirst()))
           .map(name -> String.valueOf(name.get(1)))
           .toList();
     } catch (GeneralSecurityException e) {
-      throw new IOException(member + ": " + e.getMessage(), e);
+      throw new IOException("cannot read the hosts of a certificate: " + e.getMessage(), e);
     }
   }
 

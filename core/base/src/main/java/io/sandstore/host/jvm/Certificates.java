@@ -10,7 +10,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.Provider;
@@ -22,7 +21,6 @@ import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Comparator;
 import java.util.List;
@@ -59,7 +57,6 @@ public final class Certificates {
   static final List<String> FILES = List.of(AUTHORITIES, CERTIFICATE, KEY, REVOKED);
 
   private static final Logger log = Logs.of(Certificates.class);
-  private static final long LOOK_EVERY_NANOS = Duration.ofMillis(500).toNanos();
 
   /** Of those that live for less than three times as long, the last third of that. */
   private static final Duration WARN_BEFORE = Duration.ofDays(30);
@@ -155,15 +152,9 @@ public final class Certificates {
 
   private final Path directory;
   private final Optional<Path> keyFile;
-  private final LongSupplier nanos;
   private final InstantSource clock;
   private final Optional<Provider> library;
-
-  // Guarded by this.
-  private Loaded loaded;
-  private List<Object> state;
-  private List<Object> doubtful = List.of();
-  private long lookedAt;
+  private final ReloadingFiles<Loaded> files;
 
   /**
    * Reads the files.
@@ -200,13 +191,11 @@ public final class Certificates {
       Optional<Provider> library) {
     this.keyFile = keyFile;
     this.library = library;
-    this.nanos = nanos;
     this.clock = clock;
-    this.lookedAt = nanos.getAsLong();
     this.directory = directory;
-    this.state = state();
     try {
-      this.loaded = load(directory);
+      // One failure is silent: the certificate and the key are replaced one after the other.
+      this.files = new ReloadingFiles<>(new Directory(), 1, nanos);
     } catch (IOException e) {
       throw new IllegalArgumentException(VARIABLE + ": " + e.getMessage(), e);
     }
@@ -278,15 +267,18 @@ public final class Certificates {
           "the CA of %s expires at %s: replace it (sandstore certs rotate --help)"
               .formatted(now.subject, now.signer));
     }
-    Instant until = now.own.getNotAfter().toInstant();
-    Duration life = Duration.between(now.own.getNotBefore().toInstant(), until);
-    Duration third = Duration.ofSeconds(life.toSeconds() / 3);
-    Duration before = third.compareTo(WARN_BEFORE) < 0 ? third : WARN_BEFORE;
-    return clock.instant().plus(before).isAfter(until)
+    return expiresSoon(now.own, clock.instant())
         ? Optional.of(
             "the certificate of %s expires at %s: issue a new one (sandstore certs rotate)"
-                .formatted(now.subject, until))
+                .formatted(now.subject, now.own.getNotAfter().toInstant()))
         : Optional.empty();
+  }
+
+  static boolean expiresSoon(X509Certificate certificate, Instant now) {
+    Instant until = certificate.getNotAfter().toInstant();
+    Duration life = Duration.between(certificate.getNotBefore().toInstant(), until);
+    Duration third = Duration.ofSeconds(life.toSeconds() / 3);
+    return now.plus(third.compareTo(WARN_BEFORE) < 0 ? third : WARN_BEFORE).isAfter(until);
   }
 
   /**
@@ -310,52 +302,37 @@ public final class Certificates {
     }
   }
 
-  synchronized Loaded current() {
-    long now = nanos.getAsLong();
-    if (now - lookedAt < LOOK_EVERY_NANOS) {
-      return loaded;
-    }
-    lookedAt = now;
-    List<Object> found = state();
-    if (found.equals(state)) {
-      return loaded;
-    }
-    try {
-      Loaded anew = load(directory);
-      if (!anew.subject.equals(loaded.subject)) {
-        throw new IOException(
-            "the certificate is for %s, expected %s".formatted(anew.subject, loaded.subject));
-      }
-      loaded = anew;
-      log.info(
-          "loaded new certificates from {}, valid until {}",
-          directory,
-          anew.own.getNotAfter().toInstant());
-    } catch (IOException e) {
-      if (!found.equals(doubtful)) {
-        doubtful = found; // perhaps one file of two is new: looked at again
-        return loaded;
-      }
-      log.warn("ignoring the changed certificates in {}: {}", directory, e.getMessage());
-    }
-    state = found;
-    return loaded;
+  Loaded current() {
+    return files.current();
   }
 
-  /** By which a change is seen: a Secret's files are links to others then. */
-  private List<Object> state() {
-    List<Object> state = new ArrayList<>();
-    for (String name : FILES) {
-      try {
-        BasicFileAttributes file =
-            Files.readAttributes(
-                name.equals(KEY) ? key() : file(directory, name), BasicFileAttributes.class);
-        state.add(List.of(file.lastModifiedTime(), file.size(), String.valueOf(file.fileKey())));
-      } catch (IOException e) {
-        state.add(name + " is not there");
-      }
+  private final class Directory implements ReloadingFiles.Source<Loaded> {
+    @Override
+    public List<Path> files() {
+      return FILES.stream().map(name -> name.equals(KEY) ? key() : file(directory, name)).toList();
     }
-    return state;
+
+    @Override
+    public Loaded load(Optional<Loaded> previous) throws IOException {
+      Loaded loaded = Certificates.this.load(directory);
+      if (previous.isPresent()) {
+        if (!loaded.subject.equals(previous.get().subject)) {
+          throw new IOException(
+              "the certificate is for %s, expected %s"
+                  .formatted(loaded.subject, previous.get().subject));
+        }
+        log.info(
+            "loaded new certificates from {}, valid until {}",
+            directory,
+            loaded.own.getNotAfter().toInstant());
+      }
+      return loaded;
+    }
+
+    @Override
+    public void rejected(IOException reason) {
+      log.warn("ignoring the changed certificates in {}: {}", directory, reason.getMessage());
+    }
   }
 
   private Path key() {
@@ -417,7 +394,7 @@ public final class Certificates {
     return !Files.exists(ours) && Files.exists(theirs) ? theirs : ours;
   }
 
-  private static byte[] bytes(Path file) throws IOException {
+  static byte[] bytes(Path file) throws IOException {
     try {
       if (Files.size(file) > FILE_BYTES_MAX) {
         throw new IOException(file + " is too large for a certificate, key or revocation list");

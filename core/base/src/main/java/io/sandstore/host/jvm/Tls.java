@@ -72,15 +72,12 @@ final class Tls {
    */
   Tls(List<X509Certificate> chain, byte[] pkcs8, Optional<Provider> library)
       throws GeneralSecurityException {
-    PrivateKey key = key(pkcs8, chain.getFirst(), library);
+    KeyManager key = keyManager(chain, pkcs8, library);
     context =
         library.isPresent()
             ? SSLContext.getInstance(PROTOCOLS[0], library.get())
             : SSLContext.getInstance(PROTOCOLS[0]);
-    context.init(
-        new KeyManager[] {new OneKey(chain.toArray(X509Certificate[]::new), key)},
-        new TrustManager[] {new JudgedLater()},
-        null);
+    context.init(new KeyManager[] {key}, new TrustManager[] {new JudgedLater()}, null);
     // No session is taken up again, and 0 would be without a limit.
     context.getClientSessionContext().setSessionCacheSize(1);
     context.getServerSessionContext().setSessionCacheSize(1);
@@ -125,6 +122,17 @@ final class Tls {
           e.getMessage());
       return Optional.empty();
     }
+  }
+
+  /**
+   * Returns a key manager that presents this chain to every peer.
+   *
+   * @throws GeneralSecurityException if the key does not match the first certificate
+   */
+  static KeyManager keyManager(
+      List<X509Certificate> chain, byte[] pkcs8, Optional<Provider> library)
+      throws GeneralSecurityException {
+    return new OneKey(chain.toArray(X509Certificate[]::new), key(pkcs8, chain.getFirst(), library));
   }
 
   /** The key of a certificate; both may be in the middle of being replaced. */

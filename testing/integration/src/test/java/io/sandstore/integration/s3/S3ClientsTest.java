@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.integration.TestCluster;
+import io.sandstore.s3.Gateway;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -99,6 +100,32 @@ class S3ClientsTest {
         s3 sync --delete tree/'sub dir' s3://by-aws/t
         ! aws --endpoint-url "$URL" s3 ls s3://by-aws/t/plain
         """);
+  }
+
+  /** Over HTTPS, aws sends unsigned chunks with a trailer. Python 3.13 sets the strict flag. */
+  @Test
+  void clientsTrustTheClusterCaOverHttps() throws Exception {
+    assumeTrue(runs("aws", "--version") && runs("rclone", "version"), "no awscli or rclone here");
+    try (Gateway https = door.startHttps()) {
+      sh(
+          "URL=https://127.0.0.1:%d CA='%s'\n"
+                  .formatted(https.port(), door.httpsCertificate().resolve("ca.pem"))
+              + """
+              AWS_CA_BUNDLE=$CA aws --endpoint-url "$URL" s3 mb s3://over-https
+              AWS_CA_BUNDLE=$CA aws --endpoint-url "$URL" s3 cp --recursive tree s3://over-https/t
+              export RCLONE_CONFIG=/dev/null RCLONE_S3_PROVIDER=Other RCLONE_S3_ENV_AUTH=true RCLONE_S3_ENDPOINT="$URL"
+              rclone --ca-cert "$CA" copy :s3:over-https/t https-back
+              diff -r tree https-back
+              python3 - "$CA" "$URL/-/healthz" <<'END'
+              import ssl, sys, urllib.request
+              context = ssl.create_default_context(cafile=sys.argv[1])
+              context.verify_flags |= ssl.VERIFY_X509_STRICT
+              opener = urllib.request.build_opener(
+                  urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
+              assert opener.open(sys.argv[2]).read() == b"ok\\n"
+              END
+              """);
+    }
   }
 
   @Test

@@ -1,6 +1,7 @@
 package io.sandstore.integration.s3;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.Gateway;
@@ -9,6 +10,7 @@ import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
@@ -53,6 +55,21 @@ public final class S3Door implements AutoCloseable {
 
   public static AccessKeys keys() throws IOException {
     return AccessKeys.parse(List.of(KEY + " " + SECRET), "test");
+  }
+
+  /** Starts a second gateway, which serves HTTPS with a certificate from the cluster's CA. */
+  public Gateway startHttps() throws IOException {
+    nodes.nodes.issueHttpsCertificate();
+    return Gateway.start(
+        client,
+        keys(),
+        new Gateway.Options("127.0.0.1:0", "/", DOMAIN, 512, Duration.ofDays(7)),
+        Optional.of(ServerCertificate.load(httpsCertificate().toString(), "", "test")));
+  }
+
+  /** Returns the directory of that certificate. */
+  public Path httpsCertificate() {
+    return Path.of(nodes.certificates).resolveSibling("https");
   }
 
   public String address() {

@@ -9,11 +9,16 @@ import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.host.Subject;
+import io.sandstore.host.jvm.Authority;
+import io.sandstore.host.jvm.CaBundle;
+import io.sandstore.host.jvm.Certificates;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.s3.BackupBucket;
 import io.sandstore.s3.Gateway;
 import java.net.Socket;
 import java.nio.file.Path;
+import java.security.cert.Certificate;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -31,6 +36,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -92,6 +99,56 @@ class S3Test {
   }
 
   /** What signs here is what the gateway checks by, as AWS's client does. */
+  private static BackupBucket backupsAt(String url, Path authorities) {
+    Map<String, String> environment =
+        Map.of(
+            "AWS_ENDPOINT_URL",
+            url,
+            "AWS_CA_BUNDLE",
+            authorities.toString(),
+            "AWS_ACCESS_KEY_ID",
+            S3Door.KEY,
+            "AWS_SECRET_ACCESS_KEY",
+            S3Door.SECRET);
+    return new BackupBucket(BackupBucket.Access.of(environment), "over-https");
+  }
+
+  /** Uses a new connection, and does not check the host name, like a Kubernetes probe. */
+  private static Certificate probe(Gateway gateway, Path authorities) throws Exception {
+    SSLContext trust = SSLContext.getInstance("TLS");
+    trust.init(null, CaBundle.trustManagers(authorities), null);
+    try (SSLSocket socket =
+        (SSLSocket) trust.getSocketFactory().createSocket("127.0.0.1", gateway.port())) {
+      socket
+          .getOutputStream()
+          .write("GET /-/healthz HTTP/1.0\r\nHost: pod\r\n\r\n".getBytes(UTF_8));
+      assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8))
+          .endsWith("\r\n\r\nok\n");
+      return socket.getSession().getPeerCertificates()[0];
+    }
+  }
+
+  @Test
+  void httpsGatewayServesClientsOfItsCaAndReloadsItsCertificate() throws Exception {
+    s3.createBucket(request -> request.bucket("over-https"));
+    try (Gateway https = door.startHttps();
+        S3Client plain = S3Door.sdk(https, S3Door.KEY, S3Door.SECRET)) {
+      Path own = door.httpsCertificate();
+      Path ca = own.resolve("ca.pem");
+      BackupBucket bucket = backupsAt("https://127.0.0.1:" + https.port(), ca);
+      byte[] content = TestCluster.content(7, 300_000);
+      bucket.put("packs/1", content, content.length);
+      assertThat(bucket.read("packs/1", 0, content.length)).isEqualTo(content);
+      assertThatThrownBy(plain::listBuckets).hasMessageContaining("use an https:// endpoint");
+
+      Certificate first = probe(https, ca);
+      Authority.in(own.getParent()).naming(List.of("127.0.0.1")).issue(Subject.Role.GUEST, "https");
+      Certificate renewed = Certificates.read(own.resolve("cert.pem")).getFirst();
+      assertThat(renewed).isNotEqualTo(first);
+      TestCluster.await(() -> probe(https, ca).equals(renewed));
+    }
+  }
+
   @Test
   void aBackupGoesIntoABucketAndComesBack() throws Exception {
     s3.createBucket(b -> b.bucket("backups"));
