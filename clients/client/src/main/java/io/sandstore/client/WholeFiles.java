@@ -50,14 +50,17 @@ public final class WholeFiles {
 
   private final SandstoreClient client;
   private final Optional<KeepPermissions> keep;
+  private final Optional<Subtree> subtree;
 
   public WholeFiles(SandstoreClient client) {
-    this(client, Optional.empty());
+    this(client, Optional.empty(), Optional.empty());
   }
 
-  private WholeFiles(SandstoreClient client, Optional<KeepPermissions> keep) {
+  private WholeFiles(
+      SandstoreClient client, Optional<KeepPermissions> keep, Optional<Subtree> subtree) {
     this.client = client;
     this.keep = keep;
+    this.subtree = subtree;
   }
 
   /**
@@ -73,7 +76,24 @@ public final class WholeFiles {
     return new WholeFiles(
         client,
         Optional.of(
-            KeepPermissions.newBuilder().setModeMask(modeMask).setOtherName(otherName).build()));
+            KeepPermissions.newBuilder().setModeMask(modeMask).setOtherName(otherName).build()),
+        subtree);
+  }
+
+  /**
+   * Returns a view in which finding, opening and listing never follow a symbolic link, and fail
+   * with EACCES outside a directory. Use it on one thread for one task: it remembers directories.
+   *
+   * @param path the prefix that stands for the directory in the paths of later calls
+   * @param directory its inode
+   */
+  public WholeFiles readingBeneath(String path, long directory) {
+    return new WholeFiles(
+        client, keep, Optional.of(new Subtree(client.metadata(), path, directory)));
+  }
+
+  private Location entry(String path) throws IOException {
+    return subtree.isPresent() ? subtree.get().entry(path) : MetadataClient.location(path);
   }
 
   /** What must have a name for something to be done to it. */
@@ -112,13 +132,13 @@ public final class WholeFiles {
 
   private Optional<Described> find(String path, boolean noFollow, String[] xattrs)
       throws IOException {
-    Lookup op =
-        Lookup.newBuilder()
-            .setLocation(MetadataClient.location(path))
-            .setNoFollow(noFollow)
-            .addAllXattrs(List.of(xattrs))
-            .build();
     try {
+      Lookup op =
+          Lookup.newBuilder()
+              .setLocation(entry(path))
+              .setNoFollow(noFollow || subtree.isPresent())
+              .addAllXattrs(List.of(xattrs))
+              .build();
       Answer answer = client.metadata().query(Query.newBuilder().setLookup(op));
       return Optional.of(
           new Described("", FileStat.of(answer.getAttributes()), map(answer.getXattrsList())));
@@ -133,16 +153,13 @@ public final class WholeFiles {
   /** Opens a file to read it; a small one's bytes come with the answer. */
   public Opened open(String path, String... xattrs) throws IOException {
     List<Xattr> found = new ArrayList<>();
+    EnumSet<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDONLY, OpenFlag.O_AS_OPENED);
+    subtree.ifPresent(_ -> flags.add(OpenFlag.O_NOFOLLOW));
     SandFile file =
         client
             .opener()
             .openWithContents(
-                client.metadata(),
-                MetadataClient.location(path),
-                EnumSet.of(OpenFlag.O_RDONLY, OpenFlag.O_AS_OPENED),
-                Optional.empty(),
-                List.of(xattrs),
-                found);
+                client.metadata(), entry(path), flags, Optional.empty(), List.of(xattrs), found);
     return new Opened(file, map(found));
   }
 
@@ -150,7 +167,8 @@ public final class WholeFiles {
   public Page list(String path, String after, int limit, String... xattrs) throws IOException {
     ReadDirectory op =
         ReadDirectory.newBuilder()
-            .setLocation(MetadataClient.location(path))
+            .setLocation(
+                subtree.isPresent() ? subtree.get().directory(path) : MetadataClient.location(path))
             .setAfter(after)
             .setLimit(limit)
             .addAllXattrs(List.of(xattrs))
