@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.regex.Pattern;
 
 /**
  * Who may use a gateway. Its own keys may do what it may. Keys of users are accounts of the
@@ -30,6 +31,8 @@ public final class AccessKeys {
 
   /** Of users' keys, before 16 hexadecimal digits. */
   private static final String PREFIX = "SAND";
+
+  private static final Pattern USER_KEY = Pattern.compile(PREFIX + "[0-9A-F]{16}");
 
   /** Who has a key could try out shorter secrets for that which it is computed from. */
   private static final int UNDER_LENGTH_MIN = 20;
@@ -113,10 +116,17 @@ public final class AccessKeys {
     return new Key(name, Seal.hex(secret).substring(0, 40), user);
   }
 
+  /**
+   * @throws S3Exception InvalidAccessKeyId
+   */
+  Key require(String name) throws S3Exception {
+    return find(name).orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("unknown access key"));
+  }
+
   /** The cluster is asked each time for that of a user: revoked is refused at once. */
   Optional<Key> find(String name) throws S3Exception {
     String own = secrets.get(name);
-    if (own != null || accounts.isEmpty() || !name.matches(PREFIX + "[0-9A-F]{16}")) {
+    if (own != null || accounts.isEmpty() || !USER_KEY.matcher(name).matches()) {
       return Optional.ofNullable(own).map(secret -> new Key(name, secret, ""));
     }
     try {

@@ -31,6 +31,7 @@ record Attributes(Map<String, String> headers, Map<String, String> sums, Map<Str
           "content-language",
           "cache-control",
           "expires",
+          Acls.HEADER,
           "x-amz-website-redirect-location");
 
   static final String HEADERS = "user.s3.headers";

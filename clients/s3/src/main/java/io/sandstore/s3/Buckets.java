@@ -13,13 +13,17 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /** Handles the requests that list, create, describe and delete buckets. */
 final class Buckets {
 
   private static final String REGION = "us-east-1";
   private static final int BUCKETS_MAX = 10_000;
-  private static final String OWNER = "sandstore";
+  static final String OWNER = "sandstore";
+  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
+  private static final Pattern INVALID_DOTS =
+      Pattern.compile(".*(\\.\\.|\\.-|-\\.).*|[0-9]+(\\.[0-9]+){3}");
 
   private final ObjectStore store;
 
@@ -29,8 +33,8 @@ final class Buckets {
 
   /** Also a host's, but not its address. */
   static boolean isName(String bucket) {
-    return bucket.matches("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]")
-        && !bucket.matches(".*(\\.\\.|\\.-|-\\.).*|[0-9]+(\\.[0-9]+){3}");
+    return NAME.matcher(bucket).matches()
+        && (bucket.indexOf('.') < 0 || !INVALID_DOTS.matcher(bucket).matches());
   }
 
   static String iso(Instant time) {
@@ -95,6 +99,7 @@ final class Buckets {
     return directory.atime().isBefore(directory.ctime()) ? directory.atime() : directory.ctime();
   }
 
+  /** Creates the bucket and leaves sending the response to the caller. */
   void create(Exchange exchange) throws IOException {
     if (!isName(exchange.bucket())) {
       throw S3Error.INVALID_BUCKET_NAME.with(
@@ -110,7 +115,6 @@ final class Buckets {
       requireWritableBucket(exchange.bucket()); // creating it again succeeds, as in us-east-1
     }
     exchange.set("Location", "/" + exchange.bucket());
-    exchange.answer(200);
   }
 
   private void requireWritableBucket(String bucket) throws IOException {
@@ -148,39 +152,6 @@ final class Buckets {
   void versioning(Exchange exchange) throws IOException {
     store.requireBucket(exchange.bucket());
     exchange.answer(200, Xml.document("VersioningConfiguration"));
-  }
-
-  /** Whoever has a key may do everything. */
-  void accessControl(Exchange exchange) throws IOException {
-    if (exchange.key().isEmpty()) {
-      store.requireBucket(exchange.bucket());
-    } else {
-      store.require(exchange.bucket(), exchange.key());
-    }
-    Xml xml = owner(Xml.document("AccessControlPolicy"), "Owner");
-    xml.open("AccessControlList").open("Grant");
-    xml.open(
-        "Grantee",
-        "xmlns:xsi",
-        "http://www.w3.org/2001/XMLSchema-instance",
-        "xsi:type",
-        "CanonicalUser");
-    xml.element("ID", OWNER).element("DisplayName", OWNER).close();
-    exchange.answer(200, xml.element("Permission", "FULL_CONTROL"));
-  }
-
-  /** What is private stays so: others were refused before. */
-  void setAccessControl(Exchange exchange) throws IOException {
-    if (exchange.header("x-amz-acl").isEmpty()) {
-      throw S3Error.NOT_IMPLEMENTED.with(
-          "ACLs are not supported: all buckets and objects are private");
-    }
-    if (exchange.key().isEmpty()) {
-      store.requireBucket(exchange.bucket());
-    } else {
-      store.require(exchange.bucket(), exchange.key());
-    }
-    exchange.answer(200);
   }
 
   static String encoded(String key) {

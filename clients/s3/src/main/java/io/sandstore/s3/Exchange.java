@@ -7,6 +7,7 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.server.Response;
@@ -29,6 +30,8 @@ record Exchange(
   private static final DateTimeFormatter DATE =
       DateTimeFormatter.ofPattern("EEE, dd MMM yyyy HH:mm:ss 'GMT'", Locale.ENGLISH)
           .withZone(ZoneOffset.UTC);
+
+  private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");
 
   /** The value of a header; empty without it. */
   String header(String name) {
@@ -59,7 +62,7 @@ record Exchange(
     if (text.isEmpty()) {
       return otherwise;
     }
-    if (!text.matches("[0-9]{1,9}")) {
+    if (!NUMBER.matcher(text).matches()) {
       throw S3Error.INVALID_ARGUMENT.with(name + " must be a number");
     }
     return Integer.parseInt(text);
@@ -79,8 +82,12 @@ record Exchange(
   }
 
   void answer(int status, Xml xml) throws IOException {
-    set("Content-Type", "application/xml");
-    answer(status, xml.bytes());
+    answer(status, "application/xml", xml.bytes());
+  }
+
+  void answer(int status, String contentType, byte[] bytes) throws IOException {
+    set("Content-Type", contentType);
+    answer(status, bytes);
   }
 
   private void answer(int status, byte[] bytes) throws IOException {

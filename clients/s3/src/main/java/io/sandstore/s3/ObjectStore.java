@@ -46,11 +46,20 @@ final class ObjectStore {
    * @param scratch directory for what is no object yet
    */
   ObjectStore(SandstoreClient client, String root, String scratch) {
+    this(client, new WholeFiles(client), root, scratch);
+  }
+
+  private ObjectStore(SandstoreClient client, WholeFiles files, String root, String scratch) {
     this.scratch = scratch;
     this.client = client;
-    this.files = new WholeFiles(client);
+    this.files = files;
     this.directories = new KeyDirectories(client, files);
     this.root = root.equals("/") ? "" : root;
+  }
+
+  /** Returns a view for one request that reads only in a bucket and follows no symbolic link. */
+  ObjectStore confinedTo(String bucket, long directory) {
+    return new ObjectStore(client, files.readingBeneath(path(bucket), directory), root(), scratch);
   }
 
   SandstoreClient client() {

@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Semaphore;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -75,6 +76,7 @@ final class Objects {
         }
       }
     }
+    headers.computeIfPresent(Acls.HEADER, (_, acl) -> acl.equals(Acls.PUBLIC_READ) ? acl : null);
     if (bytes > META_BYTES_MAX) {
       throw S3Error.METADATA_TOO_LARGE.with(
           "the metadata headers exceed the limit of " + META_BYTES_MAX + " bytes");
@@ -100,6 +102,7 @@ final class Objects {
   private static void describe(Exchange exchange, StoredObject object) {
     exchange.set("Content-Type", "binary/octet-stream");
     object.attributes().headers().forEach(exchange::set);
+    exchange.response().getHeaders().remove(Acls.HEADER);
     exchange
         .parameters()
         .forEach(
@@ -173,21 +176,35 @@ final class Objects {
 
   /** Also of a HEAD, which gets the same headers. */
   void get(Exchange exchange) throws IOException {
+    get(exchange, _ -> true);
+  }
+
+  /**
+   * @param allowed decides on the version of the object that would be sent
+   */
+  void get(Exchange exchange, Predicate<StoredObject> allowed) throws IOException {
     boolean head = exchange.message().method().equals("HEAD");
     if (head || exchange.key().endsWith("/")) {
       StoredObject object = store.require(exchange.bucket(), exchange.key());
       if (head || object.file().isDirectory()) {
-        answer(exchange, object, Optional.empty());
+        answer(exchange, object, Optional.empty(), allowed);
         return;
       }
     }
     try (ObjectStore.OpenObject open = store.open(exchange.bucket(), exchange.key())) {
-      answer(exchange, open.object(), Optional.of(open.file()));
+      answer(exchange, open.object(), Optional.of(open.file()), allowed);
     }
   }
 
-  private void answer(Exchange exchange, StoredObject object, Optional<SandFile> file)
+  private void answer(
+      Exchange exchange,
+      StoredObject object,
+      Optional<SandFile> file,
+      Predicate<StoredObject> allowed)
       throws IOException {
+    if (!allowed.test(object)) {
+      throw S3Error.ACCESS_DENIED.with("the object is not public");
+    }
     // Also of an answer that says that nothing has changed.
     exchange.set("ETag", '"' + object.etag() + '"');
     exchange.setDate(HttpHeader.LAST_MODIFIED, object.modified());
@@ -248,6 +265,12 @@ final class Objects {
   // --- Writing ---
 
   void put(Exchange exchange) throws IOException {
+    write(exchange);
+    exchange.answer(200);
+  }
+
+  /** Stores the object and sets the response headers, but does not send them. */
+  StoredObject write(Exchange exchange) throws IOException {
     Attributes attributes = attributes(exchange);
     Conditions conditions = Conditions.of(exchange::header, "");
     if (!conditions.isEmptyForWrites()) { // before the bytes are sent for nothing
@@ -269,7 +292,7 @@ final class Objects {
     }
     exchange.set("ETag", '"' + made.etag() + '"');
     setSums(exchange, attributes);
-    exchange.answer(200);
+    return made;
   }
 
   /** Writes a body to a file; its sums, which are right. */
@@ -335,7 +358,7 @@ final class Objects {
     Attributes given = attributes(exchange);
     Attributes attributes =
         new Attributes(
-            replaces ? given.headers() : source.attributes().headers(),
+            replaces ? given.headers() : Acls.forCopy(source.attributes(), given),
             source.attributes().sums(),
             retags ? given.tags() : source.attributes().tags());
     StoredObject made;

@@ -2,7 +2,6 @@ package io.sandstore.s3;
 
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 
 /** What a request asks for, by S3's names. */
@@ -13,6 +12,19 @@ enum Operation {
   HEAD_BUCKET,
   GET_BUCKET_LOCATION,
   GET_BUCKET_VERSIONING,
+  GET_BUCKET_POLICY,
+  PUT_BUCKET_POLICY,
+  DELETE_BUCKET_POLICY,
+  GET_BUCKET_POLICY_STATUS,
+  GET_PUBLIC_ACCESS_BLOCK,
+  PUT_PUBLIC_ACCESS_BLOCK,
+  DELETE_PUBLIC_ACCESS_BLOCK,
+  GET_BUCKET_CORS,
+  PUT_BUCKET_CORS,
+  DELETE_BUCKET_CORS,
+  GET_BUCKET_TAGGING,
+  PUT_BUCKET_TAGGING,
+  DELETE_BUCKET_TAGGING,
   GET_ACL,
   PUT_ACL,
   LIST_OBJECTS,
@@ -33,8 +45,9 @@ enum Operation {
   LIST_MULTIPART_UPLOADS;
 
   /** Parameters that ask for something else than a bucket or an object itself. */
-  private static final Set<String> SUBRESOURCES =
+  static final Set<String> SUBRESOURCES =
       Set.of(
+          "abac",
           "accelerate",
           "acl",
           "analytics",
@@ -48,6 +61,9 @@ enum Operation {
           "lifecycle",
           "location",
           "logging",
+          "metadataConfiguration",
+          "metadataInventoryTable",
+          "metadataJournalTable",
           "metadataTable",
           "metrics",
           "notification",
@@ -71,15 +87,21 @@ enum Operation {
           "website",
           "renameObject");
 
+  private final String title = camelCase(name());
+
   /**
    * @throws S3Exception NotImplemented, with the name of what is asked for
    */
   static Operation of(
       String method, boolean bucket, boolean key, Map<String, String> parameters, boolean copies)
       throws S3Exception {
-    Optional<String> sub = parameters.keySet().stream().filter(SUBRESOURCES::contains).findFirst();
-    String asked =
-        method + (key ? " object" : bucket ? " bucket" : " all") + sub.map(s -> " " + s).orElse("");
+    String asked = method + (key ? " object" : bucket ? " bucket" : " all");
+    for (String name : parameters.keySet()) {
+      if (SUBRESOURCES.contains(name)) {
+        asked += " " + name;
+        break;
+      }
+    }
     return switch (asked) {
       case "GET all" -> LIST_BUCKETS;
       case "PUT bucket" -> CREATE_BUCKET;
@@ -87,6 +109,19 @@ enum Operation {
       case "HEAD bucket" -> HEAD_BUCKET;
       case "GET bucket location" -> GET_BUCKET_LOCATION;
       case "GET bucket versioning" -> GET_BUCKET_VERSIONING;
+      case "GET bucket policy" -> GET_BUCKET_POLICY;
+      case "PUT bucket policy" -> PUT_BUCKET_POLICY;
+      case "DELETE bucket policy" -> DELETE_BUCKET_POLICY;
+      case "GET bucket policyStatus" -> GET_BUCKET_POLICY_STATUS;
+      case "GET bucket publicAccessBlock" -> GET_PUBLIC_ACCESS_BLOCK;
+      case "PUT bucket publicAccessBlock" -> PUT_PUBLIC_ACCESS_BLOCK;
+      case "DELETE bucket publicAccessBlock" -> DELETE_PUBLIC_ACCESS_BLOCK;
+      case "GET bucket cors" -> GET_BUCKET_CORS;
+      case "PUT bucket cors" -> PUT_BUCKET_CORS;
+      case "DELETE bucket cors" -> DELETE_BUCKET_CORS;
+      case "GET bucket tagging" -> GET_BUCKET_TAGGING;
+      case "PUT bucket tagging" -> PUT_BUCKET_TAGGING;
+      case "DELETE bucket tagging" -> DELETE_BUCKET_TAGGING;
       case "GET bucket acl", "GET object acl" -> GET_ACL;
       case "PUT bucket acl", "PUT object acl" -> PUT_ACL;
       case "GET object attributes" -> GET_OBJECT_ATTRIBUTES;
@@ -110,8 +145,12 @@ enum Operation {
 
   /** As S3 writes it: GetObject. */
   String title() {
+    return title;
+  }
+
+  private static String camelCase(String name) {
     StringBuilder title = new StringBuilder();
-    for (String word : name().split("_", -1)) {
+    for (String word : name.split("_", -1)) {
       title.append(word.charAt(0)).append(word.substring(1).toLowerCase(Locale.ROOT));
     }
     return title.toString();

@@ -4,19 +4,11 @@ import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.security.SecureRandom;
-import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.random.RandomGenerator;
-import org.eclipse.jetty.http.HttpField;
-import org.eclipse.jetty.http.HttpFields;
 import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.io.EofException;
 import org.eclipse.jetty.server.Handler;
@@ -26,7 +18,7 @@ import org.eclipse.jetty.util.Callback;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes requests: finds out who asks for what, and says why not. */
+/** Parses and authenticates HTTP requests, passes them to {@link Dispatcher} and reports errors. */
 final class S3Handler extends Handler.Abstract {
 
   private static final Logger log = LoggerFactory.getLogger(S3Handler.class);
@@ -36,36 +28,21 @@ final class S3Handler extends Handler.Abstract {
   /** Of a body that nobody wanted: read, so that the client gets to hear why. */
   private static final int DRAINED_MAX = 4 << 20;
 
-  /** Of all large documents at a time; each takes several times its length while it is read. */
-  private static final int DOCUMENT_BYTES_MAX = 32 << 20;
-
-  /** Headers that ask for what is not there. */
-  private static final List<String> UNSUPPORTED =
-      List.of(
-          "x-amz-server-side-encryption",
-          "x-amz-object-lock-",
-          "x-amz-grant-",
-          "x-amz-bypass-governance",
-          "x-amz-if-match-",
-          "x-amz-write-offset-bytes");
-
-  private static final Set<String> PRIVATE =
-      Set.of("", "private", "bucket-owner-full-control", "bucket-owner-read");
-
   private final Signatures signatures;
   private final Gateway.Options options;
   private final ObjectStore store;
-  private final Objects own;
-  private final UserStores users;
-  private final RandomGenerator random = new SecureRandom();
-  private final Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
+  private final Cors cors;
+  private final Dispatcher dispatcher;
+  private final FormUploads forms;
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
   S3Handler(ObjectStore store, Signatures signatures, Gateway.Options options) {
+    BucketSettings settings = new BucketSettings(store);
     this.store = store;
-    this.own = new Objects(store);
-    this.users = new UserStores(store);
+    this.cors = new Cors(settings);
+    this.dispatcher = new Dispatcher(store, settings);
+    this.forms = new FormUploads(signatures, dispatcher);
     this.signatures = signatures;
     this.options = options;
   }
@@ -129,7 +106,7 @@ final class S3Handler extends Handler.Abstract {
     Content.Sink.write(response, true, text, callback);
   }
 
-  /** One request, as far as it is understood. */
+  /** One request, from its headers to its response. */
   private final class Call {
     private final Request request;
     private final Response response;
@@ -152,44 +129,57 @@ final class S3Handler extends Handler.Abstract {
               request.getMethod(),
               path == null ? "/" : path,
               query == null ? "" : query,
-              headers(request.getHeaders()));
+              RequestHeaders.of(request.getHeaders()));
       resource = Uris.decode(message.path(), false);
-      Seal seal = signatures.verify(message);
-      Exchange exchange = exchange(message, seal);
+      Target target = Target.of(message.header("host"), options.domain(), resource);
+      if (message.method().equals("OPTIONS")) {
+        title = "Preflight";
+        cors.preflight(target.bucket(), message, response);
+        return;
+      }
+      cors.addHeaders(target.bucket(), message, response);
+      List<Uris.Parameter> parameters = Uris.parameters(message.query());
+      InputStream in = Content.Source.asInputStream(request);
+      if (FormUploads.isForm(message, target, parameters)) {
+        title = "PostObject";
+        forms.upload(message, target, in, response);
+        return;
+      }
+      boolean presigned = Signatures.isPresigned(parameters);
+      if (!presigned && message.header("authorization").isEmpty()) {
+        PublicReads.requireRead(message, target);
+        Exchange exchange = exchange(message, target, parameters, Body.of(message, Seal.NONE, in));
+        dispatcher.answerAnonymous(operation(exchange), exchange);
+        return;
+      }
+      Seal seal = signatures.verify(message, parameters, target.hosted() ? target.bucket() : "");
+      if (presigned) {
+        message = RequestHeaders.withQuery(message, parameters);
+      }
+      target.requireValidBucket(message.method());
+      Exchange exchange = exchange(message, target, parameters, Body.of(message, seal, in));
+      dispatcher.answer(operation(exchange), exchange, seal.user());
+    }
+
+    private Exchange exchange(
+        Signatures.Message message, Target target, List<Uris.Parameter> query, Body body) {
+      Map<String, String> parameters = new LinkedHashMap<>();
+      for (Uris.Parameter parameter : query) {
+        parameters.put(parameter.name(), parameter.value());
+      }
+      return new Exchange(message, target.bucket(), target.key(), parameters, body, response);
+    }
+
+    private Operation operation(Exchange exchange) throws S3Exception {
       Operation operation =
           Operation.of(
-              message.method(),
+              exchange.message().method(),
               !exchange.bucket().isEmpty(),
               !exchange.key().isEmpty(),
               exchange.parameters(),
               !exchange.header("x-amz-copy-source").isEmpty());
       title = operation.title();
-      requireSupported(exchange);
-      answer(operation, exchange, view(seal.user(), operation));
-    }
-
-    private Exchange exchange(Signatures.Message message, Seal seal) throws S3Exception {
-      String host = message.header("host").replaceFirst(":[0-9]+$", "").toLowerCase(Locale.ROOT);
-      String ending = "." + options.domain();
-      boolean virtual = !options.domain().isEmpty() && host.endsWith(ending);
-      String rest = resource.substring(1);
-      int slash = rest.indexOf('/');
-      String bucket =
-          virtual
-              ? host.substring(0, host.length() - ending.length())
-              : slash < 0 ? rest : rest.substring(0, slash);
-      String key = virtual ? rest : slash < 0 ? "" : rest.substring(slash + 1);
-      if (!bucket.isEmpty() && !Buckets.isName(bucket)) {
-        throw message.method().equals("PUT")
-            ? S3Error.INVALID_BUCKET_NAME.with("invalid bucket name")
-            : S3Error.NO_SUCH_BUCKET.with("invalid bucket name");
-      }
-      Map<String, String> parameters = new LinkedHashMap<>();
-      for (Uris.Parameter parameter : Uris.parameters(message.query())) {
-        parameters.put(parameter.name(), parameter.value());
-      }
-      InputStream in = Content.Source.asInputStream(request);
-      return new Exchange(message, bucket, key, parameters, Body.of(message, seal, in), response);
+      return operation;
     }
 
     void fail(Exception e, Callback callback) {
@@ -259,91 +249,6 @@ final class S3Handler extends Handler.Abstract {
         log.warn("{} {} failed", title, resource, e);
       }
       return refusal;
-    }
-  }
-
-  private static Signatures.Headers headers(HttpFields fields) {
-    return new Signatures.Headers() {
-      @Override
-      public List<String> values(String name) {
-        return fields.getFields(name).stream()
-            .map(HttpField::getValue)
-            .map(value -> value == null ? "" : value)
-            .toList();
-      }
-
-      @Override
-      public Set<String> names() {
-        Set<String> names = new TreeSet<>();
-        fields.forEach(field -> names.add(field.getLowerCaseName()));
-        return names;
-      }
-    };
-  }
-
-  private static void requireSupported(Exchange exchange) throws S3Exception {
-    for (String name : exchange.message().headers().names()) {
-      if (UNSUPPORTED.stream().anyMatch(name::startsWith)) {
-        throw S3Error.NOT_IMPLEMENTED.with(name + " is not supported");
-      }
-    }
-    if (!PRIVATE.contains(exchange.header("x-amz-acl"))) {
-      throw S3Error.NOT_IMPLEMENTED.with(
-          "x-amz-acl is not supported: all buckets and objects are private");
-    }
-    String version = exchange.parameter("versionId");
-    if (!version.isEmpty() && !version.equals("null")) {
-      throw S3Error.NOT_IMPLEMENTED.with("object versions are not supported");
-    }
-  }
-
-  private ObjectStore view(String user, Operation operation) throws IOException {
-    if (user.isEmpty()) {
-      return store;
-    }
-    return switch (operation) {
-      case PUT_OBJECT,
-          COPY_OBJECT,
-          CREATE_MULTIPART_UPLOAD,
-          UPLOAD_PART,
-          COMPLETE_MULTIPART_UPLOAD,
-          ABORT_MULTIPART_UPLOAD,
-          LIST_PARTS,
-          LIST_MULTIPART_UPLOADS ->
-          users.forUploads(user);
-      default -> users.of(user);
-    };
-  }
-
-  private void answer(Operation operation, Exchange exchange, ObjectStore view) throws IOException {
-    Buckets buckets = new Buckets(view);
-    Objects objects = own.of(view);
-    Parts parts = new Parts(view, objects, new Uploads(view, random), documents);
-    switch (operation) {
-      case LIST_BUCKETS -> buckets.list(exchange);
-      case CREATE_BUCKET -> buckets.create(exchange);
-      case DELETE_BUCKET -> buckets.delete(exchange);
-      case HEAD_BUCKET -> buckets.head(exchange);
-      case GET_BUCKET_LOCATION -> buckets.location(exchange);
-      case GET_BUCKET_VERSIONING -> buckets.versioning(exchange);
-      case GET_ACL -> buckets.accessControl(exchange);
-      case PUT_ACL -> buckets.setAccessControl(exchange);
-      case LIST_OBJECTS -> new ObjectLists(view, true).list(exchange);
-      case DELETE_OBJECTS -> new BulkDelete(view, documents).handle(exchange);
-      case GET_OBJECT -> objects.get(exchange);
-      case PUT_OBJECT -> objects.put(exchange);
-      case COPY_OBJECT -> objects.copy(exchange);
-      case DELETE_OBJECT -> objects.delete(exchange);
-      case GET_OBJECT_ATTRIBUTES -> parts.describe(exchange);
-      case GET_OBJECT_TAGGING -> objects.getTags(exchange);
-      case PUT_OBJECT_TAGGING -> objects.putTags(exchange);
-      case DELETE_OBJECT_TAGGING -> objects.deleteTags(exchange);
-      case CREATE_MULTIPART_UPLOAD -> parts.begin(exchange);
-      case UPLOAD_PART -> parts.put(exchange);
-      case COMPLETE_MULTIPART_UPLOAD -> parts.complete(exchange);
-      case ABORT_MULTIPART_UPLOAD -> parts.abort(exchange);
-      case LIST_PARTS -> parts.listParts(exchange);
-      case LIST_MULTIPART_UPLOADS -> parts.listUploads(exchange);
     }
   }
 }

@@ -22,6 +22,9 @@ record Seal(SecretKeySpec key, String time, String scope, String signature, Stri
   static final String EMPTY_HASH =
       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
+  /** Stands in for the signature of an anonymous request. It must not authorize anything. */
+  static final Seal NONE = new Seal(key(new byte[1]), "", "", "", "-");
+
   static SecretKeySpec keyOf(String secret, String scope) {
     SecretKeySpec key = key(("AWS4" + secret).getBytes(StandardCharsets.UTF_8));
     for (String part : scope.split("/", -1)) {
@@ -36,7 +39,7 @@ record Seal(SecretKeySpec key, String time, String scope, String signature, Stri
 
   static byte[] hmac(SecretKeySpec key, String text) {
     try {
-      Mac mac = Mac.getInstance("HmacSHA256");
+      Mac mac = Mac.getInstance(key.getAlgorithm());
       mac.init(key);
       return mac.doFinal(text.getBytes(StandardCharsets.UTF_8));
     } catch (GeneralSecurityException e) {

@@ -6,17 +6,23 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import javax.crypto.spec.SecretKeySpec;
 
-/** Finds out who sent a request, by version 4 of AWS's signatures: in a header or in the query. */
+/**
+ * Authenticates requests and forms by AWS Signature Version 4, or through {@link SignaturesV2}.
+ * Thread-safe.
+ */
 final class Signatures {
 
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";
@@ -28,6 +34,13 @@ final class Signatures {
   private static final String ALGORITHM = "AWS4-HMAC-SHA256";
   static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("yyyyMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
+
+  private static final int SIGNING_KEYS_MAX = 1024;
+  private static final int SCOPE_LENGTH_MAX = 128;
+  private static final Pattern SECONDS = Pattern.compile("[0-9]{1,6}");
+  private static final Pattern SPACES = Pattern.compile(" +");
+  private static final Comparator<Uris.Parameter> BY_NAME_AND_VALUE =
+      Comparator.comparing(Uris.Parameter::name).thenComparing(Uris.Parameter::value);
 
   /** Values of a header in the order of the request, and the names of all. */
   interface Headers {
@@ -41,7 +54,8 @@ final class Signatures {
    */
   record Message(String method, String path, String query, Headers headers) {
     String header(String name) {
-      return headers.values(name).stream().findFirst().orElse("");
+      List<String> values = headers.values(name);
+      return values.isEmpty() ? "" : values.getFirst();
     }
   }
 
@@ -49,61 +63,133 @@ final class Signatures {
   private record Claim(
       String key, String scope, String signed, String signature, String time, String bodyHash) {}
 
+  private record KeyScope(String secret, String scope) {}
+
+  private record ParsedTime(String text, Instant instant) {}
+
   private final AccessKeys keys;
   private final Supplier<Instant> now;
+  private final SignaturesV2 version2;
+
+  /** Keys that have verified a signature. Deriving one takes four HMACs. */
+  private final Map<KeyScope, SecretKeySpec> signingKeys = new ConcurrentHashMap<>();
+
+  /** Most requests are signed in the same second as the one before. */
+  private volatile ParsedTime lastTime = new ParsedTime("19700101T000000Z", Instant.EPOCH);
 
   Signatures(AccessKeys keys, Supplier<Instant> now) {
     this.keys = keys;
     this.now = now;
+    this.version2 = new SignaturesV2(keys, now);
+  }
+
+  /** Returns true if the query claims to carry a signature of either version. */
+  static boolean isPresigned(List<Uris.Parameter> query) {
+    return Uris.has(query, "X-Amz-Algorithm") || SignaturesV2.isPresigned(query);
+  }
+
+  /** Verifies a request whose bucket is in the path. */
+  Seal verify(Message message) throws S3Exception {
+    return verify(message, Uris.parameters(message.query()), "");
   }
 
   /**
-   * Makes sure that somebody with a key sent this, and sent it lately.
+   * Verifies that a request has a valid signature that has not expired.
    *
-   * @throws S3Exception if not
+   * @param hostedBucket the bucket if the host name contains it, otherwise empty
    */
-  Seal verify(Message message) throws S3Exception {
-    List<Uris.Parameter> query = Uris.parameters(message.query());
-    boolean presigned = query.stream().anyMatch(p -> p.name().equals("X-Amz-Algorithm"));
+  Seal verify(Message message, List<Uris.Parameter> query, String hostedBucket) throws S3Exception {
+    boolean presigned = Uris.has(query, "X-Amz-Algorithm");
+    if (!presigned
+        && (SignaturesV2.isPresigned(query)
+            || message.header("authorization").startsWith("AWS "))) {
+      return version2.verify(message, query, hostedBucket);
+    }
     Claim claim = presigned ? inQuery(message, query) : inHeader(message);
-    String[] scope = claim.scope.split("/", -1);
-    boolean rightScope =
-        scope.length == 4
-            && claim.time.startsWith(scope[0] + "T")
-            && scope[2].equals("s3")
-            && scope[3].equals("aws4_request");
-    if (!rightScope) {
-      throw S3Error.AUTHORIZATION_MALFORMED.with(
-          "the credential must be KEY/DATE/REGION/s3/aws4_request");
-    }
-    AccessKeys.Key known =
-        keys.find(claim.key)
-            .orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("unknown access key"));
-    requireSigned(message, claim.signed);
-    SecretKeySpec key = Seal.keyOf(known.secret(), claim.scope);
-    String signature =
-        signature(key, message, claim.signed, claim.time, claim.scope, claim.bodyHash);
-    if (!Seal.same(signature, claim.signature)) {
-      throw S3Error.SIGNATURE_DOES_NOT_MATCH.with(
-          "the request signature does not match: check the secret key");
-    }
-    return new Seal(key, claim.time, claim.scope, claim.signature, known.user());
-  }
-
-  private static String signature(
-      SecretKeySpec key, Message message, String signed, String time, String scope, String bodyHash)
-      throws S3Exception {
+    requireScope(claim);
+    AccessKeys.Key known = keys.require(claim.key);
+    String[] signed = claim.signed.split(";", -1);
+    requireSigned(message, signed);
     String canonical =
         String.join(
             "\n",
             message.method(),
             canonicalPath(message.path()),
-            canonicalQuery(Uris.parameters(message.query())),
+            canonicalQuery(query),
             canonicalHeaders(message, signed),
-            signed,
-            bodyHash);
-    String text = String.join("\n", ALGORITHM, time, scope, Seal.hash(canonical));
-    return Seal.hex(Seal.hmac(key, text));
+            claim.signed,
+            claim.bodyHash);
+    return seal(
+        known, claim, String.join("\n", ALGORITHM, claim.time, claim.scope, Seal.hash(canonical)));
+  }
+
+  /**
+   * Verifies the signature of an upload form's policy.
+   *
+   * @param field returns a form field by its lower-case name, or an empty string
+   */
+  Seal verifyForm(UnaryOperator<String> field) throws S3Exception {
+    String policy = field.apply("policy");
+    String algorithm = field.apply("x-amz-algorithm");
+    String key = field.apply(algorithm.isEmpty() ? "awsaccesskeyid" : "x-amz-credential");
+    String signature = field.apply(algorithm.isEmpty() ? "signature" : "x-amz-signature");
+    if (policy.isEmpty() && key.isEmpty() && signature.isEmpty()) {
+      throw S3Error.ACCESS_DENIED.with("anonymous uploads are not allowed: sign the form");
+    }
+    if (policy.isEmpty() || key.isEmpty() || signature.isEmpty()) {
+      throw S3Error.INVALID_ARGUMENT.with("the form needs a policy, an access key and a signature");
+    }
+    if (algorithm.isEmpty()) {
+      return SignaturesV2.seal(keys.require(key), signature, List.of(policy));
+    }
+    if (!algorithm.equals(ALGORITHM)) {
+      throw S3Error.INVALID_REQUEST.with("unsupported signature algorithm: use " + ALGORITHM);
+    }
+    Claim claim = claim(key, "policy", signature, field.apply("x-amz-date"), UNSIGNED);
+    requireScope(claim);
+    return seal(keys.require(claim.key), claim, policy);
+  }
+
+  private static void requireScope(Claim claim) throws S3Exception {
+    String[] scope = claim.scope.split("/", -1);
+    boolean valid =
+        scope.length == 4
+            && claim.time.startsWith(scope[0] + "T")
+            && scope[2].equals("s3")
+            && scope[3].equals("aws4_request");
+    if (!valid) {
+      throw S3Error.AUTHORIZATION_MALFORMED.with(
+          "the credential must be KEY/DATE/REGION/s3/aws4_request");
+    }
+  }
+
+  private Seal seal(AccessKeys.Key known, Claim claim, String signedText) throws S3Exception {
+    KeyScope id = new KeyScope(known.secret(), claim.scope);
+    SecretKeySpec cached = signingKeys.get(id);
+    SecretKeySpec key = cached != null ? cached : Seal.keyOf(known.secret(), claim.scope);
+    if (!Seal.same(Seal.hex(Seal.hmac(key, signedText)), claim.signature)) {
+      throw mismatch();
+    }
+    if (cached == null && claim.scope.length() <= SCOPE_LENGTH_MAX) {
+      if (signingKeys.size() >= SIGNING_KEYS_MAX) {
+        signingKeys.clear();
+      }
+      signingKeys.put(id, key);
+    }
+    return new Seal(key, claim.time, claim.scope, claim.signature, known.user());
+  }
+
+  static S3Exception mismatch() {
+    return S3Error.SIGNATURE_DOES_NOT_MATCH.with(
+        "the request signature does not match: check the secret key");
+  }
+
+  static void requireRecent(Instant signedAt, Instant now) throws S3Exception {
+    if (Duration.between(signedAt, now).abs().compareTo(SKEW_MAX) > 0) {
+      throw S3Error.TIME_TOO_SKEWED.with(
+          "the request time is %s but the gateway time is %s: synchronize the clocks"
+              .formatted(TIME.format(signedAt), TIME.format(now)));
+    }
   }
 
   private Claim inHeader(Message message) throws S3Exception {
@@ -122,12 +208,7 @@ final class Signatures {
       }
     }
     String time = message.header("x-amz-date");
-    Instant signedAt = parse(time);
-    if (Duration.between(signedAt, now.get()).abs().compareTo(SKEW_MAX) > 0) {
-      throw S3Error.TIME_TOO_SKEWED.with(
-          "the request time is %s but the gateway time is %s: synchronize the clocks"
-              .formatted(time, TIME.format(now.get())));
-    }
+    requireRecent(parse(time), now.get());
     String bodyHash = message.header("x-amz-content-sha256");
     if (bodyHash.isEmpty()) {
       throw S3Error.INVALID_REQUEST.with("the header x-amz-content-sha256 is missing");
@@ -150,7 +231,7 @@ final class Signatures {
     }
     String time = parts.getOrDefault("X-Amz-Date", "");
     String seconds = parts.getOrDefault("X-Amz-Expires", "");
-    if (!seconds.matches("[0-9]{1,6}")
+    if (!SECONDS.matcher(seconds).matches()
         || Long.parseLong(seconds) < 1
         || Long.parseLong(seconds) > PRESIGNED_MAX.toSeconds()) {
       throw S3Error.REQUEST_EXPIRED.with("X-Amz-Expires must be 1 to 604800 seconds");
@@ -188,36 +269,41 @@ final class Signatures {
         bodyHash);
   }
 
-  private static Instant parse(String time) throws S3Exception {
-    try {
-      return TIME.parse(time, Instant::from);
-    } catch (DateTimeParseException e) {
-      throw S3Error.ACCESS_DENIED.with("a signed request needs a valid x-amz-date");
+  private Instant parse(String time) throws S3Exception {
+    ParsedTime last = lastTime;
+    if (!last.text.equals(time)) {
+      try {
+        last = new ParsedTime(time, TIME.parse(time, Instant::from));
+      } catch (DateTimeParseException e) {
+        throw S3Error.ACCESS_DENIED.with("a signed request needs a valid x-amz-date");
+      }
+      lastTime = last;
+    }
+    return last.instant;
+  }
+
+  /** Rejects headers that change the meaning of a request but are not signed. */
+  private static void requireSigned(Message message, String[] signed) throws S3Exception {
+    Set<String> names = new HashSet<>();
+    for (String name : signed) {
+      // Each repetition would copy the value: megabytes for a request of kilobytes.
+      if (!names.add(name.toLowerCase(Locale.ROOT))) {
+        throw S3Error.AUTHORIZATION_MALFORMED.with("SignedHeaders lists a header twice");
+      }
+    }
+    for (String header : message.headers().names()) {
+      String name = header.toLowerCase(Locale.ROOT);
+      if ((name.equals("host") || name.startsWith("x-amz-")) && !names.contains(name)) {
+        throw S3Error.ACCESS_DENIED.with("header " + name + " must be signed");
+      }
     }
   }
 
-  /** What is not signed could be anybody's. */
-  private static void requireSigned(Message message, String signed) throws S3Exception {
-    List<String> names = List.of(signed.split(";", -1));
-    // Each time its value would be copied: megabytes for a request of kilobytes.
-    if (names.stream().map(name -> name.toLowerCase(Locale.ROOT)).distinct().count()
-        < names.size()) {
-      throw S3Error.AUTHORIZATION_MALFORMED.with("SignedHeaders lists a header twice");
-    }
-    Optional<String> missing =
-        new TreeSet<>(message.headers().names())
-            .stream()
-                .map(name -> name.toLowerCase(Locale.ROOT))
-                .filter(name -> name.equals("host") || name.startsWith("x-amz-"))
-                .filter(name -> !names.contains(name))
-                .findFirst();
-    if (missing.isPresent()) {
-      throw S3Error.ACCESS_DENIED.with("header " + missing.get() + " must be signed");
-    }
-  }
-
-  /** Encoded alike, whatever a client encodes; a slash that it did encode stays so. */
+  /** Normalizes the percent-encoding. An encoded slash stays encoded. */
   private static String canonicalPath(String path) throws S3Exception {
+    if (Uris.isPlain(path, true)) {
+      return path;
+    }
     List<String> parts = new ArrayList<>();
     for (String part : path.split("/", -1)) {
       parts.add(Uris.encode(Uris.decode(part, false), false));
@@ -226,31 +312,33 @@ final class Signatures {
   }
 
   private static String canonicalQuery(List<Uris.Parameter> query) {
-    List<String> encoded = new ArrayList<>();
+    List<Uris.Parameter> encoded = new ArrayList<>();
     for (Uris.Parameter p : query) {
       if (!p.name().equals("X-Amz-Signature")) {
-        encoded.add(Uris.encode(p.name(), false) + "=" + Uris.encode(p.value(), false));
+        encoded.add(
+            new Uris.Parameter(Uris.encode(p.name(), false), Uris.encode(p.value(), false)));
       }
     }
-    // By name and then by value: '=' comes after all that an encoded name may have before it ends.
-    encoded.sort(
-        (a, b) -> {
-          String[] one = a.split("=", 2);
-          String[] other = b.split("=", 2);
-          int byName = one[0].compareTo(other[0]);
-          return byName != 0 ? byName : one[1].compareTo(other[1]);
-        });
-    return String.join("&", encoded);
+    encoded.sort(BY_NAME_AND_VALUE);
+    StringBuilder text = new StringBuilder();
+    for (Uris.Parameter p : encoded) {
+      text.append(text.isEmpty() ? "" : "&").append(p.name()).append('=').append(p.value());
+    }
+    return text.toString();
   }
 
-  private static String canonicalHeaders(Message message, String signed) {
-    StringBuilder text = new StringBuilder();
-    for (String name : signed.split(";", -1)) {
-      List<String> values =
-          message.headers().values(name).stream()
-              .map(value -> Uris.text(value).strip().replaceAll(" +", " "))
-              .toList();
-      text.append(name).append(':').append(String.join(",", values)).append('\n');
+  private static String canonicalHeaders(Message message, String[] signed) {
+    StringBuilder text = new StringBuilder(256);
+    for (String name : signed) {
+      text.append(name).append(':');
+      String separator = "";
+      for (String raw : message.headers().values(name)) {
+        String value = Uris.text(raw).strip();
+        text.append(separator)
+            .append(value.contains("  ") ? SPACES.matcher(value).replaceAll(" ") : value);
+        separator = ",";
+      }
+      text.append('\n');
     }
     return text.toString();
   }

@@ -11,8 +11,6 @@ import java.util.List;
 /** Percent-encoding, as S3 signs and writes it. */
 final class Uris {
 
-  private static final String PLAIN =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.~";
   private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
   /** A name and its value, decoded. */
@@ -20,14 +18,47 @@ final class Uris {
 
   private Uris() {}
 
+  /** Returns true if the text is its own encoding. */
+  static boolean isPlain(String text, boolean slash) {
+    for (int i = 0; i < text.length(); i++) {
+      if (!isPlain(text.charAt(i), slash)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private static boolean isPlain(char c, boolean slash) {
+    return (c >= 'a' && c <= 'z')
+        || (c >= 'A' && c <= 'Z')
+        || (c >= '0' && c <= '9')
+        || c == '-'
+        || c == '_'
+        || c == '.'
+        || c == '~'
+        || (slash && c == '/');
+  }
+
+  static boolean has(List<Parameter> query, String name) {
+    for (Parameter parameter : query) {
+      if (parameter.name.equals(name)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /**
    * @param slash slashes stay as they are
    */
   static String encode(String text, boolean slash) {
+    if (isPlain(text, slash)) {
+      return text;
+    }
     StringBuilder encoded = new StringBuilder(text.length() + 16);
     for (byte b : text.getBytes(StandardCharsets.UTF_8)) {
       char c = (char) (b & 0xFF);
-      if (PLAIN.indexOf(c) >= 0 || (slash && c == '/')) {
+      if (isPlain(c, slash)) {
         encoded.append(c);
       } else {
         encoded.append('%').append(HEX.toHexDigits(b));
@@ -40,6 +71,9 @@ final class Uris {
    * @throws S3Exception InvalidURI for what is no encoding or no UTF-8
    */
   static String decode(String text, boolean plusIsSpace) throws S3Exception {
+    if (isPlain(text, true)) {
+      return text;
+    }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream(text.length());
     for (int i = 0; i < text.length(); i++) {
       char c = text.charAt(i);
@@ -72,7 +106,11 @@ final class Uris {
    * the text. The server reads each byte as a character.
    */
   static String text(String header) {
-    if (header.chars().allMatch(c -> c < 0x80)) {
+    int ascii = 0;
+    while (ascii < header.length() && header.charAt(ascii) < 0x80) {
+      ascii++;
+    }
+    if (ascii == header.length()) {
       return header;
     }
     try {

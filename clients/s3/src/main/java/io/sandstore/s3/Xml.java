@@ -128,6 +128,14 @@ final class Xml {
    * @throws S3Exception MalformedXML
    */
   static void parse(byte[] document, String root, Reader reader) throws S3Exception {
+    parse(document, root, ELEMENTS_MAX, reader);
+  }
+
+  /**
+   * @param elementsMax limit for the elements in one child of the root
+   */
+  static void parse(byte[] document, String root, int elementsMax, Reader reader)
+      throws S3Exception {
     XMLInputFactory factory = XMLInputFactory.newFactory();
     factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
     factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
@@ -148,12 +156,12 @@ final class Xml {
               continue;
             }
             elements = path.isEmpty() ? 1 : elements + 1;
-            if (path.size() == DEPTH_MAX || elements > ELEMENTS_MAX) {
+            if (path.size() == DEPTH_MAX || elements > elementsMax) {
               throw S3Error.MALFORMED_XML.with(
                   "the XML exceeds the limit of "
                       + DEPTH_MAX
                       + " levels or "
-                      + ELEMENTS_MAX
+                      + elementsMax
                       + " elements per entry");
             }
             Element element =

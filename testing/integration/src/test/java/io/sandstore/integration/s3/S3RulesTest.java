@@ -418,7 +418,7 @@ class S3RulesTest {
 
   @Test
   void whatIsNotSupportedIsNamed() throws Exception {
-    assertThat(ask("GET", "/bad?policy=").send()).isEqualTo("501 NotImplemented");
+    assertThat(ask("GET", "/bad?replication=").send()).isEqualTo("501 NotImplemented");
     assertThat(ask("PUT", "/bad?lifecycle=").send()).isEqualTo("501 NotImplemented");
     assertThat(bad("abc").with("x-amz-acl", "public-read").send()).isEqualTo("501 NotImplemented");
     assertThat(bad("abc").with("x-amz-server-side-encryption", "AES256").send())

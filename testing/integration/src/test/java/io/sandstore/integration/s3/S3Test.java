@@ -8,21 +8,29 @@ import io.sandstore.backup.Backup;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
+import io.sandstore.client.AccountBook;
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.host.Subject;
 import io.sandstore.host.jvm.Authority;
 import io.sandstore.host.jvm.CaBundle;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.integration.TestCluster;
+import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.BackupBucket;
 import io.sandstore.s3.Gateway;
+import io.sandstore.wire.Account;
 import java.net.Socket;
+import java.net.URLEncoder;
+import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.security.cert.Certificate;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -46,9 +54,11 @@ import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.ResponseBytes;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CORSRule;
 import software.amazon.awssdk.services.s3.model.ChecksumMode;
 import software.amazon.awssdk.services.s3.model.CommonPrefix;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.GetObjectAclResponse;
 import software.amazon.awssdk.services.s3.model.GetObjectResponse;
 import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
@@ -67,16 +77,19 @@ class S3Test {
   @TempDir private static Path directory;
   private static S3Door door;
   private static S3Client s3;
+  private static Visitor visitor;
 
   @BeforeAll
   static void start() throws Exception {
     door = new S3Door(directory);
     s3 = door.s3;
+    visitor = new Visitor(door.gateway.port());
   }
 
   @AfterAll
   static void stop() throws Exception {
     if (door != null) {
+      visitor.close();
       door.close();
     }
   }
@@ -474,6 +487,236 @@ class S3Test {
                         b -> b.bucket("parts").key("x").uploadId(other).partNumber(1),
                         RequestBody.empty())))
         .isEqualTo(404);
+  }
+
+  private static String presigned(String method, String amzHeaders, String path) throws Exception {
+    long expires = Instant.now().getEpochSecond() + 600;
+    String signature = Visitor.sign(method + "\n\n\n" + expires + "\n" + amzHeaders + path);
+    return "%s?AWSAccessKeyId=%s&Expires=%d&Signature=%s"
+        .formatted(path, S3Door.KEY, expires, URLEncoder.encode(signature, UTF_8));
+  }
+
+  @Test
+  void urlsPresignedWithVersion2UploadAndDownload() throws Exception {
+    s3.createBucket(b -> b.bucket("links"));
+    String upload =
+        presigned("PUT", "x-amz-meta-by:a b\n", "/links/a%20b") + "&x-amz-meta-by=a%20b";
+    assertThat(visitor.send("PUT", upload + "c", "text").statusCode()).isEqualTo(403);
+    assertThat(visitor.send("PUT", upload, "text").statusCode()).isEqualTo(200);
+    HttpResponse<String> got = visitor.get(presigned("GET", "", "/links/a%20b"));
+    assertThat(got.body()).isEqualTo("text");
+    assertThat(got.headers().firstValue("x-amz-meta-by")).hasValue("a b");
+  }
+
+  /** Returns a policy that lets everyone read and list the keys with a prefix. */
+  private static String publicPrefix(String bucket, String prefix) {
+    return """
+    {"Version":"2012-10-17","Statement":[
+     {"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::%1$s/%2$s*"},
+     {"Effect":"Allow","Principal":"*","Action":"s3:ListBucket","Resource":"arn:aws:s3:::%1$s",
+      "Condition":{"StringLike":{"s3:prefix":"%2$s*"}}}]}
+    """
+        .formatted(bucket, prefix);
+  }
+
+  @Test
+  void policyOpensItsPrefixForReadingAndNothingElse() throws Exception {
+    s3.createBucket(b -> b.bucket("site"));
+    put("site", "pub/page", "page".getBytes(UTF_8));
+    put("site", "secret", "secret".getBytes(UTF_8));
+    door.client.symlink("../secret", "/site/pub/file-link");
+    door.client.symlink("..", "/site/pub/up");
+    assertThat(visitor.status("/site/pub/page")).isEqualTo(403);
+    assertThat(visitor.status("/no-such-bucket/page")).isEqualTo(403);
+    assertThat(refusal(() -> s3.getBucketPolicy(b -> b.bucket("site")))).isEqualTo(404);
+
+    String policy = publicPrefix("site", "pub/");
+    s3.putBucketPolicy(b -> b.bucket("site").policy(policy));
+    assertThat(s3.getBucketPolicy(b -> b.bucket("site")).policy()).isEqualTo(policy);
+    assertThat(s3.getBucketPolicyStatus(b -> b.bucket("site")).policyStatus().isPublic()).isTrue();
+    assertThat(visitor.get("/site/pub/page").body()).isEqualTo("page");
+    assertThat(visitor.get("/site?prefix=pub/").body())
+        .contains("pub/page")
+        .doesNotContain("link", "secret");
+    assertThat(visitor.get("/site?prefix=pub/up/").body()).doesNotContain("secret");
+    for (String key : List.of("missing", "file-link", "up/secret", "%2E%2E/secret")) {
+      assertThat(visitor.status("/site/pub/" + key)).as(key).isEqualTo(404);
+      assertThat(visitor.send("HEAD", "/site/pub/" + key, "").statusCode()).as(key).isEqualTo(404);
+    }
+    for (String target :
+        List.of("/", "/site", "/site/secret", "/site?policy", "/site/pub/page?tagging")) {
+      assertThat(visitor.status(target)).as(target).isEqualTo(403);
+    }
+    assertThat(visitor.status("/site/pub/page?response-content-type=text/html")).isEqualTo(400);
+    assertThat(visitor.send("PUT", "/site/pub/page", "new").statusCode()).isEqualTo(403);
+    assertThat(visitor.send("DELETE", "/site/pub/page", "").statusCode()).isEqualTo(403);
+
+    String deny = policy.replace("Allow", "Deny");
+    assertThat(refusal(() -> s3.putBucketPolicy(b -> b.bucket("site").policy(deny))))
+        .isEqualTo(501);
+    s3.putPublicAccessBlock(
+        b ->
+            b.bucket("site")
+                .publicAccessBlockConfiguration(
+                    c -> c.blockPublicPolicy(true).restrictPublicBuckets(true)));
+    assertThat(visitor.status("/site/pub/page")).isEqualTo(403);
+    assertThat(refusal(() -> s3.putBucketPolicy(b -> b.bucket("site").policy(policy))))
+        .isEqualTo(403);
+    s3.deletePublicAccessBlock(b -> b.bucket("site"));
+    assertThat(visitor.status("/site/pub/page")).isEqualTo(200);
+    door.client.rename("/site", "/site-renamed");
+    assertThat(visitor.status("/site-renamed/pub/page")).isEqualTo(403);
+    door.client.rename("/site-renamed", "/site");
+    s3.deleteBucketPolicy(b -> b.bucket("site"));
+    assertThat(visitor.status("/site/pub/page")).isEqualTo(403);
+  }
+
+  @Test
+  void publicReadsHaveThePermissionsOfThePolicysAuthor() throws Exception {
+    s3.createBucket(b -> b.bucket("anns"));
+    put("anns", "open", "open".getBytes(UTF_8));
+    put("anns", "roots", new byte[1]);
+    door.client.setattr("/anns", AttributeChange.NONE.withOwner(501, 501).withMode(0700));
+    door.client.setattr("/anns/roots", AttributeChange.NONE.withMode(0600));
+    AccountBook book = new AccountBook(door.client);
+    book.addUser("ann", Account.User.newBuilder().setRole("user").setUid(501).setGid(501));
+    book.addUser("bob", Account.User.newBuilder().setRole("user").setUid(502).setGid(502));
+    AccessKeys keys = AccessKeys.parse(List.of("own a-secret-that-is-long-enough"), "test");
+    AccessKeys.Key annKey = keys.issue(book, "ann");
+    AccessKeys.Key bobKey = keys.issue(book, "bob");
+    Gateway.Options options = new Gateway.Options("127.0.0.1:0", "/", "", 8, Duration.ofDays(7));
+    String policy = publicPrefix("anns", "");
+    try (Gateway gateway = Gateway.start(door.client, keys, options);
+        Visitor anyone = new Visitor(gateway.port());
+        S3Client ann = S3Door.sdk(gateway, annKey.name(), annKey.secret());
+        S3Client bob = S3Door.sdk(gateway, bobKey.name(), bobKey.secret())) {
+      assertThat(refusal(() -> bob.putBucketPolicy(b -> b.bucket("anns").policy(policy))))
+          .isEqualTo(403);
+      assertThat(refusal(() -> bob.getObjectAsBytes(b -> b.bucket("anns").key("open"))))
+          .isEqualTo(403);
+      ann.putBucketPolicy(b -> b.bucket("anns").policy(policy));
+      assertThat(anyone.get("/anns/open").body()).isEqualTo("open");
+      assertThat(anyone.status("/anns/roots")).isEqualTo(403);
+      assertThat(bob.getObjectAsBytes(b -> b.bucket("anns").key("open")).asUtf8String())
+          .isEqualTo("open");
+      book.revoke(Account.KindCase.USER, "ann");
+      assertThat(anyone.status("/anns/open")).isEqualTo(403);
+    }
+  }
+
+  @Test
+  void publicReadAclCountsOnlyInAPublicReadBucket() throws Exception {
+    s3.createBucket(b -> b.bucket("acls").acl("private").objectLockEnabledForBucket(false));
+    Runnable publish =
+        () -> s3.putObject(b -> b.bucket("acls").key("a").acl("public-read"), RequestBody.empty());
+    assertThat(refusal(publish)).isEqualTo(501);
+    s3.putBucketAcl(b -> b.bucket("acls").acl("public-read"));
+    publish.run();
+    s3.copyObject(
+        b -> b.sourceBucket("acls").sourceKey("a").destinationBucket("acls").destinationKey("b"));
+    assertThat(visitor.status("/acls")).isEqualTo(200);
+    assertThat(visitor.status("/acls/a")).isEqualTo(200);
+    assertThat(visitor.status("/acls/b")).isEqualTo(403);
+
+    GetObjectAclResponse acl = s3.getObjectAcl(b -> b.bucket("acls").key("a"));
+    s3.putObjectAcl(
+        b ->
+            b.bucket("acls")
+                .key("b")
+                .accessControlPolicy(p -> p.owner(acl.owner()).grants(acl.grants())));
+    s3.putObjectAcl(b -> b.bucket("acls").key("a").acl("private"));
+    assertThat(visitor.status("/acls/a")).isEqualTo(403);
+    assertThat(visitor.status("/acls/b")).isEqualTo(200);
+    assertThat(refusal(() -> s3.putBucketAcl(b -> b.bucket("acls").acl("public-read-write"))))
+        .isEqualTo(501);
+    s3.putBucketAcl(b -> b.bucket("acls").acl("private"));
+    assertThat(visitor.status("/acls/b")).isEqualTo(403);
+    assertThat(s3.getObjectAcl(b -> b.bucket("acls").key("b")).grants()).hasSize(1);
+  }
+
+  @Test
+  void harmlessHeadersAreAcceptedAndObjectLockIsNot() {
+    assertThat(
+            refusal(() -> s3.createBucket(b -> b.bucket("lock").objectLockEnabledForBucket(true))))
+        .isEqualTo(501);
+    s3.createBucket(b -> b.bucket("lock"));
+    s3.putObject(
+        b -> b.bucket("lock").key("a").objectLockLegalHoldStatus("OFF"), RequestBody.empty());
+    s3.deleteObject(b -> b.bucket("lock").key("a").bypassGovernanceRetention(true));
+    assertThat(list("lock", "", "", 10)).isEmpty();
+  }
+
+  @Test
+  void corsRulesAnswerPreflightsAndMarkResponses() throws Exception {
+    s3.createBucket(b -> b.bucket("cors"));
+    String origin = "https://app.example.test";
+    String[] preflight = {"Origin", origin, "Access-Control-Request-Method", "GET"};
+    assertThat(visitor.send("OPTIONS", "/cors/a", "", preflight).statusCode()).isEqualTo(403);
+    CORSRule rule =
+        CORSRule.builder()
+            .allowedOrigins("https://*.example.test")
+            .allowedMethods("GET")
+            .exposeHeaders("ETag")
+            .maxAgeSeconds(60)
+            .build();
+    s3.putBucketCors(b -> b.bucket("cors").corsConfiguration(c -> c.corsRules(rule)));
+    assertThat(s3.getBucketCors(b -> b.bucket("cors")).corsRules()).containsExactly(rule);
+    HttpResponse<String> allowed = visitor.send("OPTIONS", "/cors/a", "", preflight);
+    assertThat(allowed.statusCode()).isEqualTo(200);
+    assertThat(allowed.headers().firstValue("Access-Control-Max-Age")).hasValue("60");
+    HttpResponse<String> denied = visitor.send("GET", "/cors/a", "", "Origin", origin);
+    assertThat(denied.statusCode()).isEqualTo(403);
+    assertThat(denied.headers().firstValue("Access-Control-Allow-Origin")).hasValue(origin);
+    assertThat(visitor.send("GET", "/cors/a", "", "Origin", "https://other.test").headers().map())
+        .doesNotContainKey("access-control-allow-origin");
+    s3.deleteBucketCors(b -> b.bucket("cors"));
+    assertThat(visitor.send("OPTIONS", "/cors/a", "", preflight).statusCode()).isEqualTo(403);
+  }
+
+  @Test
+  void bucketHasUpToFiftyTagsWhichGoWithIt() throws Exception {
+    s3.createBucket(b -> b.bucket("tagged"));
+    StringBuilder tags = new StringBuilder("<Tagging><TagSet>");
+    for (int i = 1; i <= 51; i++) {
+      tags.append("<Tag><Key>k").append(i).append("</Key><Value>a&amp;b</Value></Tag>");
+      if (i >= 50) {
+        S3Raw put = new S3Raw(door.gateway.port(), "PUT", "/tagged?tagging=");
+        assertThat(put.body(tags + "</TagSet></Tagging>").send())
+            .isEqualTo(i == 50 ? "204" : "400 InvalidTag");
+      }
+    }
+    assertThat(s3.getBucketTagging(b -> b.bucket("tagged")).tagSet())
+        .hasSize(50)
+        .allMatch(tag -> tag.value().equals("a&b"));
+    s3.deleteBucket(b -> b.bucket("tagged"));
+    s3.createBucket(b -> b.bucket("tagged"));
+    assertThat(refusal(() -> s3.getBucketTagging(b -> b.bucket("tagged")))).isEqualTo(404);
+  }
+
+  @Test
+  void signedFormUploadsOnlyWhatItsPolicyAllows() throws Exception {
+    s3.createBucket(b -> b.bucket("forms"));
+    String json =
+        """
+        {"expiration":"%s","conditions":[{"bucket":"forms"},["starts-with","$key","in/"],
+         ["starts-with","$x-amz-meta-by",""],["content-length-range",1,4]]}
+        """
+            .formatted(Instant.now().plusSeconds(600));
+    String policy = Base64.getEncoder().encodeToString(json.getBytes(UTF_8));
+    Map<String, String> fields = new HashMap<>(Map.of("key", "in/${filename}"));
+    assertThat(visitor.post("/forms", fields, "text").statusCode()).isEqualTo(403);
+    fields.putAll(Map.of("policy", policy, "AWSAccessKeyId", S3Door.KEY, "signature", "wrong"));
+    assertThat(visitor.post("/forms", fields, "text").body()).contains("SignatureDoesNotMatch");
+    fields.put("signature", Visitor.sign(policy));
+    assertThat(visitor.post("/forms", fields, "longer").body()).contains("EntityTooLarge");
+    fields.put("x-amz-meta-by", "ann\nx-amz-acl: public-read");
+    assertThat(visitor.post("/forms", fields, "text").body()).contains("InvalidArgument");
+    assertThat(list("forms", "", "", 10)).isEmpty();
+    fields.put("x-amz-meta-by", "ann");
+    assertThat(visitor.post("/forms", fields, "text").statusCode()).isEqualTo(204);
+    assertThat(get("forms", "in/a.txt")).asString().isEqualTo("text");
+    assertThat(s3.headObject(b -> b.bucket("forms").key("in/a.txt")).metadata())
+        .containsEntry("by", "ann");
   }
 
   @Test

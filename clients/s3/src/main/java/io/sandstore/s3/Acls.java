@@ -1,0 +1,170 @@
+package io.sandstore.s3;
+
+import io.sandstore.s3.BucketSettings.Kind;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Implements the canned ACLs {@code private} and {@code public-read}. ACLs only concern anonymous
+ * access: file permissions decide what users may do.
+ *
+ * <p>As on AWS, {@code public-read} on a bucket allows listing it, and on an object reading it.
+ * Object ACLs count only while the bucket is {@code public-read}, so that a user who can write to a
+ * bucket cannot publish objects without its owner's consent.
+ */
+final class Acls {
+
+  static final String HEADER = "x-amz-acl";
+  static final String PUBLIC_READ = "public-read";
+
+  private static final String EVERYONE = "http://acs.amazonaws.com/groups/global/AllUsers";
+  private static final int DOCUMENT_BYTES_MAX = 64 << 10;
+
+  private final BucketSettings settings;
+  private final PublicAccess access;
+
+  Acls(BucketSettings settings, PublicAccess access) {
+    this.settings = settings;
+    this.access = access;
+  }
+
+  static boolean isPublic(StoredObject object) {
+    return PUBLIC_READ.equals(object.attributes().headers().get(HEADER));
+  }
+
+  /** Returns the headers of a copy's source with the ACL of the request: ACLs are not copied. */
+  static Map<String, String> forCopy(Attributes source, Attributes given) {
+    Map<String, String> headers = new TreeMap<>(source.headers());
+    headers.compute(HEADER, (_, _) -> given.headers().get(HEADER));
+    return headers;
+  }
+
+  /** Rejects a canned ACL that would not have its effect. A private one costs no round trip. */
+  void requireSupported(Operation operation, Exchange exchange) throws IOException {
+    switch (operation) {
+      case CREATE_BUCKET, PUT_OBJECT, COPY_OBJECT, CREATE_MULTIPART_UPLOAD ->
+          requireSupported(exchange, canned(exchange));
+      default -> {}
+    }
+  }
+
+  private static String canned(Exchange exchange) {
+    List<String> values = exchange.message().headers().values(HEADER);
+    return values.isEmpty() ? "" : String.join(",", values);
+  }
+
+  private void requireSupported(Exchange exchange, String acl) throws IOException {
+    switch (acl) {
+      case "", "private", "bucket-owner-full-control", "bucket-owner-read" -> {}
+      case PUBLIC_READ -> {
+        access.block(exchange.bucket()).requireOff(PublicAccessBlock.BLOCK_ACLS);
+        if (!exchange.key().isEmpty() && !canBePublic(exchange.bucket(), exchange.key())) {
+          throw S3Error.NOT_IMPLEMENTED.with(
+              "the ACL public-read is not supported in a private bucket:"
+                  + " allow s3:GetObject in the bucket policy, or make the bucket public-read");
+        }
+      }
+      case "public-read-write", "authenticated-read", "aws-exec-read", "log-delivery-write" -> {
+        access.block(exchange.bucket()).requireOff(PublicAccessBlock.BLOCK_ACLS);
+        throw S3Error.NOT_IMPLEMENTED.with(
+            "the ACL " + acl + " is not supported: use private or public-read");
+      }
+      default -> throw S3Error.INVALID_ARGUMENT.with("unknown canned ACL " + acl);
+    }
+  }
+
+  private boolean canBePublic(String bucket, String key) throws IOException {
+    PublicAccess.Rules rules = access.current(bucket);
+    return rules.acl().isPresent()
+        || rules.grant(BucketPolicy.Action.GET_OBJECT, key, Map.of()).isPresent();
+  }
+
+  void setOnNewBucket(Exchange exchange, String user) throws IOException {
+    if (canned(exchange).equals(PUBLIC_READ)) {
+      setOnBucket(exchange.bucket(), true, user);
+    }
+  }
+
+  /** Reports the grants that are in force. */
+  void get(Exchange exchange, ObjectStore view) throws IOException {
+    boolean marked = true;
+    if (exchange.key().isEmpty()) {
+      view.requireBucket(exchange.bucket());
+    } else {
+      marked = isPublic(view.require(exchange.bucket(), exchange.key()));
+    }
+    Xml xml = Buckets.owner(Xml.document("AccessControlPolicy"), "Owner").open("AccessControlList");
+    if (marked && access.current(exchange.bucket()).acl().isPresent()) {
+      grantee(xml, "Group").element("URI", EVERYONE).close().element("Permission", "READ").close();
+    }
+    grantee(xml, "CanonicalUser")
+        .element("ID", Buckets.OWNER)
+        .element("DisplayName", Buckets.OWNER)
+        .close();
+    exchange.answer(200, xml.element("Permission", "FULL_CONTROL"));
+  }
+
+  private static Xml grantee(Xml xml, String type) {
+    return xml.open("Grant")
+        .open(
+            "Grantee", "xmlns:xsi", "http://www.w3.org/2001/XMLSchema-instance", "xsi:type", type);
+  }
+
+  void put(Exchange exchange, ObjectStore view, String user) throws IOException {
+    String acl = canned(exchange);
+    if (acl.isEmpty()) {
+      acl = asCanned(exchange.body().readAll(DOCUMENT_BYTES_MAX));
+    }
+    requireSupported(exchange, acl);
+    if (exchange.key().isEmpty()) {
+      view.requireBucket(exchange.bucket());
+      setOnBucket(exchange.bucket(), acl.equals(PUBLIC_READ), user);
+    } else {
+      setOnObject(view, view.require(exchange.bucket(), exchange.key()), acl.equals(PUBLIC_READ));
+    }
+    exchange.answer(200);
+  }
+
+  private void setOnBucket(String bucket, boolean isPublic, String user) throws IOException {
+    if (isPublic) {
+      settings.put(bucket, Kind.ACL, user, PublicAccess.aclDocument(bucket));
+    } else if (settings.read(bucket, Kind.ACL).isPresent()) {
+      settings.delete(bucket, Kind.ACL, user);
+    }
+  }
+
+  private static void setOnObject(ObjectStore view, StoredObject object, boolean isPublic)
+      throws IOException {
+    if (isPublic != isPublic(object)) {
+      Map<String, String> headers = new TreeMap<>(object.attributes().headers());
+      headers.compute(HEADER, (_, _) -> isPublic ? PUBLIC_READ : null);
+      view.client()
+          .inode(object.file().inode())
+          .xattrs()
+          .set(Attributes.HEADERS, Attributes.value(headers));
+    }
+  }
+
+  /** Returns the canned ACL that has the same grants as a document. */
+  private static String asCanned(byte[] document) throws S3Exception {
+    List<Xml.Element> grants = new ArrayList<>();
+    Xml.parse(document, "AccessControlPolicy", child -> grants.addAll(child.all("Grant")));
+    long owner = count(grants, "ID", Buckets.OWNER, "FULL_CONTROL");
+    long everyone = count(grants, "URI", EVERYONE, "READ");
+    if (owner == 0 || owner + everyone != grants.size()) {
+      throw S3Error.NOT_IMPLEMENTED.with(
+          "only the grants of the ACLs private and public-read are supported");
+    }
+    return everyone > 0 ? PUBLIC_READ : "private";
+  }
+
+  private static long count(List<Xml.Element> grants, String field, String id, String permission) {
+    return grants.stream()
+        .filter(grant -> grant.child("Permission").equals(permission))
+        .filter(grant -> grant.all("Grantee").stream().anyMatch(g -> g.child(field).equals(id)))
+        .count();
+  }
+}

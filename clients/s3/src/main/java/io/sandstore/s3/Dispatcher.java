@@ -1,0 +1,143 @@
+package io.sandstore.s3;
+
+import io.sandstore.rpc.PosixException;
+import io.sandstore.s3.BucketSettings.Kind;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.random.RandomGenerator;
+
+/** Runs an operation with the permissions of its caller. Thread-safe. */
+final class Dispatcher {
+
+  /** Total size of the large XML requests in flight. Parsing takes several times as much. */
+  private static final int DOCUMENT_BYTES_MAX = 32 << 20;
+
+  private final ObjectStore store;
+  private final BucketSettings settings;
+  private final Objects own;
+  private final UserStores users;
+  private final BucketDocuments configuration;
+  private final PublicReads publicReads;
+  private final Acls acls;
+  private final RandomGenerator random = new SecureRandom();
+  private final Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
+
+  Dispatcher(ObjectStore store, BucketSettings settings) {
+    PublicAccess publicAccess = new PublicAccess(settings);
+    this.store = store;
+    this.settings = settings;
+    this.own = new Objects(store);
+    this.users = new UserStores(store);
+    this.configuration = new BucketDocuments(settings, publicAccess);
+    this.publicReads = new PublicReads(publicAccess, own);
+    this.acls = new Acls(settings, publicAccess);
+  }
+
+  void answerAnonymous(Operation operation, Exchange exchange) throws IOException {
+    UnsupportedFeatures.reject(exchange);
+    if (!publicReads.answer(operation, exchange)) {
+      throw PublicReads.denied();
+    }
+  }
+
+  /**
+   * Answers a signed request. A user may also read whatever is public.
+   *
+   * @param user the owner of the access key, or empty for one of the gateway's own keys
+   */
+  void answer(Operation operation, Exchange exchange, String user) throws IOException {
+    UnsupportedFeatures.reject(exchange);
+    acls.requireSupported(operation, exchange);
+    try {
+      run(operation, exchange, user);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES
+          || exchange.response().isCommitted()
+          || !publicReads.answer(operation, exchange)) {
+        throw e;
+      }
+    }
+  }
+
+  /** Stores the object of a signed form and leaves the response to the caller. */
+  StoredObject upload(Exchange exchange, String user) throws IOException {
+    UnsupportedFeatures.reject(exchange);
+    acls.requireSupported(Operation.PUT_OBJECT, exchange);
+    return own.of(view(user, Operation.PUT_OBJECT)).write(exchange);
+  }
+
+  private ObjectStore view(String user, Operation operation) throws IOException {
+    if (user.isEmpty()) {
+      return store;
+    }
+    return switch (operation) {
+      case PUT_OBJECT,
+          COPY_OBJECT,
+          CREATE_MULTIPART_UPLOAD,
+          UPLOAD_PART,
+          COMPLETE_MULTIPART_UPLOAD,
+          ABORT_MULTIPART_UPLOAD,
+          LIST_PARTS,
+          LIST_MULTIPART_UPLOADS ->
+          users.forUploads(user);
+      default -> users.of(user);
+    };
+  }
+
+  private void run(Operation operation, Exchange exchange, String user) throws IOException {
+    ObjectStore view = view(user, operation);
+    Buckets buckets = new Buckets(view);
+    Objects objects = own.of(view);
+    Parts parts = new Parts(view, objects, new Uploads(view, random), documents);
+    switch (operation) {
+      case LIST_BUCKETS -> buckets.list(exchange);
+      case CREATE_BUCKET -> {
+        buckets.create(exchange);
+        settings.invalidate();
+        acls.setOnNewBucket(exchange, user);
+        exchange.answer(200);
+      }
+      case DELETE_BUCKET -> {
+        buckets.delete(exchange);
+        settings.invalidate();
+      }
+      case HEAD_BUCKET -> buckets.head(exchange);
+      case GET_BUCKET_LOCATION -> buckets.location(exchange);
+      case GET_BUCKET_VERSIONING -> buckets.versioning(exchange);
+      case GET_BUCKET_POLICY -> configuration.getPolicy(exchange, user);
+      case PUT_BUCKET_POLICY -> configuration.putPolicy(exchange, user);
+      case DELETE_BUCKET_POLICY -> configuration.delete(exchange, Kind.POLICY, user);
+      case GET_BUCKET_POLICY_STATUS -> configuration.getPolicyStatus(exchange, user);
+      case GET_PUBLIC_ACCESS_BLOCK -> configuration.getPublicAccessBlock(exchange, user);
+      case PUT_PUBLIC_ACCESS_BLOCK -> configuration.putPublicAccessBlock(exchange, user);
+      case DELETE_PUBLIC_ACCESS_BLOCK ->
+          configuration.delete(exchange, Kind.PUBLIC_ACCESS_BLOCK, user);
+      case GET_BUCKET_CORS -> configuration.getCors(exchange, user);
+      case PUT_BUCKET_CORS -> configuration.putCors(exchange, user);
+      case DELETE_BUCKET_CORS -> configuration.delete(exchange, Kind.CORS, user);
+      case GET_BUCKET_TAGGING -> configuration.getTags(exchange, user);
+      case PUT_BUCKET_TAGGING -> configuration.putTags(exchange, user);
+      case DELETE_BUCKET_TAGGING -> configuration.delete(exchange, Kind.TAGS, user);
+      case GET_ACL -> acls.get(exchange, view);
+      case PUT_ACL -> acls.put(exchange, view, user);
+      case LIST_OBJECTS -> new ObjectLists(view, true).list(exchange);
+      case DELETE_OBJECTS -> new BulkDelete(view, documents).handle(exchange);
+      case GET_OBJECT -> objects.get(exchange);
+      case PUT_OBJECT -> objects.put(exchange);
+      case COPY_OBJECT -> objects.copy(exchange);
+      case DELETE_OBJECT -> objects.delete(exchange);
+      case GET_OBJECT_ATTRIBUTES -> parts.describe(exchange);
+      case GET_OBJECT_TAGGING -> objects.getTags(exchange);
+      case PUT_OBJECT_TAGGING -> objects.putTags(exchange);
+      case DELETE_OBJECT_TAGGING -> objects.deleteTags(exchange);
+      case CREATE_MULTIPART_UPLOAD -> parts.begin(exchange);
+      case UPLOAD_PART -> parts.put(exchange);
+      case COMPLETE_MULTIPART_UPLOAD -> parts.complete(exchange);
+      case ABORT_MULTIPART_UPLOAD -> parts.abort(exchange);
+      case LIST_PARTS -> parts.listParts(exchange);
+      case LIST_MULTIPART_UPLOADS -> parts.listUploads(exchange);
+    }
+  }
+}

@@ -1,0 +1,117 @@
+package io.sandstore.s3;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.eclipse.jetty.http.HttpURI;
+import org.eclipse.jetty.server.Response;
+
+/** Answers PostObject, the upload from a signed HTML form, by turning it into a PutObject. */
+final class FormUploads {
+
+  private static final String FORM = "multipart/form-data";
+  private static final Pattern URL = Pattern.compile("(?i)https?://[!-~]{1,2048}");
+
+  private final Signatures signatures;
+  private final Dispatcher dispatcher;
+
+  FormUploads(Signatures signatures, Dispatcher dispatcher) {
+    this.signatures = signatures;
+    this.dispatcher = dispatcher;
+  }
+
+  static boolean isForm(Signatures.Message message, Target target, List<Uris.Parameter> query) {
+    return message.method().equals("POST")
+        && !target.bucket().isEmpty()
+        && target.key().isEmpty()
+        && !Uris.has(query, "delete")
+        && message.header("content-type").regionMatches(true, 0, FORM, 0, FORM.length());
+  }
+
+  void upload(Signatures.Message request, Target target, InputStream in, Response response)
+      throws IOException {
+    FormReader form = new FormReader(request.header("content-type"), in);
+    Map<String, String> fields = form.fields();
+    String key = fields.getOrDefault("key", "").replace("${filename}", form.filename());
+    if (key.isEmpty()) {
+      throw S3Error.INVALID_ARGUMENT.with("the form needs a field named key before the file");
+    }
+    Seal seal = signatures.verifyForm(name -> fields.getOrDefault(name, ""));
+    fields.put("key", key);
+    fields.put("bucket", target.bucket());
+    FormPolicy.SizeRange sizes = FormPolicy.check(fields, Instant.now());
+    target.requireValidBucket(request.method());
+    Signatures.Message put = new Signatures.Message("PUT", request.path(), "", headers(fields));
+    Body body = Body.of(put, seal, form.file(sizes.min(), sizes.max()));
+    Exchange exchange = new Exchange(put, target.bucket(), key, Map.of(), body, response);
+    String etag = '"' + dispatcher.upload(exchange, seal.user()).etag() + '"';
+    String path = (target.hosted() ? "/" : "/" + target.bucket() + "/") + Uris.encode(key, true);
+    HttpURI uri = response.getRequest().getHttpURI();
+    answer(exchange, fields, etag, uri.getScheme() + "://" + uri.getAuthority() + path);
+  }
+
+  private static RequestHeaders headers(Map<String, String> fields) throws S3Exception {
+    RequestHeaders headers = new RequestHeaders();
+    headers.addText("transfer-encoding", "chunked"); // The size of the file is not known.
+    for (Map.Entry<String, String> field : fields.entrySet()) {
+      String name = field.getKey();
+      if (name.equals("acl")) {
+        headers.addText(Acls.HEADER, field.getValue());
+      } else if (name.equals("tagging")) {
+        headers.addText("x-amz-tagging", asQuery(field.getValue()));
+      } else if (name.startsWith("x-amz-")
+          || name.equals("content-md5")
+          || Attributes.isKept(name)) {
+        headers.addText(name, field.getValue());
+      }
+    }
+    return headers;
+  }
+
+  private static String asQuery(String tagging) throws S3Exception {
+    return BucketDocuments.parseTags(tagging.getBytes(UTF_8)).entrySet().stream()
+        .map(tag -> Uris.encode(tag.getKey(), false) + "=" + Uris.encode(tag.getValue(), false))
+        .collect(Collectors.joining("&"));
+  }
+
+  private static void answer(
+      Exchange exchange, Map<String, String> fields, String etag, String location)
+      throws IOException {
+    exchange.set("ETag", etag);
+    String redirect =
+        fields.getOrDefault("success_action_redirect", fields.getOrDefault("redirect", ""));
+    if (URL.matcher(redirect).matches()) {
+      exchange.set(
+          "Location",
+          "%s%sbucket=%s&key=%s&etag=%s"
+              .formatted(
+                  redirect,
+                  redirect.contains("?") ? "&" : "?",
+                  exchange.bucket(),
+                  Uris.encode(exchange.key(), false),
+                  Uris.encode(etag, false)));
+      exchange.answer(303);
+      return;
+    }
+    exchange.set("Location", location);
+    switch (fields.getOrDefault("success_action_status", "")) {
+      case "200" -> exchange.answer(200);
+      case "201" ->
+          exchange.answer(
+              201,
+              new Xml()
+                  .open("PostResponse")
+                  .element("Location", location)
+                  .element("Bucket", exchange.bucket())
+                  .element("Key", exchange.key())
+                  .element("ETag", etag));
+      default -> exchange.answer(204);
+    }
+  }
+}

@@ -1,0 +1,93 @@
+package io.sandstore.s3;
+
+import io.sandstore.s3.BucketPolicy.Action;
+import io.sandstore.s3.PublicAccess.Grant;
+import io.sandstore.s3.PublicAccess.Rules;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Answers the reads that a bucket allows everyone. They run with the permissions of the user who
+ * allowed them, and do not follow symbolic links. Thread-safe.
+ */
+final class PublicReads {
+
+  private final PublicAccess access;
+  private final Objects objects;
+
+  PublicReads(PublicAccess access, Objects objects) {
+    this.access = access;
+    this.objects = objects;
+  }
+
+  /** Returns the error for private and missing buckets alike, which hides their names. */
+  static S3Exception denied() {
+    return S3Error.ACCESS_DENIED.with("anonymous access is not allowed here: sign the request");
+  }
+
+  /** Rejects an anonymous request that no policy can allow. */
+  static void requireRead(Signatures.Message message, Target target) throws S3Exception {
+    boolean reads = message.method().equals("GET") || message.method().equals("HEAD");
+    if (!reads || !Buckets.isName(target.bucket())) {
+      throw denied();
+    }
+  }
+
+  /** Answers a request if everyone may make it. Otherwise returns false and sends nothing. */
+  boolean answer(Operation operation, Exchange exchange) throws IOException {
+    return switch (operation) {
+      case GET_OBJECT -> getObject(exchange);
+      case LIST_OBJECTS ->
+          onBucket(
+              exchange,
+              exchange.has("versions") ? Action.LIST_BUCKET_VERSIONS : Action.LIST_BUCKET,
+              store -> new ObjectLists(store, false).list(exchange));
+      case HEAD_BUCKET ->
+          onBucket(exchange, Action.LIST_BUCKET, store -> new Buckets(store).head(exchange));
+      case GET_BUCKET_LOCATION ->
+          onBucket(
+              exchange, Action.GET_BUCKET_LOCATION, store -> new Buckets(store).location(exchange));
+      default -> false;
+    };
+  }
+
+  private interface Read {
+    void from(ObjectStore store) throws IOException;
+  }
+
+  private boolean onBucket(Exchange exchange, Action action, Read read) throws IOException {
+    Optional<Grant> grant =
+        access.cached(exchange.bucket()).grant(action, "", exchange.parameters());
+    if (grant.isPresent()) {
+      read.from(grant.get().view(exchange.bucket()));
+    }
+    return grant.isPresent();
+  }
+
+  private boolean getObject(Exchange exchange) throws IOException {
+    Rules rules = access.cached(exchange.bucket());
+    Action action = exchange.has("versionId") ? Action.GET_OBJECT_VERSION : Action.GET_OBJECT;
+    Optional<Grant> byPolicy = rules.grant(action, exchange.key(), Map.of());
+    Optional<Grant> grant = byPolicy.or(rules::acl);
+    if (grant.isEmpty()) {
+      return false;
+    }
+    if (exchange.parameters().keySet().stream().anyMatch(name -> name.startsWith("response-"))) {
+      throw S3Error.INVALID_REQUEST.with("public reads cannot override response headers");
+    }
+    try {
+      objects
+          .of(grant.get().view(exchange.bucket()))
+          .get(exchange, object -> byPolicy.isPresent() || Acls.isPublic(object));
+      return true;
+    } catch (S3Exception e) {
+      // Only a caller that may list a key learns that it does not exist.
+      if (e.error() == S3Error.NO_SUCH_KEY
+          && rules.grant(Action.LIST_BUCKET, "", Map.of("prefix", exchange.key())).isEmpty()) {
+        return false;
+      }
+      throw e;
+    }
+  }
+}
