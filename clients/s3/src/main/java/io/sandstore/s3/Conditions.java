@@ -39,10 +39,10 @@ record Conditions(String match, String noneMatch, String modifiedSince, String u
   void requireToRead(StoredObject object) throws S3Exception {
     if (!match.isEmpty()) {
       if (!lists(match, object.etag())) {
-        throw S3Error.PRECONDITION_FAILED.with("If-Match");
+        throw failed("If-Match");
       }
     } else if (time(unmodifiedSince).filter(object.modified()::isAfter).isPresent()) {
-      throw S3Error.PRECONDITION_FAILED.with("If-Unmodified-Since");
+      throw failed("If-Unmodified-Since");
     }
     if (!noneMatch.isEmpty()) {
       if (lists(noneMatch, object.etag())) {
@@ -63,11 +63,27 @@ record Conditions(String match, String noneMatch, String modifiedSince, String u
         throw S3Error.NO_SUCH_KEY.with("If-Match was given, but the object does not exist");
       }
       if (!lists(match, object.get().etag())) {
-        throw S3Error.PRECONDITION_FAILED.with("If-Match");
+        throw failed("If-Match");
       }
     }
     if (object.isPresent() && !noneMatch.isEmpty() && lists(noneMatch, object.get().etag())) {
-      throw S3Error.PRECONDITION_FAILED.with("If-None-Match");
+      throw failed("If-None-Match");
+    }
+  }
+
+  /** Returns the 412 for a header. Clients such as s3fs choose their exception by the element. */
+  static S3Exception failed(String header) {
+    return S3Error.PRECONDITION_FAILED
+        .with("the precondition " + header + " does not hold")
+        .detail("Condition", header);
+  }
+
+  /** Like {@link #requireToRead}, but every failure is a 412 that names a header of the copy. */
+  void requireToCopy(StoredObject source) throws S3Exception {
+    try {
+      requireToRead(source);
+    } catch (S3Exception e) {
+      throw failed("x-amz-copy-source-" + e.details().getOrDefault("Condition", e.message()));
     }
   }
 

@@ -328,11 +328,7 @@ final class Objects {
   StoredObject source(Exchange exchange) throws IOException {
     Name name = sourceName(exchange);
     StoredObject object = store.require(name.bucket, name.key);
-    try {
-      Conditions.of(exchange::header, "x-amz-copy-source-").requireToRead(object);
-    } catch (S3Exception e) {
-      throw S3Error.PRECONDITION_FAILED.with(e.message());
-    }
+    Conditions.of(exchange::header, "x-amz-copy-source-").requireToCopy(object);
     return object;
   }
 

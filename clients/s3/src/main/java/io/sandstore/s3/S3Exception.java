@@ -2,6 +2,8 @@ package io.sandstore.s3;
 
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.Map;
 
 /** A refusal that the client is told of. */
 final class S3Exception extends IOException {
@@ -9,6 +11,7 @@ final class S3Exception extends IOException {
   private static final long serialVersionUID = 1;
 
   private final S3Error error;
+  private final LinkedHashMap<String, String> details = new LinkedHashMap<>();
 
   S3Exception(S3Error error, String message) {
     super(message);
@@ -28,6 +31,16 @@ final class S3Exception extends IOException {
 
   S3Error error() {
     return error;
+  }
+
+  /** Adds an element to the error document, and returns this exception. */
+  S3Exception detail(String element, String text) {
+    details.put(element, text);
+    return this;
+  }
+
+  Map<String, String> details() {
+    return details;
   }
 
   String message() {

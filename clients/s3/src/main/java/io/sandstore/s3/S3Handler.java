@@ -190,13 +190,10 @@ final class S3Handler extends Handler.Abstract {
       }
       try {
         drain();
-        byte[] text =
-            Xml.error()
-                .element("Code", refusal.error().code)
-                .element("Message", refusal.message())
-                .element("Resource", resource)
-                .element("RequestId", id)
-                .bytes();
+        Xml xml = Xml.error().element("Code", refusal.error().code);
+        xml.element("Message", refusal.message());
+        refusal.details().forEach(xml::element);
+        byte[] text = xml.element("Resource", resource).element("RequestId", id).bytes();
         boolean bodiless = request.getMethod().equals("HEAD") || refusal.error().status == 304;
         response.setStatus(refusal.error().status);
         response.getHeaders().remove("Content-Length");
