@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Layout;
@@ -9,6 +10,7 @@ import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Provides the current layout (size and extents) of one open file. Every call queries the cluster
@@ -30,6 +32,9 @@ final class LayoutSource {
   /** Whether the full layout proved uncacheable, so that only ranges are queried. */
   private boolean uncacheable;
 
+  /** If set, only layouts that still have the bytes of this version are returned. */
+  private @Nullable FileStat pinned;
+
   private int lastExtents;
   private int recentQueries;
   private long lastQueryNanos;
@@ -39,8 +44,31 @@ final class LayoutSource {
     this.inode = inode;
   }
 
+  /** Makes {@link #get} fail with ESTALE once bytes of this version of the file have changed. */
+  void pin(FileStat version) {
+    pinned = version;
+  }
+
   /** Returns a layout that covers the range, or its start if the response has {@code more} set. */
   Answer get(long offset, long length) throws IOException {
+    Answer layout = current(offset, length);
+    FileStat version = pinned;
+    if (version != null && !hasBytesOf(version, layout.getAttributes())) {
+      throw new PosixException(
+          Errno.ESTALE, "cannot read inode " + inode + ": it was modified after it was opened");
+    }
+    return layout;
+  }
+
+  /** Below feature level 10, overwrites are not counted and only the mtime reveals them. */
+  private static boolean hasBytesOf(FileStat version, Attributes now) {
+    boolean sameTime =
+        now.getMtimeMs() == version.mtimeMs() && now.getMtimeNs() == version.mtimeNs();
+    return now.getOverwrites() == version.overwrites()
+        && (now.getSize() > version.size() || (now.getSize() == version.size() && sameTime));
+  }
+
+  private Answer current(long offset, long length) throws IOException {
     CacheSession cache = metadata.context().cache();
     Optional<Answer> full = cache == null ? underFileLease() : underDirectoryLease(cache);
     if (full.isPresent() && !full.get().getMore()) {

@@ -285,7 +285,9 @@ final class LocalCommands {
         || !(writer.owns(was) || writer.may(was, SandstoreClient.WRITE))) {
       return null;
     }
-    CachedInode written = file.with(modified(was).setSize(Math.max(was.getSize(), end)));
+    long overwrites = was.getOverwrites() + (offset < was.getSize() ? 1 : 0);
+    CachedInode written =
+        file.with(modified(was).setSize(Math.max(was.getSize(), end)).setOverwrites(overwrites));
     return new LocalChange(step.setWrite(op).build(), List.of(written), Map.of());
   }
 }

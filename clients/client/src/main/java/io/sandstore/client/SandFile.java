@@ -124,6 +124,15 @@ public final class SandFile implements Closeable {
     writer.deferInterrupts();
   }
 
+  /**
+   * Makes reads fail with ESTALE once bytes that the file had when it was opened are overwritten or
+   * removed, so that successive reads never mix two versions. Appends are allowed; setting the
+   * modification time may count as a change. This costs no request. Call it before using the file.
+   */
+  public void failReadsAfterOverwrite() {
+    layouts.pin(statWhenOpened);
+  }
+
   /** See {@link HandleReader#useSmallReadCache}. */
   void useSmallReadCache(ReadPieces cache) {
     reader.useSmallReadCache(cache);

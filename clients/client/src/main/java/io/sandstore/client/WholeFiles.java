@@ -106,6 +106,18 @@ public final class WholeFiles {
 
     /** This file, and nobody wrote to it since. */
     record Unchanged(FileStat file) implements Condition {}
+
+    /**
+     * For publishing: another condition holds, and a second file, such as a lock file, has not been
+     * removed; else ESTALE. The second file is checked from feature level 10 on.
+     */
+    record WhileLinked(long inode, Condition condition) implements Condition {
+      public WhileLinked {
+        if (condition instanceof WhileLinked) {
+          throw new IllegalArgumentException("WhileLinked cannot be nested");
+        }
+      }
+    }
   }
 
   public static final Condition ANYTHING = new Condition.Anything();
@@ -246,6 +258,9 @@ public final class WholeFiles {
         (name, value) ->
             op.addXattrs(Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(value))));
     expected(condition).ifPresent(op::setExpected);
+    if (condition instanceof Condition.WhileLinked linked) {
+      op.setWhileLinked(linked.inode());
+    }
     return keep.isPresent()
         ? client.context().permissionKeeper().publish(client, op.setKeep(keep.get()), this::send)
         : FileStat.of(send(op).getAttributes());
@@ -263,6 +278,9 @@ public final class WholeFiles {
    * @throws PosixException as of {@link #publish(String, byte[], int, Map, Condition)}
    */
   public void unlink(String path, Condition condition) throws IOException {
+    if (condition instanceof Condition.WhileLinked) {
+      throw new IllegalArgumentException("WhileLinked applies only to publishing");
+    }
     Unlink.Builder op = Unlink.newBuilder().setLocation(MetadataClient.location(path));
     expected(condition).ifPresent(op::setExpected);
     client.metadata().mutate(Command.newBuilder().setUnlink(op));
@@ -271,6 +289,7 @@ public final class WholeFiles {
   private static Optional<Expected> expected(Condition condition) {
     return switch (condition) {
       case Condition.Anything() -> Optional.empty();
+      case Condition.WhileLinked linked -> expected(linked.condition());
       case Condition.Nothing() -> Optional.of(Expected.getDefaultInstance());
       case Condition.Unchanged(FileStat file) ->
           Optional.of(
@@ -279,6 +298,7 @@ public final class WholeFiles {
                   .setSize(file.size())
                   .setMtimeMs(file.mtimeMs())
                   .setMtimeNs(file.mtimeNs())
+                  .setOverwrites(file.overwrites())
                   .build());
     };
   }

@@ -1,9 +1,11 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.client.WholeFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /**
  * Extended attributes. Access control lists are refused: the store would keep them and not obey.
@@ -21,15 +23,22 @@ final class XattrOperations {
       }
       case Fuse.LISTXATTR -> {
         int room = request.nextInt();
-        StringBuilder all = new StringBuilder();
-        attributes.list().forEach(name -> all.append(name).append('\0'));
-        yield sized(all.toString().getBytes(StandardCharsets.UTF_8), room);
+        yield sized(listing(attributes.list()), room);
       }
       default -> {
         attributes.remove(name(request));
         yield Replies.NOTHING;
       }
     };
+  }
+
+  /** Omits the checksums, which an editor would copy to a file with other contents. */
+  static byte[] listing(List<String> names) {
+    StringBuilder all = new StringBuilder();
+    names.stream()
+        .filter(name -> !name.equals(WholeFiles.SUMS))
+        .forEach(name -> all.append(name).append('\0'));
+    return all.toString().getBytes(StandardCharsets.UTF_8);
   }
 
   private static String name(FuseRequest request) throws KernelException {

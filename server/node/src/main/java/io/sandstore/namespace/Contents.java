@@ -128,9 +128,16 @@ final class Contents {
     return inode.withMode(mode);
   }
 
-  /** Keeps a file whose bytes changed. */
-  private Inode changed(Inode inode, long size) {
+  /**
+   * Stores a file whose bytes changed.
+   *
+   * @param from the lowest offset that changed
+   */
+  private Inode changed(Inode inode, long from, long size) {
     Inode changed = inode.withContent(size, namespace.time.dateMs());
+    if (from < inode.size() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      changed = changed.overwritten();
+    }
     if (namespace.isPosix()) {
       changed = withoutPrivileges(changed, namespace.caller.modeOfWritten(inode));
     }
@@ -165,7 +172,8 @@ final class Contents {
       namespace.extents.cut(inode.id(), op.getOffset(), end);
     }
     boolean grows = op.getHow() != Allocate.How.PUNCH && !op.getKeepSize();
-    return Outcomes.attributes(changed(inode, grows ? Math.max(inode.size(), end) : inode.size()));
+    long size = grows ? Math.max(inode.size(), end) : inode.size();
+    return Outcomes.attributes(changed(inode, zeros ? op.getOffset() : inode.size(), size));
   }
 
   Inode resize(Inode inode, long size) {
@@ -173,7 +181,7 @@ final class Contents {
     if (size < inode.size()) {
       namespace.extents.cut(inode.id(), size, Long.MAX_VALUE);
     }
-    return changed(inode, size);
+    return changed(inode, size, size);
   }
 
   Outcome write(Write op) {
@@ -188,11 +196,13 @@ final class Contents {
     CommandCheck.checkRange(base + op.getInlineOffset(), inline);
 
     long size = inode.size();
+    long from = size;
     for (NewExtent extent : op.getExtentsList()) {
       long offset = base + extent.getOffset();
       namespace.blocks.add(extent.getBlock(), extent.getLength(), extent.getWhere());
       namespace.extents.insert(
           inode.id(), offset, new Keys.Run(extent.getLength(), extent.getBlock(), 0));
+      from = Math.min(from, offset);
       size = Math.max(size, offset + extent.getLength());
       if (namespace.caller instanceof Confined) {
         namespace.blocks.spent.put(extent.getBlock(), true);
@@ -201,9 +211,10 @@ final class Contents {
     if (inline > 0) {
       long offset = base + op.getInlineOffset();
       insert(inode.id(), offset, op.getInlineData());
+      from = Math.min(from, offset);
       size = Math.max(size, offset + inline);
     }
-    Inode written = changed(inode, size);
+    Inode written = changed(inode, from, size);
     return Outcome.newBuilder().setAttributes(written.attributes()).setValue(base).build();
   }
 
@@ -215,7 +226,8 @@ final class Contents {
     CommandCheck.checkRange(offset, data.length());
     namespace.blocks.reference(data.block());
     namespace.extents.insert(inode.id(), offset, data);
-    return Outcomes.attributes(changed(inode, Math.max(inode.size(), offset + data.length())));
+    return Outcomes.attributes(
+        changed(inode, offset, Math.max(inode.size(), offset + data.length())));
   }
 
   /** Bytes that came with a command become a block of their own. */
@@ -264,7 +276,7 @@ final class Contents {
       return Outcomes.attributes(target);
     }
     long copied = namespace.extents.copy(source.id(), from, end, target.id(), to);
-    Inode written = changed(target, Math.max(target.size(), to + copied));
+    Inode written = changed(target, to, Math.max(target.size(), to + copied));
     return Outcome.newBuilder().setAttributes(written.attributes()).setValue(copied).build();
   }
 

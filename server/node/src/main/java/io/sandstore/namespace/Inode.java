@@ -11,7 +11,8 @@ import io.sandstore.wire.FileType;
  * @param target of a symbolic link
  * @param atimeNs what the time has beyond its millisecond; as with all times that commands set, and
  *     0 of those that come from a batch
- * @param device number of a character or block device
+ * @param device number of a character or block device. A regular file has none, and stores {@link
+ *     #overwrites} here at no cost in memory.
  */
 record Inode(
     long id,
@@ -98,6 +99,31 @@ record Inode(
 
   boolean handsOnItsGroup() {
     return (mode & SET_GID) != 0;
+  }
+
+  /** Returns the number of commands that overwrote or removed bytes. Appends do not count. */
+  long overwrites() {
+    return isRegular() ? device : 0;
+  }
+
+  /** Returns this regular file with one more overwrite. */
+  Inode overwritten() {
+    return new Inode(
+        id,
+        type,
+        mode,
+        uid,
+        gid,
+        size,
+        links,
+        atimeMs,
+        mtimeMs,
+        ctimeMs,
+        parent,
+        target,
+        atimeNs,
+        mtimeNs,
+        device + 1);
   }
 
   Inode withContent(long newSize, long nowMs) {
@@ -207,7 +233,8 @@ record Inode(
         .setCtimeMs(ctimeMs)
         .setAtimeNs(atimeNs)
         .setMtimeNs(mtimeNs)
-        .setDevice(device)
+        .setDevice(isRegular() ? 0 : device)
+        .setOverwrites(overwrites())
         .build();
   }
 

@@ -216,6 +216,7 @@ final class Names {
    * @param fill gives a new file its data
    */
   Outcome publish(Publish op, UnaryOperator<Inode> fill) {
+    requireLinked(op.getWhileLinked());
     Tree.Place place = tree.resolve(op.getTo(), false, namespace.caller);
     if (place.isBase() || place.slash() || place.inode().filter(Inode::isDirectory).isPresent()) {
       throw new Refused(Errno.EISDIR, place.name() + " is a directory");
@@ -283,7 +284,19 @@ final class Names {
     return inode;
   }
 
-  private static void requireExpected(Expected expected, Tree.Place place) {
+  /**
+   * @param inode 0 requires nothing
+   */
+  private void requireLinked(long inode) {
+    if (inode != 0 && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      Inode found = tree.inodes.get(inode);
+      if (found == null || found.links() == 0) {
+        throw new Refused(Errno.ESTALE, "cannot publish: inode " + inode + " was removed");
+      }
+    }
+  }
+
+  private void requireExpected(Expected expected, Tree.Place place) {
     if (expected.getInode() == 0) {
       if (place.inode().isPresent()) {
         throw new Refused(Errno.EEXIST, place.name() + " exists");
@@ -296,6 +309,9 @@ final class Names {
             && found.size() == expected.getSize()
             && found.mtimeMs() == expected.getMtimeMs()
             && found.mtimeNs() == expected.getMtimeNs();
+    if (expected.hasOverwrites() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      same &= found.overwrites() == expected.getOverwrites();
+    }
     if (!same) {
       throw new Refused(
           Errno.EEXIST, "cannot replace " + place.name() + ": it was changed concurrently");
