@@ -7,15 +7,18 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /**
  * What an object has beside its bytes, as extended attributes of its file: lines of a name, a colon
  * and a value, for people as well.
  *
  * @param headers as they are given back: content-type, x-amz-meta-... in lower case
- * @param sums of its bytes, in base64, by {@link Sum#header}; gone if somebody wrote to the file
+ * @param sums checksums in base64 by {@link Sum#header}, and other facts about the bytes. The
+ *     cluster removes them when the file is written.
  * @param tags by their keys
  */
 record Attributes(Map<String, String> headers, Map<String, String> sums, Map<String, String> tags) {
@@ -38,6 +41,12 @@ record Attributes(Map<String, String> headers, Map<String, String> sums, Map<Str
   static final String TAGS = "user.s3.tags";
   static final String[] ALL = {WholeFiles.SUMS, HEADERS, TAGS};
   private static final String MD5_OF_NOTHING = "d41d8cd98f00b204e9800998ecf8427e";
+
+  /** The entry of {@link #sums} for an ETag that is not the MD5 of the bytes. */
+  private static final String ETAG = "x-etag";
+
+  private static final Pattern ETAG_FORMAT = Pattern.compile("[0-9a-f]{32,60}(-[0-9]{1,5})?");
+
   static final Attributes NONE = new Attributes(Map.of(), Map.of(), Map.of());
 
   static Attributes of(Map<String, byte[]> xattrs) {
@@ -93,26 +102,52 @@ record Attributes(Map<String, String> headers, Map<String, String> sums, Map<Str
     return new Attributes(headers, texts, tags);
   }
 
-  Attributes withSumsOf(Attributes other) {
-    return new Attributes(headers, other.sums, tags);
+  /** Returns these attributes with one more entry in {@link #sums}. */
+  Attributes withSum(String name, String value) {
+    Map<String, String> more = new TreeMap<>(sums);
+    more.put(name, value);
+    return new Attributes(headers, more, tags);
   }
 
-  /**
-   * The MD5 of the bytes if a client gave it; else what names this file as it is now, with an end
-   * that says that it is no MD5. A file that somebody writes to gets another one.
-   */
+  /** Replaces the x-amz-checksum values and keeps the ETag. */
+  Attributes withOnlyChecksums(Map<Sum, byte[]> checksums) {
+    Map<String, String> kept = new TreeMap<>(sums);
+    Sum.CHECKSUMS.forEach(sum -> kept.remove(sum.header()));
+    kept.remove(PartChecksums.ATTRIBUTE);
+    kept.putAll(withSums(checksums).sums);
+    return new Attributes(headers, kept, tags);
+  }
+
+  Attributes withEtag(String etag) {
+    return storedEtag().equals(Optional.of(etag)) ? this : withSum(ETAG, etag);
+  }
+
+  Checksums checksums() {
+    return Checksums.of(sums);
+  }
+
+  /** Returns the ETag that a gateway recorded, unless the file was written since. */
+  Optional<String> storedEtag() {
+    String etag = sums.get(ETAG);
+    if (etag != null && ETAG_FORMAT.matcher(etag).matches()) {
+      return Optional.of(etag);
+    }
+    return Optional.ofNullable(sums.get(Sum.MD5.header()))
+        .map(md5 -> HexFormat.of().formatHex(Base64.getDecoder().decode(md5)));
+  }
+
+  /** Returns the stored ETag, or else one that identifies this version of the file. */
   String etag(FileStat file) {
-    if (file.size() == 0) {
-      return MD5_OF_NOTHING; // which costs nothing
-    }
-    String md5 = sums.getOrDefault(Sum.MD5.header(), "");
-    if (!md5.isEmpty()) {
-      return HexFormat.of().formatHex(Base64.getDecoder().decode(md5));
-    }
+    return storedEtag().orElseGet(() -> file.size() == 0 ? MD5_OF_NOTHING : versionEtag(file));
+  }
+
+  /** The suffix tells clients that it is no MD5. Without overwrites, it is as in release 0.2.0. */
+  private static String versionEtag(FileStat file) {
     HexFormat hex = HexFormat.of();
     return hex.toHexDigits(file.inode())
         + hex.toHexDigits(file.mtimeMs() * 1_000_000 + file.mtimeNs())
         + hex.toHexDigits(file.size(), 12)
+        + (file.overwrites() == 0 ? "" : Long.toHexString(file.overwrites()))
         + "-1";
   }
 }

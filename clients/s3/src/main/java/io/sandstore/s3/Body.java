@@ -6,6 +6,8 @@ import java.io.InputStream;
 import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -18,6 +20,13 @@ import java.util.Set;
  */
 final class Body {
 
+  /** The longest body that an operation without use for one accepts. */
+  private static final int DISCARDED_MAX = 64 << 10;
+
+  /** Headers that start like those of checksums but carry none. */
+  private static final Set<String> OPTIONS =
+      Set.of(Sum.ALGORITHM, Checksums.TYPE, "x-amz-checksum-mode");
+
   private final InputStream in;
   private final Optional<ChunkedBody> chunked;
 
@@ -29,6 +38,9 @@ final class Body {
 
   /** Sums that are to come behind the bytes. */
   private final Set<Sum> announced = EnumSet.noneOf(Sum.class);
+
+  /** Checksums that {@link #verified} returns although the client may not have sent them. */
+  private final Set<Sum> wanted = EnumSet.noneOf(Sum.class);
 
   private final String hash;
   private final Pace pace = new Pace();
@@ -68,32 +80,69 @@ final class Body {
           "the request needs a valid Content-Length, or"
               + " x-amz-decoded-content-length if streamed");
     }
-    boolean hashed = kind.matches("[0-9a-f]{64}");
+    boolean hashed = !streaming && !kind.isEmpty() && !kind.equals("UNSIGNED-PAYLOAD");
     Body body =
         new Body(
             chunked.isPresent() ? chunked.get() : in,
             chunked,
             open ? OptionalLong.empty() : OptionalLong.of(none ? 0 : Long.parseLong(said)),
-            hashed ? kind : "");
+            hashed ? kind.toLowerCase(Locale.ROOT) : "");
     if (hashed) {
       body.digests.put(Sum.SHA256, Sum.SHA256.begin());
     }
-    for (Sum sum : Sum.values()) {
-      String value = message.header(sum.header());
-      if (!value.isEmpty()) {
-        body.claimed.put(sum, sum.parse(value));
-        body.digests.computeIfAbsent(sum, Sum::begin);
+    body.readClaims(message);
+    return body;
+  }
+
+  private void readClaims(Signatures.Message message) throws S3Exception {
+    // The checksums of CompleteMultipartUpload describe the object, and are verified against it.
+    boolean completes =
+        message.method().equals("POST")
+            && Uris.parameters(message.query()).stream().anyMatch(p -> p.name().equals("uploadId"));
+    for (String name : message.headers().names()) {
+      if (name.equals(Sum.MD5.header())
+          || (name.startsWith(Sum.PREFIX) && !OPTIONS.contains(name))) {
+        Sum sum = supported(name);
+        List<String> values = message.headers().values(name);
+        if (values.size() > 1) {
+          throw S3Error.INVALID_REQUEST.with("the header " + name + " must occur only once");
+        }
+        if (!completes || sum == Sum.MD5) {
+          claimed.put(sum, sum.parse(values.getFirst()));
+          digests.computeIfAbsent(sum, Sum::begin);
+        }
       }
     }
-    for (String name : message.header("x-amz-trailer").split(",", -1)) {
-      Sum.ofHeader(name)
-          .ifPresent(
-              sum -> {
-                body.digests.computeIfAbsent(sum, Sum::begin);
-                body.announced.add(sum);
-              });
+    for (String name : String.join(",", message.headers().values("x-amz-trailer")).split(",", -1)) {
+      if (!name.isBlank()) {
+        Sum sum = supported(name);
+        digests.computeIfAbsent(sum, Sum::begin);
+        announced.add(sum);
+      }
     }
-    return body;
+    Optional<Sum> algorithm = Sum.ofAlgorithm(message.header("x-amz-sdk-checksum-algorithm"));
+    if (algorithm.isPresent() && !completes && claimed.isEmpty() && announced.isEmpty()) {
+      throw S3Error.INVALID_REQUEST.with(
+          "x-amz-sdk-checksum-algorithm requires the header or trailer "
+              + algorithm.get().header());
+    }
+  }
+
+  private static Sum supported(String header) throws S3Exception {
+    return Sum.ofHeader(header).orElseThrow(() -> Sum.unsupported(header));
+  }
+
+  /** Adds a checksum to those that {@link #verified} returns. Call this before the first read. */
+  void compute(Sum sum) {
+    digests.computeIfAbsent(sum, Sum::begin);
+    wanted.add(sum);
+  }
+
+  /** Verifies the body of an operation that has no use for it, if the client sent any checksum. */
+  void discard() throws IOException {
+    if (!verified && (!digests.isEmpty() || chunked.isPresent())) {
+      readAll(DISCARDED_MAX);
+    }
   }
 
   /** As the client says, in bytes; one that sends as it goes does not know. */
@@ -158,7 +207,7 @@ final class Body {
   }
 
   /**
-   * The sums that the client gave, which are right.
+   * Returns the checksums that the client sent, verified, and those passed to {@link #compute}.
    *
    * @throws S3Exception if something is not as it was said
    */
@@ -176,14 +225,14 @@ final class Body {
       throw S3Error.INCOMPLETE_BODY.with(
           "the request body has %d bytes, expected %d".formatted(count, length.orElse(count)));
     }
+    Map<Sum, byte[]> trailing = new EnumMap<>(Sum.class);
     for (Map.Entry<String, String> trailer :
         chunked.map(ChunkedBody::trailers).orElse(Map.of()).entrySet()) {
-      Optional<Sum> sum = Sum.ofHeader(trailer.getKey());
-      if (sum.isPresent()) {
-        claimed.put(sum.get(), sum.get().parse(trailer.getValue()));
-      }
+      Sum sum = supported(trailer.getKey());
+      trailing.put(sum, sum.parse(trailer.getValue()));
     }
-    if (!claimed.keySet().containsAll(announced)) {
+    if (!announced.stream()
+        .allMatch(sum -> trailing.containsKey(sum) || claimed.containsKey(sum))) {
       throw S3Error.INCOMPLETE_BODY.with(
           "the checksum declared in x-amz-trailer is missing from the trailer");
     }
@@ -193,7 +242,16 @@ final class Body {
     if (!hash.isEmpty() && !Seal.same(hash, Seal.hex(madeHash))) {
       throw S3Error.WRONG_BODY_HASH.with("the request body does not match x-amz-content-sha256");
     }
-    for (Map.Entry<Sum, byte[]> claim : claimed.entrySet()) {
+    requireEqual(claimed, made);
+    requireEqual(trailing, made);
+    claimed.putAll(trailing);
+    made.keySet().retainAll(wanted);
+    claimed.putAll(made);
+  }
+
+  private static void requireEqual(Map<Sum, byte[]> claims, Map<Sum, byte[]> made)
+      throws S3Exception {
+    for (Map.Entry<Sum, byte[]> claim : claims.entrySet()) {
       if (!Arrays.equals(claim.getValue(), made.get(claim.getKey()))) {
         throw S3Error.BAD_DIGEST.with(
             "the request body does not match the checksum in " + claim.getKey().header());

@@ -135,7 +135,9 @@ final class ChunkedBody extends InputStream {
       if (name.equals("x-amz-trailer-signature")) {
         signature = value;
       } else {
-        trailers.put(name, value);
+        if (trailers.put(name, value) != null) {
+          throw S3Error.INVALID_REQUEST.with("the trailer " + name + " must occur only once");
+        }
         signed.append(name).append(':').append(value).append('\n');
       }
     }

@@ -1,5 +1,6 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.WholeFiles.Condition;
 import java.time.Instant;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
@@ -13,8 +14,23 @@ import java.util.function.UnaryOperator;
  *
  * @param match entity tags, of which it must have one; *: it must be there
  * @param noneMatch entity tags, of which it must have none; *: it must not be there
+ * @param linked the inode of another file that must still exist when the object is written, or 0
  */
-record Conditions(String match, String noneMatch, String modifiedSince, String unmodifiedSince) {
+record Conditions(
+    String match, String noneMatch, String modifiedSince, String unmodifiedSince, long linked) {
+
+  Conditions(String match, String noneMatch, String modifiedSince, String unmodifiedSince) {
+    this(match, noneMatch, modifiedSince, unmodifiedSince, 0);
+  }
+
+  Conditions whileLinked(long inode) {
+    return new Conditions(match, noneMatch, modifiedSince, unmodifiedSince, inode);
+  }
+
+  /** Adds {@link #linked} to the condition under which a file is published. */
+  Condition fence(Condition condition) {
+    return linked == 0 ? condition : new Condition.WhileLinked(linked, condition);
+  }
 
   /**
    * @param header value of a header, or nothing

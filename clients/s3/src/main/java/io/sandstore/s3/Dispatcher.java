@@ -90,7 +90,8 @@ final class Dispatcher {
     ObjectStore view = view(user, operation);
     Buckets buckets = new Buckets(view);
     Objects objects = own.of(view);
-    Parts parts = new Parts(view, objects, new Uploads(view, random), documents);
+    Uploads uploads = new Uploads(view, random);
+    Parts parts = new Parts(view, objects, uploads, documents);
     switch (operation) {
       case LIST_BUCKETS -> buckets.list(exchange);
       case CREATE_BUCKET -> {
@@ -126,18 +127,18 @@ final class Dispatcher {
       case DELETE_OBJECTS -> new BulkDelete(view, documents).handle(exchange);
       case GET_OBJECT -> objects.get(exchange);
       case PUT_OBJECT -> objects.put(exchange);
-      case COPY_OBJECT -> objects.copy(exchange);
+      case COPY_OBJECT -> new ObjectCopies(view).copy(exchange);
       case DELETE_OBJECT -> objects.delete(exchange);
-      case GET_OBJECT_ATTRIBUTES -> parts.describe(exchange);
-      case GET_OBJECT_TAGGING -> objects.getTags(exchange);
-      case PUT_OBJECT_TAGGING -> objects.putTags(exchange);
-      case DELETE_OBJECT_TAGGING -> objects.deleteTags(exchange);
+      case GET_OBJECT_ATTRIBUTES -> new ObjectSummaries(view).get(exchange);
+      case GET_OBJECT_TAGGING -> new ObjectTags(view).get(exchange);
+      case PUT_OBJECT_TAGGING -> new ObjectTags(view).put(exchange);
+      case DELETE_OBJECT_TAGGING -> new ObjectTags(view).delete(exchange);
       case CREATE_MULTIPART_UPLOAD -> parts.begin(exchange);
       case UPLOAD_PART -> parts.put(exchange);
       case COMPLETE_MULTIPART_UPLOAD -> parts.complete(exchange);
       case ABORT_MULTIPART_UPLOAD -> parts.abort(exchange);
       case LIST_PARTS -> parts.listParts(exchange);
-      case LIST_MULTIPART_UPLOADS -> parts.listUploads(exchange);
+      case LIST_MULTIPART_UPLOADS -> new UploadListing(uploads).list(exchange);
     }
   }
 }

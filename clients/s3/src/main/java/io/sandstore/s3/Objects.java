@@ -1,8 +1,9 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -17,22 +18,29 @@ import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.eclipse.jetty.http.HttpField;
+import org.eclipse.jetty.http.HttpFields;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.io.Content;
 
-/** What is asked of one object. */
+/** Handles GetObject, HeadObject, PutObject and DeleteObject. */
 final class Objects {
 
   static final long BYTES_MAX = 5L << 40;
   private static final int META_BYTES_MAX = 8 << 10;
-  private static final int TAGS_MAX = 10;
-  private static final int TAGGING_BYTES_MAX = 64 << 10;
+
+  /** How often a GET starts again because the file was overwritten before its first byte. */
+  private static final int GET_ATTEMPTS_MAX = 3;
 
   /** At a time: each request has this much, however slowly its client sends. */
   private static final int RECEIVED_BYTES = 64 << 10;
 
   /** Requests that have two pieces of 1 MiB at a time, one of which is read ahead. */
   private static final int FAST_MAX = 48;
+
+  private static final Set<String> DESCRIBING =
+      Set.of(
+          "etag", "last-modified", "content-range", "x-amz-tagging-count", "x-amz-mp-parts-count");
 
   private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{0,18})-([0-9]{0,18})");
 
@@ -81,22 +89,7 @@ final class Objects {
       throw S3Error.METADATA_TOO_LARGE.with(
           "the metadata headers exceed the limit of " + META_BYTES_MAX + " bytes");
     }
-    Map<String, String> tags = new TreeMap<>();
-    for (Uris.Parameter tag : Uris.parameters(exchange.header("x-amz-tagging"))) {
-      addTag(tags, tag.name(), tag.value());
-    }
-    return new Attributes(headers, Map.of(), tags);
-  }
-
-  private static void addTag(Map<String, String> tags, String key, String value)
-      throws S3Exception {
-    boolean fits = !key.isEmpty() && key.length() <= 128 && value.length() <= 256;
-    boolean plain = (key + value).chars().noneMatch(c -> c < ' ') && !key.contains(": ");
-    if (!fits || !plain || tags.size() == TAGS_MAX || tags.put(key, value) != null) {
-      throw S3Error.INVALID_TAG.with(
-          "invalid tags: use at most 10, with unique keys of 1 to 128 characters"
-              + " and values of at most 256, without control characters");
-    }
+    return new Attributes(headers, Map.of(), ObjectTags.parse(exchange.header("x-amz-tagging")));
   }
 
   private static void describe(Exchange exchange, StoredObject object) {
@@ -117,13 +110,32 @@ final class Objects {
     }
   }
 
-  static void setSums(Exchange exchange, Attributes attributes) {
-    for (Sum sum : Sum.values()) {
-      String value = attributes.sums().getOrDefault(sum.header(), "");
-      if (sum != Sum.MD5 && !value.isEmpty()) {
-        exchange.set(sum.header(), value);
-        exchange.set("x-amz-checksum-type", value.contains("-") ? "COMPOSITE" : "FULL_OBJECT");
+  /** Removes the headers that describe an object which will not be sent after all. */
+  private static void undescribe(Exchange exchange) {
+    HttpFields.Mutable headers = exchange.response().getHeaders();
+    for (HttpField field : headers.asImmutable()) {
+      String name = field.getLowerCaseName();
+      if (Attributes.isKept(name) || name.startsWith(Sum.PREFIX) || DESCRIBING.contains(name)) {
+        headers.remove(name);
       }
+    }
+  }
+
+  /** Sets the checksums of the bytes that are sent; those of a range are not known. */
+  private static void setChecksums(Exchange exchange, StoredObject object, boolean ranged)
+      throws S3Exception {
+    Checksums whole = object.attributes().checksums();
+    boolean numbered = exchange.has("partNumber");
+    if (numbered && PartSizes.of(object).known()) {
+      Checksums part =
+          PartChecksums.of(object.attributes())
+              .get(exchange.number("partNumber", 0, Uploads.PARTS_MAX));
+      if (!part.values().isEmpty()) {
+        part.set(exchange);
+        exchange.set(Checksums.TYPE, whole.type());
+      }
+    } else if (numbered || !ranged) {
+      whole.setWithType(exchange);
     }
   }
 
@@ -191,9 +203,22 @@ final class Objects {
         return;
       }
     }
-    try (ObjectStore.OpenObject open = store.open(exchange.bucket(), exchange.key())) {
-      answer(exchange, open.object(), Optional.of(open.file()), allowed);
+    for (int attempt = 0; attempt < GET_ATTEMPTS_MAX; attempt++) {
+      try (ObjectStore.OpenObject open = store.open(exchange.bucket(), exchange.key())) {
+        open.file().failReadsAfterOverwrite();
+        answer(exchange, open.object(), Optional.of(open.file()), allowed);
+        return;
+      } catch (PosixException e) {
+        if (exchange.response().isCommitted()) {
+          throw e; // The connection is closed before the declared length.
+        }
+        undescribe(exchange);
+        if (e.errno() != Errno.ESTALE) {
+          throw e;
+        }
+      }
     }
+    throw S3Error.SLOW_DOWN.with("the object is being overwritten in place: retry later");
   }
 
   private void answer(
@@ -213,8 +238,8 @@ final class Objects {
     Optional<Range> part = asked(exchange, object);
     Range range = part.orElse(new Range(0, size));
     describe(exchange, object);
-    if (part.isEmpty() && exchange.header("x-amz-checksum-mode").equalsIgnoreCase("ENABLED")) {
-      setSums(exchange, object.attributes());
+    if (exchange.header("x-amz-checksum-mode").equalsIgnoreCase("ENABLED")) {
+      setChecksums(exchange, object, part.isPresent());
     }
     part.ifPresent(
         r -> exchange.set("Content-Range", "bytes %d-%d/%d".formatted(r.start, r.end - 1, size)));
@@ -277,21 +302,21 @@ final class Objects {
       conditions.requireToWrite(store.find(exchange.bucket(), exchange.key()));
     }
     Body body = exchange.body();
+    body.compute(Sum.MD5);
     StoredObject made;
     if (body.length().orElse(Long.MAX_VALUE) <= WholeFiles.PUBLISHED_BYTES_MAX) {
       byte[] bytes = body.readAll(WholeFiles.PUBLISHED_BYTES_MAX);
       attributes = attributes.withSums(body.verified());
       made = store.put(exchange.bucket(), exchange.key(), bytes, attributes, conditions);
     } else {
-      ObjectName.of(exchange.key());
-      store.requireBucket(exchange.bucket());
+      WriteAccess.require(store, exchange.bucket(), exchange.key());
       try (SandFile file = store.unnamed()) {
         attributes = attributes.withSums(receive(body, file));
         made = store.put(exchange.bucket(), exchange.key(), file, attributes, conditions);
       }
     }
     exchange.set("ETag", '"' + made.etag() + '"');
-    setSums(exchange, attributes);
+    attributes.checksums().setWithType(exchange);
     return made;
   }
 
@@ -307,134 +332,8 @@ final class Objects {
     return body.verified();
   }
 
-  /** A bucket and a key. */
-  private record Name(String bucket, String key) {}
-
-  private static Name sourceName(Exchange exchange) throws S3Exception {
-    String source = exchange.header("x-amz-copy-source").replaceFirst("^/", "");
-    int version = source.indexOf("?versionId=");
-    if (version >= 0 && !source.endsWith("?versionId=null")) {
-      throw S3Error.NOT_IMPLEMENTED.with("object versions are not supported");
-    }
-    String path = Uris.decode(version < 0 ? source : source.substring(0, version), false);
-    int slash = path.indexOf('/');
-    if (slash <= 0 || !Buckets.isName(path.substring(0, slash))) {
-      throw S3Error.INVALID_ARGUMENT.with("x-amz-copy-source must be BUCKET/KEY");
-    }
-    return new Name(path.substring(0, slash), path.substring(slash + 1));
-  }
-
-  /** Where the bytes of a copy are from. */
-  StoredObject source(Exchange exchange) throws IOException {
-    Name name = sourceName(exchange);
-    StoredObject object = store.require(name.bucket, name.key);
-    Conditions.of(exchange::header, "x-amz-copy-source-").requireToCopy(object);
-    return object;
-  }
-
-  /** Whether what a copy has beside its bytes is that of the request, not that of the source. */
-  private static boolean replaces(Exchange exchange, String directive) throws S3Exception {
-    return switch (exchange.header(directive)) {
-      case "", "COPY" -> false;
-      case "REPLACE" -> true;
-      default -> throw S3Error.INVALID_ARGUMENT.with(directive + " must be COPY or REPLACE");
-    };
-  }
-
-  /** The copy shares the source's blocks. */
-  void copy(Exchange exchange) throws IOException {
-    StoredObject source = source(exchange);
-    boolean replaces = replaces(exchange, "x-amz-metadata-directive");
-    boolean retags = replaces(exchange, "x-amz-tagging-directive");
-    boolean same = sourceName(exchange).equals(new Name(exchange.bucket(), exchange.key()));
-    if (same && !replaces && !retags && exchange.header("x-amz-storage-class").isEmpty()) {
-      throw S3Error.INVALID_REQUEST.with(
-          "cannot copy an object to itself without changing its metadata");
-    }
-    Attributes given = attributes(exchange);
-    Attributes attributes =
-        new Attributes(
-            replaces ? given.headers() : Acls.forCopy(source.attributes(), given),
-            source.attributes().sums(),
-            retags ? given.tags() : source.attributes().tags());
-    StoredObject made;
-    try (SandFile file = store.unnamed()) {
-      copy(source.file(), 0, source.file().size(), file);
-      made =
-          store.put(
-              exchange.bucket(),
-              exchange.key(),
-              file,
-              attributes,
-              Conditions.of(exchange::header, ""),
-              List.of(source.file()));
-    }
-    exchange.answer(
-        200,
-        Xml.document("CopyObjectResult")
-            .element("LastModified", Buckets.iso(made.file().mtime()))
-            .element("ETag", '"' + made.etag() + '"'));
-  }
-
-  void copy(FileStat from, long start, long length, SandFile to) throws IOException {
-    if (length > 0) {
-      try (SandFile file =
-          store.client().open(from.inode(), Set.of(io.sandstore.client.OpenFlag.O_RDONLY))) {
-        boolean all = to.copyFrom(file, start, 0, length) == length;
-        FileStat now = file.stat();
-        if (!all || now.size() != from.size() || !now.mtime().equals(from.mtime())) {
-          throw S3Error.CONFLICT.with(
-              "the source object changed during the copy: retry the request");
-        }
-      }
-    }
-  }
-
   void delete(Exchange exchange) throws IOException {
     store.delete(exchange.bucket(), exchange.key(), Conditions.of(exchange::header, ""));
     exchange.answer(204);
-  }
-
-  // --- Tags ---
-
-  void getTags(Exchange exchange) throws IOException {
-    StoredObject object = store.require(exchange.bucket(), exchange.key());
-    Xml xml = Xml.document("Tagging").open("TagSet");
-    object
-        .attributes()
-        .tags()
-        .forEach(
-            (key, value) -> xml.open("Tag").element("Key", key).element("Value", value).close());
-    exchange.answer(200, xml);
-  }
-
-  void putTags(Exchange exchange) throws IOException {
-    Map<String, String> tags = new TreeMap<>();
-    Xml.parse(
-        exchange.body().readAll(TAGGING_BYTES_MAX),
-        "Tagging",
-        child -> {
-          if (child.name().equals("TagSet")) {
-            for (Xml.Element tag : child.all("Tag")) {
-              addTag(tags, tag.child("Key"), tag.child("Value"));
-            }
-          }
-        });
-    setTags(exchange, tags);
-    exchange.answer(200);
-  }
-
-  void deleteTags(Exchange exchange) throws IOException {
-    setTags(exchange, Map.of());
-    exchange.answer(204);
-  }
-
-  private void setTags(Exchange exchange, Map<String, String> tags) throws IOException {
-    StoredObject object = store.require(exchange.bucket(), exchange.key());
-    store
-        .client()
-        .inode(object.file().inode())
-        .xattrs()
-        .set(Attributes.TAGS, Attributes.value(tags));
   }
 }

@@ -5,18 +5,18 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
-import org.eclipse.jetty.http.HttpHeader;
 
-/** What is asked of objects that come in parts. */
+/** Handles the requests of one multipart upload. */
 final class Parts {
 
   private static final int LISTED_MAX = 1000;
-  private static final Set<String> DESCRIBED =
-      Set.of("ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize");
+
+  /** A longer copied part is not read for its MD5, which could outlast the client's timeout. */
+  private static final long HASHED_COPY_BYTES_MAX = 1 << 30;
 
   private final ObjectStore store;
   private final Objects objects;
@@ -31,12 +31,14 @@ final class Parts {
   }
 
   void begin(Exchange exchange) throws IOException {
-    String algorithm = exchange.header("x-amz-checksum-algorithm");
-    String type = exchange.header("x-amz-checksum-type");
-    String id =
-        uploads.begin(exchange.bucket(), exchange.key(), Objects.attributes(exchange), type);
+    exchange.body().discard();
+    UploadChecksums checksums = UploadChecksums.requested(exchange);
+    String algorithm = checksums.algorithm().map(Sum::name).orElse("");
+    Attributes attributes = Objects.attributes(exchange).withSum(Sum.ALGORITHM, algorithm);
+    String id = uploads.begin(exchange.bucket(), exchange.key(), attributes, checksums.type());
     if (!algorithm.isEmpty()) {
-      exchange.set("x-amz-checksum-algorithm", algorithm);
+      exchange.set(Sum.ALGORITHM, algorithm);
+      exchange.set(Checksums.TYPE, checksums.typeOrDefault());
     }
     exchange.answer(200, upload(exchange, "InitiateMultipartUploadResult", id));
   }
@@ -55,32 +57,52 @@ final class Parts {
           "partNumber is " + number + ": it must be 1 to " + Uploads.PARTS_MAX);
     }
     String id = exchange.parameter("uploadId");
-    uploads.require(exchange.bucket(), exchange.key(), id);
+    Uploads.Upload upload = uploads.require(exchange.bucket(), exchange.key(), id);
+    WriteAccess.require(store, exchange.bucket(), exchange.key());
+    Set<Sum> wanted = EnumSet.of(Sum.MD5);
+    UploadChecksums.of(upload).algorithm().ifPresent(wanted::add);
     if (!exchange.header("x-amz-copy-source").isEmpty()) {
-      copy(exchange, id, number);
+      copy(exchange, id, number, wanted);
       return;
     }
+    wanted.forEach(exchange.body()::compute);
     try (SandFile file = store.unnamed()) {
       Map<Sum, byte[]> sums = objects.receive(exchange.body(), file);
       Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);
       exchange.set("ETag", '"' + part.etag() + '"');
-      Objects.setSums(exchange, part.attributes());
+      part.attributes().checksums().set(exchange);
     }
     exchange.answer(200);
   }
 
-  private void copy(Exchange exchange, String id, int number) throws IOException {
-    StoredObject source = objects.source(exchange);
+  /** Shares the source's blocks, and reads them only for checksums that the source lacks. */
+  private void copy(Exchange exchange, String id, int number, Set<Sum> wanted) throws IOException {
+    exchange.body().discard();
+    ObjectCopies copies = new ObjectCopies(store);
+    StoredObject source = copies.source(exchange);
     long size = source.file().size();
     Objects.Range range = Objects.Range.ofCopy(exchange.header("x-amz-copy-source-range"), size);
+    long length = range.end() - range.start();
+    Map<Sum, byte[]> sums = new EnumMap<>(Sum.class);
+    Set<Sum> missing = EnumSet.noneOf(Sum.class);
+    for (Sum sum : wanted) {
+      String known = source.attributes().sums().get(sum.header());
+      if (length == size && known != null && !known.contains("-")) {
+        sums.put(sum, sum.parse(known));
+      } else if (wanted.size() > 1 || length <= HASHED_COPY_BYTES_MAX) {
+        missing.add(sum);
+      }
+    }
     try (SandFile file = store.unnamed()) {
-      objects.copy(source.file(), range.start(), range.end() - range.start(), file);
-      Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, Map.of());
-      exchange.answer(
-          200,
+      copies.share(source.file(), range.start(), length, file);
+      sums.putAll(ObjectCopies.digests(file, missing));
+      Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);
+      Xml xml =
           Xml.document("CopyPartResult")
               .element("LastModified", Buckets.iso(part.file().mtime()))
-              .element("ETag", '"' + part.etag() + '"'));
+              .element("ETag", '"' + part.etag() + '"');
+      part.attributes().checksums().add(xml);
+      exchange.answer(200, xml);
     }
   }
 
@@ -107,41 +129,42 @@ final class Parts {
       throw S3Error.MALFORMED_XML.with("each Part needs a valid PartNumber");
     }
     Map<Sum, byte[]> sums = new EnumMap<>(Sum.class);
-    for (Sum sum : Sum.values()) {
-      String value = part.child("Checksum" + sum);
-      if (!value.isEmpty()) {
-        sums.put(sum, sum.parse(value));
+    for (Xml.Element child : part.children()) {
+      String value = child.text().toString();
+      if (child.name().startsWith("Checksum") && !value.isEmpty()) {
+        Sum sum =
+            Arrays.stream(Sum.values())
+                .filter(each -> each.element().equals(child.name()))
+                .findFirst()
+                .orElseThrow(() -> Sum.unsupported(child.name()));
+        if (sums.put(sum, sum.parse(value)) != null) {
+          throw S3Error.MALFORMED_XML.with("a Part must have only one " + child.name());
+        }
       }
     }
-    return new Uploads.Wanted(Integer.parseInt(number), part.child("ETag"), sums);
+    return new Uploads.Wanted(Integer.parseInt(number), part.child("ETag").replace("\"", ""), sums);
   }
 
   private void complete(Exchange exchange, List<Uploads.Wanted> wanted) throws IOException {
     if (wanted.isEmpty()) {
       throw S3Error.MALFORMED_XML.with("the request must list at least one part");
     }
-    Map<Sum, String> whole = new EnumMap<>(Sum.class);
-    for (Sum sum : Sum.values()) {
-      String value = exchange.header(sum.header()).strip();
-      if (sum != Sum.MD5 && !value.isEmpty()) {
-        whole.put(sum, value);
-      }
-    }
     StoredObject object =
-        uploads.complete(
-            exchange.bucket(),
-            exchange.key(),
-            exchange.parameter("uploadId"),
-            wanted,
-            whole,
-            Conditions.of(exchange::header, ""));
+        new UploadCompletion(store, uploads)
+            .complete(
+                exchange.bucket(),
+                exchange.key(),
+                exchange.parameter("uploadId"),
+                wanted,
+                UploadChecksums.Claims.of(exchange),
+                Conditions.of(exchange::header, ""));
     Xml xml =
         Xml.document("CompleteMultipartUploadResult")
             .element("Location", "/" + exchange.bucket() + "/" + exchange.key())
             .element("Bucket", exchange.bucket())
             .element("Key", exchange.key())
             .element("ETag", '"' + object.etag() + '"');
-    sums(xml, object);
+    object.attributes().checksums().addWithType(xml);
     exchange.answer(200, xml);
   }
 
@@ -152,7 +175,7 @@ final class Parts {
 
   void listParts(Exchange exchange) throws IOException {
     String id = exchange.parameter("uploadId");
-    uploads.require(exchange.bucket(), exchange.key(), id);
+    Uploads.Upload upload = uploads.require(exchange.bucket(), exchange.key(), id);
     int after = exchange.number("part-number-marker", 0, Uploads.PARTS_MAX);
     int most = exchange.number("max-parts", LISTED_MAX, LISTED_MAX);
     List<Uploads.Part> found = uploads.parts(exchange.bucket(), id, after);
@@ -160,6 +183,7 @@ final class Parts {
     int last = shown.isEmpty() ? after : shown.getLast().number();
     boolean more = !uploads.parts(exchange.bucket(), id, last).isEmpty();
     Xml xml = upload(exchange, "ListPartsResult", id);
+    UploadListing.describe(xml, upload);
     xml.element("PartNumberMarker", after).element("NextPartNumberMarker", last);
     xml.element("MaxParts", most).element("IsTruncated", Boolean.toString(more));
     for (Uploads.Part part : shown) {
@@ -167,93 +191,9 @@ final class Parts {
           .element("PartNumber", part.number())
           .element("LastModified", Buckets.iso(part.file().mtime()))
           .element("ETag", '"' + part.etag() + '"')
-          .element("Size", part.file().size())
-          .close();
-    }
-    exchange.answer(200, xml);
-  }
-
-  /** What an object is, without its bytes and what users say of it. */
-  void describe(Exchange exchange) throws IOException {
-    StoredObject object = store.require(exchange.bucket(), exchange.key());
-    Set<String> wanted =
-        exchange.message().headers().values("x-amz-object-attributes").stream()
-            .flatMap(value -> Arrays.stream(value.split(",", -1)))
-            .map(String::strip)
-            .collect(Collectors.toSet());
-    if (wanted.isEmpty() || !DESCRIBED.containsAll(wanted)) {
-      throw S3Error.INVALID_ARGUMENT.with("x-amz-object-attributes must contain only " + DESCRIBED);
-    }
-    Xml xml = Xml.document("GetObjectAttributesResponse");
-    if (wanted.contains("ETag")) {
-      xml.element("ETag", object.etag());
-    }
-    if (wanted.contains("Checksum")) {
-      xml.open("Checksum");
-      sums(xml, object);
+          .element("Size", part.file().size());
+      part.attributes().checksums().add(xml);
       xml.close();
-    }
-    PartSizes parts = PartSizes.of(object);
-    if (wanted.contains("ObjectParts") && parts.known()) {
-      describe(exchange, xml, parts.sizes());
-    }
-    if (wanted.contains("StorageClass")) {
-      xml.element("StorageClass", "STANDARD");
-    }
-    if (wanted.contains("ObjectSize")) {
-      xml.element("ObjectSize", object.file().size());
-    }
-    exchange.setDate(HttpHeader.LAST_MODIFIED, object.modified());
-    exchange.answer(200, xml);
-  }
-
-  private static void describe(Exchange exchange, Xml xml, List<Long> sizes) throws S3Exception {
-    String marker = exchange.header("x-amz-part-number-marker");
-    String limit = exchange.header("x-amz-max-parts");
-    int after = Math.min(sizes.size(), Exchange.number("x-amz-part-number-marker", marker, 0));
-    int most = Math.min(LISTED_MAX, Exchange.number("x-amz-max-parts", limit, LISTED_MAX));
-    int last = Math.min(sizes.size(), after + most);
-    xml.open("ObjectParts").element("PartsCount", sizes.size());
-    xml.element("PartNumberMarker", after).element("NextPartNumberMarker", last);
-    xml.element("MaxParts", most).element("IsTruncated", Boolean.toString(last < sizes.size()));
-    for (int number = after + 1; number <= last; number++) {
-      xml.open("Part").element("PartNumber", number).element("Size", sizes.get(number - 1)).close();
-    }
-    xml.close();
-  }
-
-  private static void sums(Xml xml, StoredObject object) {
-    for (Sum sum : Sum.values()) {
-      String value = object.attributes().sums().getOrDefault(sum.header(), "");
-      if (sum != Sum.MD5 && !value.isEmpty()) {
-        xml.element("Checksum" + sum, value);
-        xml.element("ChecksumType", value.contains("-") ? "COMPOSITE" : "FULL_OBJECT");
-      }
-    }
-  }
-
-  /** In the order of their ids, not of their keys. */
-  void listUploads(Exchange exchange) throws IOException {
-    store.requireBucket(exchange.bucket());
-    int most = exchange.number("max-uploads", LISTED_MAX, LISTED_MAX);
-    String prefix = exchange.parameter("prefix");
-    List<Uploads.Upload> found =
-        uploads.list(exchange.bucket(), exchange.parameter("upload-id-marker"), most);
-    Xml xml = Xml.document("ListMultipartUploadsResult").element("Bucket", exchange.bucket());
-    xml.element("Prefix", prefix).element("MaxUploads", most);
-    xml.element("IsTruncated", Boolean.toString(most > 0 && found.size() == most));
-    if (!found.isEmpty()) {
-      xml.element("NextKeyMarker", found.getLast().key());
-      xml.element("NextUploadIdMarker", found.getLast().id());
-    }
-    for (Uploads.Upload upload : found) {
-      if (upload.key().startsWith(prefix)) {
-        xml.open("Upload").element("Key", upload.key()).element("UploadId", upload.id());
-        Buckets.owner(xml, "Initiator");
-        Buckets.owner(xml, "Owner");
-        xml.element("StorageClass", "STANDARD");
-        xml.element("Initiated", Buckets.iso(upload.stat().mtime())).close();
-      }
     }
     exchange.answer(200, xml);
   }

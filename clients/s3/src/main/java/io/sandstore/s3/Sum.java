@@ -5,8 +5,11 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.Base64;
+import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
 import java.util.zip.Checksum;
@@ -20,7 +23,17 @@ enum Sum {
   SHA1,
   SHA256;
 
-  private static final String PREFIX = "x-amz-checksum-";
+  static final String PREFIX = "x-amz-checksum-";
+  static final String ALGORITHM = PREFIX + "algorithm";
+
+  /** The algorithms of the x-amz-checksum headers. */
+  static final List<Sum> CHECKSUMS = List.of(CRC32, CRC32C, CRC64NVME, SHA1, SHA256);
+
+  private static final Map<String, Sum> BY_HEADER =
+      Arrays.stream(values()).collect(Collectors.toUnmodifiableMap(Sum::header, sum -> sum));
+
+  private final String header =
+      name().equals("MD5") ? "content-md5" : PREFIX + name().toLowerCase(Locale.ROOT);
 
   /** Takes bytes, and is done once. */
   interface Digest {
@@ -29,20 +42,38 @@ enum Sum {
     byte[] done();
   }
 
-  /** Also of the element of an answer that has it. */
   String header() {
-    return this == MD5 ? "content-md5" : PREFIX + name().toLowerCase(Locale.ROOT);
+    return header;
+  }
+
+  /** Returns the name of the XML element that carries this checksum. */
+  String element() {
+    return "Checksum" + name();
   }
 
   static Optional<Sum> ofHeader(String header) {
-    String name = header.strip().toLowerCase(Locale.ROOT);
-    return Arrays.stream(values()).filter(sum -> sum.header().equals(name)).findFirst();
+    return Optional.ofNullable(BY_HEADER.get(header.strip().toLowerCase(Locale.ROOT)));
   }
 
   static Optional<Sum> named(String name) {
-    return Arrays.stream(values())
-        .filter(sum -> sum != MD5 && sum.name().equalsIgnoreCase(name.strip()))
-        .findFirst();
+    return CHECKSUMS.stream().filter(sum -> sum.name().equalsIgnoreCase(name.strip())).findFirst();
+  }
+
+  /** Parses the value of an algorithm header, which may be empty. */
+  static Optional<Sum> ofAlgorithm(String name) throws S3Exception {
+    return name.isEmpty()
+        ? Optional.empty()
+        : Optional.of(named(name).orElseThrow(() -> unsupported(name)));
+  }
+
+  static S3Exception unsupported(String name) {
+    return S3Error.INVALID_REQUEST.with(
+        "the checksum " + name + " is not supported: use one of " + CHECKSUMS);
+  }
+
+  /** Returns whether the checksum of a whole can be computed from those of its parts. */
+  boolean isCrc() {
+    return this == CRC32 || this == CRC32C || this == CRC64NVME;
   }
 
   /** Bytes of the sum itself. */
@@ -126,8 +157,12 @@ enum Sum {
    */
   static boolean isPossible(String header, String value) {
     Optional<Sum> sum = ofHeader(header);
+    if (sum.isEmpty()) {
+      return true;
+    }
+    boolean composite = sum.get() != MD5 && value.contains("-");
     try {
-      return sum.isEmpty() || sum.get().parse(value.replaceFirst("-[0-9]+$", "")).length > 0;
+      return sum.get().parse(composite ? value.replaceFirst("-[0-9]+$", "") : value).length > 0;
     } catch (S3Exception e) {
       return false;
     }

@@ -2,7 +2,6 @@ package io.sandstore.s3;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.WholeFiles;
@@ -14,36 +13,40 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Base64;
-import java.util.EnumSet;
 import java.util.HexFormat;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
 import java.util.random.RandomGenerator;
 
 /**
- * Objects that come in parts. Each upload is a directory beside the buckets, with a file that says
- * what it becomes and one for each part; the object then shares the parts' blocks, and no byte is
- * copied.
+ * Stores multipart uploads. Each is a directory outside the buckets, with a file that describes the
+ * object and one for each part. An upload records the inode of its bucket, so a later bucket of the
+ * same name does not inherit it.
  */
 final class Uploads {
 
   private static final String META = "upload";
   private static final String ID = "[0-9a-f]{32}";
   static final int PARTS_MAX = 10_000;
-  private static final long PART_BYTES_MIN = 5 << 20;
   private static final int REMOVALS_MAX = 5;
 
-  /** Of an object: which upload it was, so that completing it again finds it done. */
-  private static final String DONE = "x-upload";
+  private static final int PAGE = 1000;
 
-  private static final String TYPE = "x-amz-checksum-type";
+  /** The entry of {@link Attributes#sums} with the bucket's inode; release 0.2.0 wrote none. */
+  private static final String BUCKET = "x-bucket";
 
-  /** An upload that began; empty names are not known. */
+  /** On the directory: the bucket's inode, a space and the key, so that a scan opens no files. */
+  private static final String LABEL = "user.s3.upload";
+
+  /**
+   * An upload in progress.
+   *
+   * @param stat of the file that describes it, whose removal ends the upload
+   */
   record Upload(String key, String id, FileStat stat, Attributes attributes) {}
 
   record Part(int number, FileStat file, Attributes attributes) {
@@ -52,7 +55,7 @@ final class Uploads {
     }
   }
 
-  /** What a client says of a part. */
+  /** A part as CompleteMultipartUpload lists it. The ETag has no quotes. */
   record Wanted(int number, String etag, Map<Sum, byte[]> sums) {}
 
   private final ObjectStore store;
@@ -86,19 +89,25 @@ final class Uploads {
    * @param type COMPOSITE or FULL_OBJECT; empty: as the parts come
    */
   String begin(String bucket, String key, Attributes attributes, String type) throws IOException {
-    store.requireBucket(bucket);
-    ObjectName.of(key);
-    byte[] name = new byte[16];
-    random.nextBytes(name);
-    String id = HexFormat.of().formatHex(name);
+    WriteAccess.require(store, bucket, key);
+    String inode = requireInode(bucket);
+    // The time comes first, so that the uploads of a key are listed in the order of their creation.
+    HexFormat hex = HexFormat.of();
+    String id =
+        hex.toHexDigits(System.currentTimeMillis(), 12)
+            + hex.toHexDigits(random.nextInt(), 4)
+            + hex.toHexDigits(random.nextLong());
     String directory = directory(bucket, id);
-    store.makeScratch();
-    store.client().mkdirs(directory);
-    Attributes kept =
-        new Attributes(
-            attributes.headers(),
-            type.isEmpty() ? Map.of() : Map.of(TYPE, type),
-            attributes.tags());
+    try {
+      store.client().mkdir(directory, 0755);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      store.makeScratch();
+      store.client().mkdirs(directory);
+    }
+    Attributes kept = attributes.withSum(Checksums.TYPE, type).withSum(BUCKET, inode);
     store
         .files()
         .publish(
@@ -107,18 +116,45 @@ final class Uploads {
             0600,
             kept.xattrs(),
             WholeFiles.NOTHING);
+    store
+        .client()
+        .xattrs(directory)
+        .set(LABEL, (inode + " " + key).getBytes(StandardCharsets.UTF_8));
     return id;
   }
 
-  Upload require(String bucket, String key, String id) throws IOException {
-    Upload upload = find(bucket, id).orElseThrow(Uploads::noSuchUpload);
-    if (!upload.key.equals(key)) {
-      throw noSuchUpload();
-    }
-    return upload;
+  /** Returns the inode of a bucket as text; empty if there is no such bucket. */
+  private String inode(String bucket) throws IOException {
+    return store
+        .files()
+        .find(store.path(bucket))
+        .filter(found -> found.stat().isDirectory())
+        .map(found -> Long.toString(found.stat().inode()))
+        .orElse("");
   }
 
-  private Optional<Upload> find(String bucket, String id) throws IOException {
+  private String requireInode(String bucket) throws IOException {
+    String inode = inode(bucket);
+    if (inode.isEmpty()) {
+      throw S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist");
+    }
+    return inode;
+  }
+
+  private static boolean belongsTo(Upload upload, String bucketInode) {
+    return !bucketInode.isEmpty()
+        && upload.attributes.sums().getOrDefault(BUCKET, bucketInode).equals(bucketInode);
+  }
+
+  Upload require(String bucket, String key, String id) throws IOException {
+    String inode = requireInode(bucket);
+    return find(bucket, id)
+        .filter(upload -> upload.key.equals(key) && belongsTo(upload, inode))
+        .orElseThrow(Uploads::noSuchUpload);
+  }
+
+  /** Finds an upload, even one of a deleted bucket. */
+  Optional<Upload> find(String bucket, String id) throws IOException {
     try {
       WholeFiles.Opened meta =
           store.files().open(directory(bucket, id) + "/" + META, Attributes.ALL);
@@ -156,8 +192,13 @@ final class Uploads {
   List<Part> parts(String bucket, String id, int after) throws IOException {
     List<Part> parts = new ArrayList<>();
     String from = "%05d".formatted(after);
-    for (Described entry :
-        store.files().list(directory(bucket, id), from, 1000, WholeFiles.SUMS).entries()) {
+    WholeFiles.Page page;
+    try {
+      page = store.files().list(directory(bucket, id), from, PAGE, WholeFiles.SUMS);
+    } catch (PosixException e) {
+      throw e.errno() == Errno.ENOENT ? noSuchUpload() : e;
+    }
+    for (Described entry : page.entries()) {
       if (entry.name().matches("[0-9]{5}")) {
         parts.add(
             new Part(Integer.parseInt(entry.name()), entry.stat(), Attributes.of(entry.xattrs())));
@@ -166,159 +207,13 @@ final class Uploads {
     return parts;
   }
 
-  /**
-   * Makes the object of its parts, once: a client that got no answer asks again, perhaps another
-   * gateway while the first one is still at it.
-   *
-   * @param whole sums of the whole object, as far as the client says them
-   */
-  StoredObject complete(
-      String bucket,
-      String key,
-      String id,
-      List<Wanted> wanted,
-      Map<Sum, String> whole,
-      Conditions conditions)
-      throws IOException {
-    StoredObject object;
-    try {
-      object = assemble(bucket, key, id, wanted, whole, conditions);
-    } catch (S3Exception | PosixException e) {
-      Optional<StoredObject> done = store.find(bucket, key);
-      if (done.isEmpty() || !id.equals(done.get().attributes().sums().get(DONE))) {
-        throw e;
-      }
-      object = done.get();
-    }
-    remove(bucket, id);
-    return object;
-  }
-
-  private StoredObject assemble(
-      String bucket,
-      String key,
-      String id,
-      List<Wanted> wanted,
-      Map<Sum, String> whole,
-      Conditions conditions)
-      throws IOException {
-    Upload upload = require(bucket, key, id);
-    List<Part> parts = chosen(bucket, id, wanted);
-    Map<String, String> sums = new TreeMap<>(sumsOf(parts, whole, upload));
-    sums.put(DONE, id);
-    sums.put(
-        PartSizes.ATTRIBUTE,
-        PartSizes.text(parts.stream().map(part -> part.file().size()).toList()));
-    Attributes attributes =
-        new Attributes(upload.attributes().headers(), sums, upload.attributes().tags());
-    try (SandFile target = store.unnamed()) {
-      long size = 0;
-      for (Part part : parts) {
-        if (part.file().size() > 0) {
-          try (SandFile source =
-              store.client().open(part.file().inode(), EnumSet.of(OpenFlag.O_RDONLY))) {
-            size += target.copyFrom(source, 0, size, part.file().size());
-          }
-        }
-      }
-      if (size != parts.stream().mapToLong(part -> part.file().size()).sum()) {
-        throw S3Error.INVALID_PART.with("a part was replaced while the upload was being completed");
-      }
-      require(bucket, key, id); // if it was completed meanwhile, there may be a newer object
-      return store.put(bucket, key, target, attributes, conditions);
-    }
-  }
-
-  private List<Part> chosen(String bucket, String id, List<Wanted> wanted) throws IOException {
-    Map<Integer, Part> there = new LinkedHashMap<>();
-    int after = 0;
-    List<Part> page;
-    do {
-      page = parts(bucket, id, after);
-      for (Part part : page) {
-        there.put(part.number(), part);
-        after = part.number();
-      }
-    } while (!page.isEmpty());
-    List<Part> chosen = new ArrayList<>();
-    int last = 0;
-    for (Wanted want : wanted) {
-      if (want.number() <= last) {
-        throw S3Error.INVALID_PART_ORDER.with("parts must be in ascending order");
-      }
-      last = want.number();
-      Part part = there.get(want.number());
-      if (part == null || !part.etag().equals(want.etag().replace("\"", ""))) {
-        throw S3Error.INVALID_PART.with(
-            "part " + want.number() + " was not uploaded, or its ETag does not match");
-      }
-      for (Map.Entry<Sum, byte[]> sum : want.sums().entrySet()) {
-        String kept = part.attributes().sums().get(sum.getKey().header());
-        if (kept != null && !kept.equals(Base64.getEncoder().encodeToString(sum.getValue()))) {
-          throw S3Error.INVALID_PART.with(
-              "the checksum of part " + want.number() + " does not match");
-        }
-      }
-      chosen.add(part);
-    }
-    for (Part part : chosen.subList(0, Math.max(0, chosen.size() - 1))) {
-      if (part.file().size() < PART_BYTES_MIN) {
-        throw S3Error.ENTITY_TOO_SMALL.with("every part except the last must be at least 5 MiB");
-      }
-    }
-    return chosen;
-  }
-
-  /** The sums of the whole, where all parts have one: of the sums, or as if of all bytes. */
-  private static Map<String, String> sumsOf(List<Part> parts, Map<Sum, String> whole, Upload upload)
-      throws S3Exception {
-    Map<String, String> sums = new TreeMap<>();
-    for (Sum sum : EnumSet.complementOf(EnumSet.of(Sum.MD5))) {
-      List<byte[]> each =
-          parts.stream()
-              .flatMap(
-                  part -> Optional.ofNullable(part.attributes().sums().get(sum.header())).stream())
-              .map(Base64.getDecoder()::decode)
-              .toList();
-      String said = whole.getOrDefault(sum, "");
-      if (each.isEmpty() || each.size() != parts.size()) {
-        if (!said.isEmpty()) {
-          throw S3Error.BAD_DIGEST.with(
-              "not every part was uploaded with the checksum " + sum.header());
-        }
-        continue;
-      }
-      boolean full =
-          (!said.isEmpty() && !said.contains("-"))
-              || sum == Sum.CRC64NVME
-              || "FULL_OBJECT".equals(upload.attributes().sums().get(TYPE));
-      if (full) {
-        CrcParts joiner = new CrcParts(sum);
-        byte[] all = each.getFirst();
-        for (int i = 1; i < each.size(); i++) {
-          all = joiner.join(all, each.get(i), parts.get(i).file().size());
-        }
-        sums.put(sum.header(), Base64.getEncoder().encodeToString(all));
-      } else {
-        Sum.Digest digest = sum.begin();
-        each.forEach(one -> digest.update(one, 0, one.length));
-        sums.put(
-            sum.header(), Base64.getEncoder().encodeToString(digest.done()) + "-" + each.size());
-      }
-      if (!said.isEmpty() && !said.equals(sums.get(sum.header()))) {
-        throw S3Error.BAD_DIGEST.with("the object does not match the checksum in " + sum.header());
-      }
-    }
-    return sums;
-  }
-
   void abort(String bucket, String key, String id) throws IOException {
     require(bucket, key, id);
     remove(bucket, id);
   }
 
   /** What says that there is an upload goes first: who completes it again must not miss parts. */
-  private void remove(String bucket, String id) throws IOException {
+  void remove(String bucket, String id) throws IOException {
     try {
       store.files().unlink(directory(bucket, id) + "/" + META, WholeFiles.ANYTHING);
     } catch (PosixException e) {
@@ -347,51 +242,95 @@ final class Uploads {
     }
   }
 
-  /** Uploads of a bucket after an id, in the order of their ids. */
-  List<Upload> list(String bucket, String after, int most) throws IOException {
-    List<Upload> uploads = new ArrayList<>();
-    try {
-      for (Described entry : store.files().list(directory(bucket), after, most).entries()) {
-        find(bucket, entry.name()).ifPresent(uploads::add);
-      }
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-    }
-    return uploads;
+  private interface Visitor {
+    void visit(Described directory) throws IOException;
   }
 
-  /**
-   * Removes the uploads of a bucket that have been idle for {@code unused}, both by the gateway's
-   * clock and by the cluster's, so that one wrong clock removes nothing.
-   *
-   * @return the number of uploads removed
-   */
-  int removeForgotten(String bucket, Instant now, Duration unused) throws IOException {
-    int removed = 0;
+  /** Visits the directory of every upload that was started under a bucket's name. */
+  private void scan(String bucket, Visitor visitor) throws IOException {
     String after = "";
     WholeFiles.Page page;
     do {
       try {
-        page = store.files().list(directory(bucket), after, 1000);
+        page = store.files().list(directory(bucket), after, PAGE, LABEL);
       } catch (PosixException e) {
         if (e.errno() == Errno.ENOENT) {
-          return removed;
+          return;
         }
         throw e;
       }
       for (Described entry : page.entries()) {
         after = entry.name();
-        boolean isUpload = entry.stat().isDirectory() && entry.name().matches(ID);
-        Instant expiry = entry.stat().mtime().plus(unused);
-        if (isUpload && expiry.isBefore(now) && expiry.isBefore(clusterDate(bucket))) {
-          remove(bucket, entry.name());
-          removed++;
+        if (entry.stat().isDirectory() && entry.name().matches(ID)) {
+          visitor.visit(entry);
         }
       }
     } while (page.more());
-    return removed;
+  }
+
+  /** Returns the bucket's inode and the key, or an empty list if the directory has no label. */
+  private static List<String> label(Described directory) {
+    byte[] label = directory.xattrs().getOrDefault(LABEL, new byte[0]);
+    String[] fields = new String(label, StandardCharsets.UTF_8).split(" ", 2);
+    return fields.length == 2 ? List.of(fields) : List.of();
+  }
+
+  /** Passes the key and ID of each upload of a bucket, in the order of the IDs. */
+  void forEach(String bucket, BiConsumer<String, String> action) throws IOException {
+    String inode = requireInode(bucket);
+    scan(
+        bucket,
+        directory -> {
+          List<String> label = label(directory);
+          if (label.isEmpty()) {
+            find(bucket, directory.name())
+                .filter(upload -> belongsTo(upload, inode))
+                .ifPresent(upload -> action.accept(upload.key, upload.id));
+          } else if (label.getFirst().equals(inode)) {
+            action.accept(label.getLast(), directory.name());
+          }
+        });
+  }
+
+  /** Removes the uploads that were started in deleted buckets of this name. */
+  void removeOrphaned(String bucket) throws IOException {
+    String before = inode(bucket);
+    scan(
+        bucket,
+        directory -> {
+          List<String> label = label(directory);
+          if (label.isEmpty() ? before.isEmpty() : !label.getFirst().equals(before)) {
+            // The bucket may have been created again since.
+            String now = inode(bucket);
+            if (find(bucket, directory.name())
+                .filter(found -> !belongsTo(found, now))
+                .isPresent()) {
+              remove(bucket, directory.name());
+            }
+          }
+        });
+  }
+
+  /**
+   * Removes the uploads of a bucket that have been idle for {@code unused}, both by the gateway's
+   * clock and by the cluster's, so that one wrong clock removes nothing. Also removes orphaned
+   * ones.
+   *
+   * @return the number of idle uploads removed
+   */
+  int removeForgotten(String bucket, Instant now, Duration unused) throws IOException {
+    AtomicInteger removed = new AtomicInteger();
+    scan(
+        bucket,
+        directory -> {
+          Instant expiry = directory.stat().mtime().plus(unused);
+          if (expiry.isBefore(now) && expiry.isBefore(clusterDate(bucket))) {
+            remove(bucket, directory.name());
+            removed.incrementAndGet();
+          }
+        });
+    removeOrphaned(bucket);
+    return removed.get();
   }
 
   /** Reads the date from an empty attribute change, which also works when the cluster is full. */

@@ -135,8 +135,8 @@ class ObjectRacesTest {
             file.write(ByteBuffer.wrap("after!".getBytes(StandardCharsets.UTF_8)));
           }
           try (SandFile copy = store.unnamed()) {
-            Objects objects = new Objects(store);
-            assertThatThrownBy(() -> objects.copy(source.file(), 0, 6, copy))
+            ObjectCopies copies = new ObjectCopies(store);
+            assertThatThrownBy(() -> copies.share(source.file(), 0, 6, copy))
                 .isInstanceOf(S3Exception.class);
           }
         });
@@ -157,7 +157,8 @@ class ObjectRacesTest {
 
     void complete(ObjectStore store, Map<Sum, String> sums, Conditions conditions)
         throws IOException {
-      new Uploads(store, new Random()).complete(BUCKET, key, id, parts, sums, conditions);
+      new UploadCompletion(store, new Uploads(store, new Random()))
+          .complete(BUCKET, key, id, parts, new UploadChecksums.Claims(sums, "", ""), conditions);
     }
   }
 

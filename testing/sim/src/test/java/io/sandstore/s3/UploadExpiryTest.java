@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.sim.Simulated;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -25,9 +27,9 @@ class UploadExpiryTest {
           uploads.begin(BUCKET, "active", Attributes.NONE, "");
           Instant ahead = Instant.ofEpochMilli(host.clock().millis()).plus(Duration.ofDays(30));
           assertThat(uploads.removeForgotten(BUCKET, ahead, KEPT)).isEqualTo(1);
-          assertThat(uploads.list(BUCKET, "", 10))
-              .extracting(Uploads.Upload::key)
-              .containsExactly("active");
+          List<String> left = new ArrayList<>();
+          uploads.forEach(BUCKET, (key, id) -> left.add(key));
+          assertThat(left).containsExactly("active");
         });
   }
 

@@ -52,6 +52,11 @@ public final class Simulated {
     done.get();
   }
 
+  /** Returns another client of the cluster that {@link #cluster} runs. */
+  public static SandstoreClient client(Host host) {
+    return CalmCluster.client(host);
+  }
+
   /** What programs do with a cluster. */
   public interface Use {
     void run(Host host, SandstoreClient client) throws Exception;

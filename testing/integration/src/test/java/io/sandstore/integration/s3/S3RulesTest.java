@@ -4,13 +4,18 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
 import io.sandstore.s3.Gateway;
+import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
@@ -271,6 +276,54 @@ class S3RulesTest {
     put("y", "whole");
     assertThat(body(object("GET", "y?partNumber=1").answer())).isEqualTo("whole");
     assertThat(object("GET", "y?partNumber=2").send()).isEqualTo("400 InvalidPart");
+  }
+
+  @Test
+  void getDuringAnOverwriteInPlaceEndsBeforeItsLength() throws Exception {
+    int size = 32 << 20; // more than the gateway and the sockets buffer
+    put("x", "o".repeat(size));
+    try (Socket socket = new Socket()) {
+      socket.setReceiveBufferSize(64 << 10);
+      socket.setSoTimeout(20_000);
+      socket.connect(new InetSocketAddress("127.0.0.1", door.gateway.port()));
+      socket
+          .getOutputStream()
+          .write(object("GET", "x").with("connection", "close").head().getBytes(UTF_8));
+      assertThat(socket.getInputStream().readNBytes(4096)).asString().startsWith("HTTP/1.1 200");
+      try (SandFile file = door.client.open(BUCKET + prefix + "x", Set.of(OpenFlag.O_WRONLY), 0)) {
+        file.write(ByteBuffer.wrap(new byte[] {'n'}), 0);
+        file.write(ByteBuffer.wrap(new byte[] {'n'}), size - 1);
+      }
+      String rest = new String(socket.getInputStream().readAllBytes(), UTF_8);
+      assertThat(rest.indexOf('n')).as("position of a new byte").isEqualTo(-1);
+    }
+  }
+
+  @Test
+  void failedConditionIsNamedInTheError() throws Exception {
+    put("x", "abc");
+    assertThat(all(object("PUT", "x").body("b").with("if-none-match", "*").answer(), "Condition"))
+        .containsExactly("If-None-Match");
+  }
+
+  @Test
+  void checksumIsVerifiedOnRequestsThatNeedNoBody() throws Exception {
+    put("x", "abc");
+    for (S3Raw request :
+        List.of(object("DELETE", "x"), object("GET", "x"), ask("PUT", "/unmade"))) {
+      assertThat(request.with("content-md5", "AAAAAAAAAAAAAAAAAAAAAA==").send())
+          .isEqualTo("400 BadDigest");
+    }
+    assertThat(object("GET", "x").send()).isEqualTo("200");
+    assertThat(ask("HEAD", "/unmade").send()).isEqualTo("404");
+  }
+
+  @Test
+  void deletingABucketRemovesItsUploads() throws Exception {
+    assertThat(ask("PUT", "/staged").send()).isEqualTo("200");
+    assertThat(ask("POST", "/staged/x?uploads=").send()).isEqualTo("200");
+    assertThat(ask("DELETE", "/staged").send()).isEqualTo("204");
+    assertThat(door.client.readdir("/.s3-uploads/staged")).isEmpty();
   }
 
   @Test

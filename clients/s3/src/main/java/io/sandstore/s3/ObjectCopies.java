@@ -1,0 +1,154 @@
+package io.sandstore.s3;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** Handles CopyObject, and provides the source of UploadPartCopy. A copy shares blocks. */
+final class ObjectCopies {
+
+  /** How often a copy onto itself is tried while other clients replace the object. */
+  private static final int ATTEMPTS_MAX = 5;
+
+  private static final int READ_BYTES = 256 << 10;
+
+  private record Name(String bucket, String key) {}
+
+  private final ObjectStore store;
+
+  ObjectCopies(ObjectStore store) {
+    this.store = store;
+  }
+
+  private static Name sourceName(Exchange exchange) throws S3Exception {
+    String source = exchange.header("x-amz-copy-source").replaceFirst("^/", "");
+    int version = source.indexOf("?versionId=");
+    if (version >= 0 && !source.endsWith("?versionId=null")) {
+      throw S3Error.NOT_IMPLEMENTED.with("object versions are not supported");
+    }
+    String path = Uris.decode(version < 0 ? source : source.substring(0, version), false);
+    int slash = path.indexOf('/');
+    if (slash <= 0 || !Buckets.isName(path.substring(0, slash))) {
+      throw S3Error.INVALID_ARGUMENT.with("x-amz-copy-source must be BUCKET/KEY");
+    }
+    return new Name(path.substring(0, slash), path.substring(slash + 1));
+  }
+
+  /** Returns the source of a copy if it meets the request's conditions. */
+  StoredObject source(Exchange exchange) throws IOException {
+    Name name = sourceName(exchange);
+    StoredObject object = store.require(name.bucket, name.key);
+    Conditions.of(exchange::header, "x-amz-copy-source-").requireToCopy(object);
+    return object;
+  }
+
+  private static boolean replaces(Exchange exchange, String directive) throws S3Exception {
+    return switch (exchange.header(directive)) {
+      case "", "COPY" -> false;
+      case "REPLACE" -> true;
+      default -> throw S3Error.INVALID_ARGUMENT.with(directive + " must be COPY or REPLACE");
+    };
+  }
+
+  void copy(Exchange exchange) throws IOException {
+    exchange.body().discard();
+    boolean same = sourceName(exchange).equals(new Name(exchange.bucket(), exchange.key()));
+    Conditions conditions = Conditions.of(exchange::header, "");
+    StoredObject made =
+        same ? copyOntoItself(exchange, conditions) : copy(exchange, source(exchange), conditions);
+    Xml xml =
+        Xml.document("CopyObjectResult")
+            .element("LastModified", Buckets.iso(made.file().mtime()))
+            .element("ETag", '"' + made.etag() + '"');
+    made.attributes().checksums().addWithType(xml);
+    exchange.answer(200, xml);
+  }
+
+  /** Replaces only the bytes that were copied: otherwise a slow copy would undo a newer write. */
+  private StoredObject copyOntoItself(Exchange exchange, Conditions conditions) throws IOException {
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      StoredObject source = source(exchange);
+      if (!replaces(exchange, "x-amz-metadata-directive")
+          && !replaces(exchange, "x-amz-tagging-directive")
+          && exchange.header("x-amz-storage-class").isEmpty()
+          && exchange.header(Sum.ALGORITHM).isEmpty()) {
+        throw S3Error.INVALID_REQUEST.with(
+            "cannot copy an object to itself without changing its metadata");
+      }
+      conditions.requireToWrite(Optional.of(source));
+      try {
+        return copy(exchange, source, new Conditions(source.etag(), "", "", ""));
+      } catch (S3Exception e) {
+        if (e.error() != S3Error.PRECONDITION_FAILED) {
+          throw e;
+        }
+      }
+    }
+    throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
+  }
+
+  private StoredObject copy(Exchange exchange, StoredObject source, Conditions conditions)
+      throws IOException {
+    Attributes given = Objects.attributes(exchange);
+    Attributes old = source.attributes();
+    Attributes attributes =
+        new Attributes(
+                replaces(exchange, "x-amz-metadata-directive") ? given.headers() : Acls.forCopy(old, given),
+                old.sums(),
+                replaces(exchange, "x-amz-tagging-directive") ? given.tags() : old.tags())
+            .withEtag(source.etag());
+    Optional<Sum> added =
+        Sum.ofAlgorithm(exchange.header(Sum.ALGORITHM))
+            .filter(sum -> !old.sums().containsKey(sum.header()));
+    try (SandFile file = store.unnamed()) {
+      share(source.file(), 0, source.file().size(), file);
+      if (added.isPresent()) {
+        attributes = attributes.withOnlyChecksums(digests(file, Set.of(added.get())));
+      }
+      return store.put(exchange.bucket(), exchange.key(), file, attributes, conditions, List.of(source.file()));
+    }
+  }
+
+  /**
+   * Copies a range of a file to the start of another.
+   *
+   * @throws S3Exception OperationAborted if the source no longer is as {@code from} describes it
+   */
+  void share(FileStat from, long start, long length, SandFile to) throws IOException {
+    if (length > 0) {
+      try (SandFile file = store.client().open(from.inode(), Set.of(OpenFlag.O_RDONLY))) {
+        boolean all = to.copyFrom(file, start, 0, length) == length;
+        FileStat now = file.stat();
+        if (!all
+            || now.size() != from.size()
+            || now.overwrites() != from.overwrites()
+            || !now.mtime().equals(from.mtime())) {
+          throw S3Error.CONFLICT.with(
+              "the source object changed during the copy: retry the request");
+        }
+      }
+    }
+  }
+
+  /** Computes checksums by reading a file once, or not at all if none is wanted. */
+  static Map<Sum, byte[]> digests(SandFile file, Set<Sum> wanted) throws IOException {
+    Map<Sum, Sum.Digest> digests = new EnumMap<>(Sum.class);
+    wanted.forEach(sum -> digests.put(sum, sum.begin()));
+    if (!digests.isEmpty()) {
+      ByteBuffer buffer = ByteBuffer.allocate(READ_BYTES);
+      for (long at = 0; file.read(buffer.clear(), at) > 0; at += buffer.position()) {
+        digests.values().forEach(digest -> digest.update(buffer.array(), 0, buffer.position()));
+      }
+    }
+    Map<Sum, byte[]> sums = new EnumMap<>(Sum.class);
+    digests.forEach((sum, digest) -> sums.put(sum, digest.done()));
+    return sums;
+  }
+}
