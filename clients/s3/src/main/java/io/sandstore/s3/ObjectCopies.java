@@ -112,7 +112,8 @@ final class ObjectCopies {
       if (added.isPresent()) {
         attributes = attributes.withOnlyChecksums(digests(file, Set.of(added.get())));
       }
-      return store.put(exchange.bucket(), exchange.key(), file, attributes, conditions, List.of(source.file()));
+      return store.put(
+          exchange.bucket(), exchange.key(), file, attributes, conditions, List.of(source.file()));
     }
   }
 

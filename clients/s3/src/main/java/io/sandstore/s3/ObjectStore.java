@@ -283,7 +283,8 @@ final class ObjectStore {
         link = Optional.empty();
       }
       try {
-        return new StoredObject(path, draft.publish(target, path, conditions.fence(condition)), attributes);
+        return new StoredObject(
+            path, draft.publish(target, path, conditions.fence(condition)), attributes);
       } catch (PosixException e) {
         switch (e.errno()) {
           case EISDIR -> path = path(bucket, name.beside());

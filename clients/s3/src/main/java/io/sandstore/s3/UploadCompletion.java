@@ -96,7 +96,13 @@ final class UploadCompletion {
       // checks this atomically from feature level 10 on; below that, only the lookup does.
       uploads.require(bucket, upload.key(), upload.id());
       Conditions fenced = conditions.whileLinked(upload.stat().inode());
-      return store.put(bucket, upload.key(), target, attributes, fenced);
+      return store.put(
+          bucket,
+          upload.key(),
+          target,
+          attributes,
+          fenced,
+          parts.stream().map(Part::file).toList());
     }
   }
 

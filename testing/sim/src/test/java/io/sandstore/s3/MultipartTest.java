@@ -176,6 +176,19 @@ class MultipartTest {
         });
   }
 
+  @Test
+  void multipartCopyOfAPrivateObjectIsPrivate() throws Exception {
+    simulate(
+        () -> {
+          request("PUT", "secret").body(LAST).ok();
+          store.client().setattr("/bucket/secret", AttributeChange.NONE.withMode(0600));
+          String id = begin("x", "", "");
+          String etag = part("x", id, 1).with("x-amz-copy-source", "bucket/secret").ok().etag();
+          complete("x", id, "", etag).ok();
+          assertThat(store.client().stat("/bucket/x").mode()).isEqualTo(0600);
+        });
+  }
+
   /** Follows the markers with the smallest page size, and returns keys and prefixes. */
   private List<String> listed(String parameters) throws IOException {
     List<String> names = new ArrayList<>();
@@ -192,7 +205,8 @@ class MultipartTest {
       markers =
           "&key-marker=%s&upload-id-marker=%s"
               .formatted(
-                  Uris.encode(page.all("NextKeyMarker").getFirst(), false), page.all("NextUploadIdMarker").getFirst());
+                  Uris.encode(page.all("NextKeyMarker").getFirst(), false),
+                  page.all("NextUploadIdMarker").getFirst());
     }
   }
 
