@@ -100,7 +100,9 @@ final class ObjectCopies {
     Attributes old = source.attributes();
     Attributes attributes =
         new Attributes(
-                replaces(exchange, "x-amz-metadata-directive") ? given.headers() : Acls.forCopy(old, given),
+                replaces(exchange, "x-amz-metadata-directive")
+                    ? given.headers()
+                    : Acls.forCopy(old, given),
                 old.sums(),
                 replaces(exchange, "x-amz-tagging-directive") ? given.tags() : old.tags())
             .withEtag(source.etag());
