@@ -117,6 +117,8 @@ final class Acls {
     String acl = canned(exchange);
     if (acl.isEmpty()) {
       acl = asCanned(exchange.body().readAll(DOCUMENT_BYTES_MAX));
+    } else {
+      exchange.body().discard();
     }
     requireSupported(exchange, acl);
     if (exchange.key().isEmpty()) {

@@ -7,9 +7,13 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.random.RandomGenerator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Runs an operation with the permissions of its caller. Thread-safe. */
 final class Dispatcher {
+
+  private static final Logger log = LoggerFactory.getLogger(Dispatcher.class);
 
   /** Total size of the large XML requests in flight. Parsing takes several times as much. */
   private static final int DOCUMENT_BYTES_MAX = 32 << 20;
@@ -37,6 +41,7 @@ final class Dispatcher {
 
   void answerAnonymous(Operation operation, Exchange exchange) throws IOException {
     UnsupportedFeatures.reject(exchange);
+    verifyUnusedBody(operation, exchange);
     if (!publicReads.answer(operation, exchange)) {
       throw PublicReads.denied();
     }
@@ -50,6 +55,7 @@ final class Dispatcher {
   void answer(Operation operation, Exchange exchange, String user) throws IOException {
     UnsupportedFeatures.reject(exchange);
     acls.requireSupported(operation, exchange);
+    verifyUnusedBody(operation, exchange);
     try {
       run(operation, exchange, user);
     } catch (PosixException e) {
@@ -66,6 +72,23 @@ final class Dispatcher {
     UnsupportedFeatures.reject(exchange);
     acls.requireSupported(Operation.PUT_OBJECT, exchange);
     return own.of(view(user, Operation.PUT_OBJECT)).write(exchange);
+  }
+
+  /** The handlers of all other PUT and POST requests verify the body themselves. */
+  private static void verifyUnusedBody(Operation operation, Exchange exchange) throws IOException {
+    String method = exchange.message().method();
+    if (operation == Operation.CREATE_BUCKET || !(method.equals("PUT") || method.equals("POST"))) {
+      exchange.body().discard();
+    }
+  }
+
+  /** Frees the caller's uploads in a deleted bucket. The {@link Sweeper} frees all others. */
+  private void removeUploads(String bucket, String user) {
+    try {
+      new Uploads(view(user, Operation.ABORT_MULTIPART_UPLOAD), random).removeOrphaned(bucket);
+    } catch (IOException e) {
+      log.debug("cannot remove the uploads of bucket {}; will retry: {}", bucket, e.getMessage());
+    }
   }
 
   private ObjectStore view(String user, Operation operation) throws IOException {
@@ -103,6 +126,7 @@ final class Dispatcher {
       case DELETE_BUCKET -> {
         buckets.delete(exchange);
         settings.invalidate();
+        removeUploads(exchange.bucket(), user);
       }
       case HEAD_BUCKET -> buckets.head(exchange);
       case GET_BUCKET_LOCATION -> buckets.location(exchange);

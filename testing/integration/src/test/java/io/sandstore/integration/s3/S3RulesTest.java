@@ -323,7 +323,11 @@ class S3RulesTest {
     assertThat(ask("PUT", "/staged").send()).isEqualTo("200");
     assertThat(ask("POST", "/staged/x?uploads=").send()).isEqualTo("200");
     assertThat(ask("DELETE", "/staged").send()).isEqualTo("204");
-    assertThat(door.client.readdir("/.s3-uploads/staged")).isEmpty();
+    long start = System.nanoTime();
+    while (!door.client.readdir("/.s3-uploads/staged").isEmpty()) { // follows the response
+      assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(30));
+      Thread.sleep(20);
+    }
   }
 
   @Test
