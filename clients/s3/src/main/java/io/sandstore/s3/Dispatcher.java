@@ -25,6 +25,7 @@ final class Dispatcher {
   private final BucketDocuments configuration;
   private final PublicReads publicReads;
   private final Acls acls;
+  private final Lifecycles lifecycles;
   private final RandomGenerator random = new SecureRandom();
   private final Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
 
@@ -32,11 +33,16 @@ final class Dispatcher {
     PublicAccess publicAccess = new PublicAccess(settings);
     this.store = store;
     this.settings = settings;
-    this.own = new Objects(store);
+    this.lifecycles = new Lifecycles(settings);
+    this.own = new Objects(store, lifecycles.header()::set);
     this.users = new UserStores(store);
     this.configuration = new BucketDocuments(settings, publicAccess);
     this.publicReads = new PublicReads(publicAccess, own);
     this.acls = new Acls(settings, publicAccess);
+  }
+
+  Lifecycles lifecycles() {
+    return lifecycles;
   }
 
   void answerAnonymous(Operation operation, Exchange exchange) throws IOException {
@@ -125,6 +131,7 @@ final class Dispatcher {
       }
       case DELETE_BUCKET -> {
         buckets.delete(exchange);
+        lifecycles.header().forget(exchange.bucket());
         settings.invalidate();
         removeUploads(exchange.bucket(), user);
       }
@@ -145,6 +152,9 @@ final class Dispatcher {
       case GET_BUCKET_TAGGING -> configuration.getTags(exchange, user);
       case PUT_BUCKET_TAGGING -> configuration.putTags(exchange, user);
       case DELETE_BUCKET_TAGGING -> configuration.delete(exchange, Kind.TAGS, user);
+      case GET_BUCKET_LIFECYCLE -> lifecycles.get(exchange, user);
+      case PUT_BUCKET_LIFECYCLE -> lifecycles.put(exchange, user);
+      case DELETE_BUCKET_LIFECYCLE -> lifecycles.delete(exchange, user);
       case GET_ACL -> acls.get(exchange, view);
       case PUT_ACL -> acls.put(exchange, view, user);
       case LIST_OBJECTS -> new ObjectLists(view, true).list(exchange);

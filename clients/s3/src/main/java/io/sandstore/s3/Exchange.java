@@ -73,7 +73,11 @@ record Exchange(
   }
 
   void setDate(HttpHeader name, Instant time) {
-    set(name.asString(), DATE.format(time));
+    set(name.asString(), date(time));
+  }
+
+  static String date(Instant time) {
+    return DATE.format(time);
   }
 
   /** An answer without a body. */

@@ -103,9 +103,10 @@ public final class Gateway implements Closeable {
     connector.setAcceptQueueSize(CONNECTIONS_MAX);
     server.addConnector(connector);
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
-    DrainingHandler handler = new DrainingHandler(new S3Handler(store, signatures, options));
+    S3Handler requests = new S3Handler(store, signatures, options);
+    DrainingHandler handler = new DrainingHandler(requests);
     server.setHandler(handler);
-    Sweeper sweeper = new Sweeper(store, options.uploadsKept());
+    Sweeper sweeper = new Sweeper(store, requests.lifecycles(), options.uploadsKept());
     Gateway gateway = new Gateway(server, connector, handler, sweeper);
     try {
       server.start();

@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Semaphore;
+import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -39,25 +40,40 @@ final class Objects {
 
   private static final Set<String> DESCRIBING =
       Set.of(
-          "etag", "last-modified", "content-range", "x-amz-tagging-count", "x-amz-mp-parts-count");
+          "etag",
+          "last-modified",
+          "content-range",
+          "x-amz-expiration",
+          "x-amz-tagging-count",
+          "x-amz-mp-parts-count");
 
   private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{0,18})-([0-9]{0,18})");
 
   private final ObjectStore store;
   private final Semaphore fast;
+  private final BiConsumer<Exchange, StoredObject> expiration;
 
   Objects(ObjectStore store) {
-    this(store, new Semaphore(FAST_MAX));
+    this(store, (_, _) -> {});
   }
 
-  private Objects(ObjectStore store, Semaphore fast) {
+  /**
+   * @param expiration adds {@code x-amz-expiration} to a response
+   */
+  Objects(ObjectStore store, BiConsumer<Exchange, StoredObject> expiration) {
+    this(store, new Semaphore(FAST_MAX), expiration);
+  }
+
+  private Objects(
+      ObjectStore store, Semaphore fast, BiConsumer<Exchange, StoredObject> expiration) {
+    this.expiration = expiration;
     this.store = store;
     this.fast = fast;
   }
 
   /** Those of another view of the store, within the same bound of memory. */
   Objects of(ObjectStore view) {
-    return new Objects(view, fast);
+    return new Objects(view, fast, expiration);
   }
 
   // --- Headers ---
@@ -237,6 +253,7 @@ final class Objects {
     Optional<Range> part = asked(exchange, object);
     Range range = part.orElse(new Range(0, size));
     describe(exchange, object);
+    expiration.accept(exchange, object);
     if (exchange.header("x-amz-checksum-mode").equalsIgnoreCase("ENABLED")) {
       setChecksums(exchange, object, part.isPresent());
     }
@@ -316,6 +333,7 @@ final class Objects {
     }
     exchange.set("ETag", '"' + made.etag() + '"');
     attributes.checksums().setWithType(exchange);
+    expiration.accept(exchange, made);
     return made;
   }
 

@@ -25,6 +25,9 @@ enum Operation {
   GET_BUCKET_TAGGING,
   PUT_BUCKET_TAGGING,
   DELETE_BUCKET_TAGGING,
+  GET_BUCKET_LIFECYCLE,
+  PUT_BUCKET_LIFECYCLE,
+  DELETE_BUCKET_LIFECYCLE,
   GET_ACL,
   PUT_ACL,
   LIST_OBJECTS,
@@ -122,6 +125,9 @@ enum Operation {
       case "GET bucket tagging" -> GET_BUCKET_TAGGING;
       case "PUT bucket tagging" -> PUT_BUCKET_TAGGING;
       case "DELETE bucket tagging" -> DELETE_BUCKET_TAGGING;
+      case "GET bucket lifecycle" -> GET_BUCKET_LIFECYCLE;
+      case "PUT bucket lifecycle" -> PUT_BUCKET_LIFECYCLE;
+      case "DELETE bucket lifecycle" -> DELETE_BUCKET_LIFECYCLE;
       case "GET bucket acl", "GET object acl" -> GET_ACL;
       case "PUT bucket acl", "PUT object acl" -> PUT_ACL;
       case "GET object attributes" -> GET_OBJECT_ATTRIBUTES;

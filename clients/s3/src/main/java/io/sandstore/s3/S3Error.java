@@ -36,6 +36,7 @@ enum S3Error {
   NO_SUCH_KEY("NoSuchKey", 404),
   NO_SUCH_PUBLIC_ACCESS_BLOCK("NoSuchPublicAccessBlockConfiguration", 404),
   NO_SUCH_TAG_SET("NoSuchTagSet", 404),
+  NO_SUCH_LIFECYCLE("NoSuchLifecycleConfiguration", 404),
   NO_SUCH_UPLOAD("NoSuchUpload", 404),
   NOT_IMPLEMENTED("NotImplemented", 501),
   NOT_MODIFIED("NotModified", 304),

@@ -47,6 +47,10 @@ final class S3Handler extends Handler.Abstract {
     this.options = options;
   }
 
+  Lifecycles lifecycles() {
+    return dispatcher.lifecycles();
+  }
+
   @Override
   public boolean handle(Request request, Response response, Callback callback) {
     String path = request.getHttpURI().getPath();

@@ -1,9 +1,11 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.WholeFiles.Described;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -17,24 +19,65 @@ final class Sweeper implements AutoCloseable {
 
   private static final Duration SWEEP_EVERY = Duration.ofHours(1);
 
+  /** Short enough that rules also run on gateways that restart often. */
+  private static final Duration FIRST_EXPIRY_AFTER = Duration.ofMinutes(5);
+
+  private static final Duration NEW_RULES_EVERY = Duration.ofSeconds(10);
+  private static final int BUCKETS_PER_PAGE = 1000;
+
   private final ScheduledExecutorService executor =
       Executors.newSingleThreadScheduledExecutor(
           Thread.ofPlatform().daemon().name("s3 sweeper").factory());
   private final ObjectStore store;
+  private final BucketSettings settings;
+  private final Lifecycles lifecycles;
   private final Duration uploadsKept;
 
   /**
    * @param uploadsKept how long an idle multipart upload is kept
    */
-  Sweeper(ObjectStore store, Duration uploadsKept) {
+  Sweeper(ObjectStore store, Lifecycles lifecycles, Duration uploadsKept) {
     this.store = store;
+    this.settings = new BucketSettings(store);
+    this.lifecycles = lifecycles;
     this.uploadsKept = uploadsKept;
   }
 
   void start() {
+    schedule(this::sweepUploads, SWEEP_EVERY, SWEEP_EVERY);
+    schedule(this::expireAll, FIRST_EXPIRY_AFTER, SWEEP_EVERY);
+    schedule(
+        () -> lifecycles.takeChanged().forEach(this::expire), NEW_RULES_EVERY, NEW_RULES_EVERY);
+  }
+
+  private void schedule(Runnable task, Duration first, Duration pause) {
     var _ =
         executor.scheduleWithFixedDelay(
-            this::sweepUploads, SWEEP_EVERY.toSeconds(), SWEEP_EVERY.toSeconds(), TimeUnit.SECONDS);
+            task, first.toSeconds(), pause.toSeconds(), TimeUnit.SECONDS);
+  }
+
+  /** Applies the lifecycle rules of every bucket. */
+  void expireAll() {
+    try {
+      List<Described> page = Buckets.page(store, "", "", BUCKETS_PER_PAGE);
+      while (!page.isEmpty()) {
+        page.forEach(bucket -> expire(bucket.name()));
+        page = Buckets.page(store, "", page.getLast().name(), BUCKETS_PER_PAGE);
+      }
+    } catch (IOException | RuntimeException | Error e) { // would cancel the schedule
+      log.warn("cannot apply lifecycle rules; will retry: {}", e.toString());
+    }
+  }
+
+  private void expire(String bucket) {
+    try {
+      if (!executor.isShutdown()) {
+        Expiry.run(store, settings, bucket, Instant.now());
+      }
+    } catch (IOException | RuntimeException | Error e) {
+      log.warn(
+          "cannot apply the lifecycle rules of bucket {}; will retry: {}", bucket, e.toString());
+    }
   }
 
   private void sweepUploads() {

@@ -292,6 +292,25 @@ final class Uploads {
         });
   }
 
+  interface Selector {
+    boolean selects(Upload upload) throws IOException;
+  }
+
+  /** Removes the selected uploads of a bucket, and returns their number. */
+  int removeIf(String bucket, Selector selector) throws IOException {
+    AtomicInteger removed = new AtomicInteger();
+    scan(
+        bucket,
+        directory -> {
+          Optional<Upload> upload = find(bucket, directory.name());
+          if (upload.isPresent() && selector.selects(upload.get())) {
+            remove(bucket, directory.name());
+            removed.incrementAndGet();
+          }
+        });
+    return removed.get();
+  }
+
   /** Removes the uploads that were started in deleted buckets of this name. */
   void removeOrphaned(String bucket) throws IOException {
     String before = inode(bucket);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
+import io.sandstore.integration.TestCluster;
 import io.sandstore.s3.Gateway;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -403,6 +404,43 @@ class S3RulesTest {
   }
 
   @Test
+  void emptyDirectoryIsAnObjectUntilItIsDeleted() throws Exception {
+    door.client.mkdirs(BUCKET + prefix + "empty");
+    assertThat(all(list(""), "Key")).containsExactly(prefix + "empty/");
+    String found = object("GET", "empty/").answer();
+    assertThat(found).startsWith("HTTP/1.1 200");
+    assertThat(header(found, "ETag")).isEqualTo("\"d41d8cd98f00b204e9800998ecf8427e\"");
+    assertThat(object("PUT", "copy/").with("x-amz-copy-source", BUCKET + prefix + "empty/").send())
+        .isEqualTo("200");
+    assertThat(object("DELETE", "empty/").send()).isEqualTo("204");
+    assertThat(all(list(""), "Key")).containsExactly(prefix + "copy/");
+  }
+
+  @Test
+  void lifecycleRuleIsReturnedAnnouncedAndApplied() throws Exception {
+    assertThat(ask("PUT", "/aging").send()).isEqualTo("200");
+    assertThat(ask("GET", "/aging?lifecycle=").send())
+        .isEqualTo("404 NoSuchLifecycleConfiguration");
+    assertThat(ask("PUT", "/aging/kept").body("a").send()).isEqualTo("200");
+    assertThat(ask("PUT", "/aging/old/x").body("a").send()).isEqualTo("200");
+    String rule =
+        "<Rule><ID>r</ID><Filter><Prefix>old/</Prefix></Filter><Status>Enabled</Status>"
+            + "<Expiration><Date>2020-01-01T00:00:00.000Z</Date></Expiration></Rule>";
+    String rules = "<LifecycleConfiguration>" + rule + "</LifecycleConfiguration>";
+    assertThat(ask("PUT", "/aging?lifecycle=").body(rules).send()).isEqualTo("200");
+    assertThat(ask("GET", "/aging?lifecycle=").answer()).contains(rule);
+    assertThat(header(ask("PUT", "/aging/old/y").body("a").answer(), "x-amz-expiration"))
+        .isEqualTo("expiry-date=\"Wed, 01 Jan 2020 00:00:00 GMT\", rule-id=\"r\"");
+    TestCluster.await(() -> ask("HEAD", "/aging/old/x").send().startsWith("404"));
+    assertThat(ask("HEAD", "/aging/kept").answer())
+        .startsWith("HTTP/1.1 200")
+        .doesNotContain("x-amz-expiration");
+    assertThat(ask("DELETE", "/aging?lifecycle=").send()).isEqualTo("204");
+    assertThat(ask("GET", "/aging?lifecycle=").send())
+        .isEqualTo("404 NoSuchLifecycleConfiguration");
+  }
+
+  @Test
   void theStatusShowsTheGatewayAndItsClients() throws Exception {
     door.client.showAsDoor("s3", "here:1", () -> 3);
     List<String> shown = List.of();
@@ -476,7 +514,7 @@ class S3RulesTest {
   @Test
   void whatIsNotSupportedIsNamed() throws Exception {
     assertThat(ask("GET", "/bad?replication=").send()).isEqualTo("501 NotImplemented");
-    assertThat(ask("PUT", "/bad?lifecycle=").send()).isEqualTo("501 NotImplemented");
+    assertThat(ask("PUT", "/bad?replication=").send()).isEqualTo("501 NotImplemented");
     assertThat(bad("abc").with("x-amz-acl", "public-read").send()).isEqualTo("501 NotImplemented");
     assertThat(bad("abc").with("x-amz-server-side-encryption", "AES256").send())
         .isEqualTo("501 NotImplemented");

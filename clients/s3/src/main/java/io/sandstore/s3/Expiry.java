@@ -1,0 +1,220 @@
+package io.sandstore.s3;
+
+import io.sandstore.client.AccountBook;
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandDirectory;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.s3.BucketSettings.Document;
+import io.sandstore.s3.BucketSettings.Kind;
+import io.sandstore.wire.Account;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One pass of a bucket's lifecycle rules, with the permissions of the user who set them. Several
+ * gateways can run it concurrently, because each delete names the version of the file that was
+ * found expired. Holds one page of keys at a time, and never follows a symbolic link.
+ */
+final class Expiry {
+
+  private static final Logger log = LoggerFactory.getLogger(Expiry.class);
+
+  static final int PAGE = 1000;
+
+  private final ObjectStore own;
+  private final BucketSettings settings;
+  private final String bucket;
+  private final Document document;
+  private final ObjectStore author;
+  private final Instant now;
+  private int objects;
+  private int uploads;
+  private int denied;
+
+  private Expiry(
+      ObjectStore own,
+      BucketSettings settings,
+      String bucket,
+      Document document,
+      ObjectStore author,
+      Instant now) {
+    this.own = own;
+    this.settings = settings;
+    this.bucket = bucket;
+    this.document = document;
+    this.author = author;
+    this.now = now;
+  }
+
+  /**
+   * Applies a bucket's rules, if it has any. Something expires only when it is due both by the
+   * gateway's clock and by the cluster's, so one wrong clock deletes nothing.
+   */
+  static void run(ObjectStore own, BucketSettings settings, String bucket, Instant gatewayTime)
+      throws IOException {
+    Optional<Document> stored = settings.read(bucket, Kind.LIFECYCLE);
+    List<LifecycleRule> rules = Lifecycles.rules(bucket, stored);
+    if (rules.stream().noneMatch(LifecycleRule::enabled)) {
+      return;
+    }
+    Document document = stored.orElseThrow();
+    Optional<ObjectStore> author = settings.asAuthor(document);
+    if (author.isEmpty()) {
+      log.warn("the lifecycle rules of bucket {} are suspended: their author was revoked", bucket);
+      return;
+    }
+    Instant clusterTime =
+        own.client().inode(document.directory()).setattr(AttributeChange.NONE).ctime();
+    Instant now = clusterTime.isBefore(gatewayTime) ? clusterTime : gatewayTime;
+    new Expiry(own, settings, bucket, document, author.get(), now).apply(rules);
+  }
+
+  private void apply(List<LifecycleRule> rules) throws IOException {
+    try {
+      for (LifecycleRule rule : rules) {
+        if (rule.expiresObjects() && rule.date().filter(now::isBefore).isEmpty()) {
+          expireObjects(rule);
+        }
+      }
+      if (rules.stream().anyMatch(rule -> rule.enabled() && rule.abortDays() > 0)) {
+        abortUploads(rules);
+      }
+    } finally {
+      if (objects + uploads + denied > 0) {
+        log.info(
+            "lifecycle rules of bucket {}: deleted {} objects, aborted {} uploads, {} times denied",
+            bucket,
+            objects,
+            uploads,
+            denied);
+      }
+    }
+  }
+
+  private boolean isDue(Optional<Instant> time) {
+    return time.isPresent() && !time.get().isAfter(now);
+  }
+
+  /** Checked before each delete, so that withdrawing a rule stops a long pass. */
+  private boolean rulesAreUnchanged() throws IOException {
+    return settings
+        .read(bucket, Kind.LIFECYCLE)
+        .filter(
+            current ->
+                current.directory() == document.directory()
+                    && current.author().equals(document.author())
+                    && Arrays.equals(current.bytes(), document.bytes()))
+        .isPresent();
+  }
+
+  private void expireObjects(LifecycleRule rule) throws IOException {
+    Optional<String> next = Optional.of("");
+    while (next.isPresent()) {
+      Listing page;
+      try {
+        Listing.Query query =
+            new Listing.Query(rule.filter().prefix(), next.get(), "", PAGE, false);
+        page = Listing.of(author, bucket, query, Attributes.TAGS);
+      } catch (PosixException e) {
+        countIfDenied(e);
+        return;
+      }
+      for (KeyStream.Found found : page.objects()) {
+        FileStat file = found.file().stat();
+        if (isDue(rule.expiry(found.from(), file, Attributes.of(found.file().xattrs()).tags()))) {
+          if (!rulesAreUnchanged()) {
+            return;
+          }
+          delete(found.from(), file);
+        }
+      }
+      next = page.next();
+    }
+  }
+
+  private void delete(String key, FileStat expired) throws IOException {
+    try {
+      author.deleteIf(
+          bucket,
+          key,
+          object -> {
+            if (object.isEmpty()
+                || !object.get().file().equals(expired)
+                || !lstatInBucket(object.get().path()).equals(expired)) {
+              throw S3Error.PRECONDITION_FAILED.with("the object has changed");
+            }
+          });
+      objects++;
+    } catch (S3Exception e) {
+      // It has changed, or its path is too long for a key.
+    } catch (PosixException e) {
+      if (!ObjectStore.isMissing(e) && e.errno() != Errno.ESTALE) {
+        countIfDenied(e);
+      }
+    }
+  }
+
+  /**
+   * Fails with ELOOP if a directory of the path has become a link, which could leave the bucket.
+   */
+  private FileStat lstatInBucket(String path) throws IOException {
+    List<String> names = List.of(path.substring(own.path(bucket).length() + 1).split("/", -1));
+    SandDirectory directory = author.client().directory(document.directory());
+    for (String name : names.subList(0, names.size() - 1)) {
+      directory = directory.openDirectory(name);
+    }
+    return directory.lstat(names.getLast());
+  }
+
+  private void countIfDenied(PosixException e) throws PosixException {
+    if (e.errno() != Errno.EACCES && e.errno() != Errno.EPERM) {
+      throw e;
+    }
+    denied++;
+  }
+
+  /** An admin's rules cover everyone's uploads, and a user's only that user's. */
+  private void abortUploads(List<LifecycleRule> rules) throws IOException {
+    UserStores users = new UserStores(own);
+    List<String> uploaders = new ArrayList<>(List.of(document.author()));
+    if (authorIsAdmin()) {
+      uploaders.addAll(users.uploaders());
+    }
+    for (String user : uploaders) {
+      try {
+        abortUploads(user.isEmpty() ? own : users.forUploads(user), rules);
+      } catch (PosixException e) {
+        countIfDenied(e);
+      }
+    }
+  }
+
+  private boolean authorIsAdmin() throws IOException {
+    return document.author().isEmpty()
+        || new AccountBook(own.client())
+            .find(Account.KindCase.USER, document.author())
+            .filter(account -> account.getUser().getRole().equals("admin"))
+            .isPresent();
+  }
+
+  private void abortUploads(ObjectStore view, List<LifecycleRule> rules) throws IOException {
+    uploads +=
+        new Uploads(view, new SecureRandom())
+            .removeIf(
+                bucket,
+                upload ->
+                    rules.stream()
+                            .anyMatch(
+                                rule -> isDue(rule.abortTime(upload.key(), upload.stat().mtime())))
+                        && rulesAreUnchanged());
+  }
+}
