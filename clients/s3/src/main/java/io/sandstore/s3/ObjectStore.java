@@ -9,6 +9,7 @@ import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 
@@ -213,14 +214,24 @@ final class ObjectStore {
   StoredObject put(
       String bucket, String key, byte[] bytes, Attributes attributes, Conditions conditions)
       throws IOException {
-    return publish(
-        bucket,
-        key,
-        attributes,
-        conditions,
-        0777,
-        (target, path, condition) ->
-            target.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
+    try {
+      return publish(
+          bucket,
+          key,
+          attributes,
+          conditions,
+          0777,
+          (target, path, condition) ->
+              target.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EPROTO || bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX) {
+        throw e;
+      }
+    }
+    try (SandFile file = unnamed()) { // Below feature level 10.
+      file.write(ByteBuffer.wrap(bytes));
+      return put(bucket, key, file, attributes, conditions);
+    }
   }
 
   StoredObject put(

@@ -2,6 +2,7 @@ package io.sandstore.s3;
 
 import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.host.BufferPool;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -12,7 +13,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -35,9 +35,6 @@ final class Objects {
   /** At a time: each request has this much, however slowly its client sends. */
   private static final int RECEIVED_BYTES = 64 << 10;
 
-  /** Requests that have two pieces of 1 MiB at a time, one of which is read ahead. */
-  private static final int FAST_MAX = 48;
-
   private static final Set<String> DESCRIBING =
       Set.of(
           "etag",
@@ -50,7 +47,7 @@ final class Objects {
   private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{0,18})-([0-9]{0,18})");
 
   private final ObjectStore store;
-  private final Semaphore fast;
+  private final ObjectBuffers buffers;
   private final BiConsumer<Exchange, StoredObject> expiration;
 
   Objects(ObjectStore store) {
@@ -61,19 +58,19 @@ final class Objects {
    * @param expiration adds {@code x-amz-expiration} to a response
    */
   Objects(ObjectStore store, BiConsumer<Exchange, StoredObject> expiration) {
-    this(store, new Semaphore(FAST_MAX), expiration);
+    this(store, new ObjectBuffers(), expiration);
   }
 
   private Objects(
-      ObjectStore store, Semaphore fast, BiConsumer<Exchange, StoredObject> expiration) {
+      ObjectStore store, ObjectBuffers buffers, BiConsumer<Exchange, StoredObject> expiration) {
     this.expiration = expiration;
     this.store = store;
-    this.fast = fast;
+    this.buffers = buffers;
   }
 
   /** Those of another view of the store, within the same bound of memory. */
   Objects of(ObjectStore view) {
-    return new Objects(view, fast, expiration);
+    return new Objects(view, buffers, expiration);
   }
 
   // --- Headers ---
@@ -291,10 +288,14 @@ final class Objects {
   private void send(Exchange exchange, SandFile file, Range range) throws IOException {
     Pace pace = new Pace();
     long left = range.end - range.start;
-    try (Pieces pieces = new Pieces(fast, file, range)) {
-      while (left > 0) {
-        ByteBuffer piece = pieces.next();
-        int count = piece.remaining();
+    try (BufferPool.Lease lease = buffers.forResponse(left)) {
+      ByteBuffer piece = lease.buffer();
+      while (left > 0) { // The client library reads ahead while a piece is being sent.
+        piece.clear().limit((int) Math.min(piece.capacity(), left));
+        if (file.read(piece, range.end - left) <= 0) {
+          throw new IOException("the file was truncated during the read");
+        }
+        int count = piece.flip().remaining();
         left -= count;
         long begin = System.nanoTime();
         Content.Sink.write(exchange.response(), left == 0, piece);
@@ -319,11 +320,15 @@ final class Objects {
     }
     Body body = exchange.body();
     body.compute(Sum.MD5);
+    Optional<ObjectBuffers.Reservation> room =
+        buffers.forBody(body.length().orElse(Long.MAX_VALUE));
     StoredObject made;
-    if (body.length().orElse(Long.MAX_VALUE) <= WholeFiles.PUBLISHED_BYTES_MAX) {
-      byte[] bytes = body.readAll(WholeFiles.PUBLISHED_BYTES_MAX);
-      attributes = attributes.withSums(body.verified());
-      made = store.put(exchange.bucket(), exchange.key(), bytes, attributes, conditions);
+    if (room.isPresent()) {
+      try (var _ = room.get()) {
+        byte[] bytes = body.readAll(WholeFiles.SHARED_BYTES_MAX);
+        attributes = attributes.withSums(body.verified());
+        made = store.put(exchange.bucket(), exchange.key(), bytes, attributes, conditions);
+      }
     } else {
       WriteAccess.require(store, exchange.bucket(), exchange.key());
       try (SandFile file = store.unnamed()) {

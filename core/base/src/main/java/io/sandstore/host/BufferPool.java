@@ -2,6 +2,7 @@ package io.sandstore.host;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -53,6 +54,11 @@ public final class BufferPool {
   /** A whole empty buffer if one is free now, and else the one that is given, as it is. */
   public Lease takeOr(ByteBuffer own) {
     return permits.tryAcquire() ? lend(bufferBytes) : new Lease(own, () -> {});
+  }
+
+  /** Returns a whole empty buffer if one is free now. */
+  public Optional<Lease> tryTake() {
+    return permits.tryAcquire() ? Optional.of(lend(bufferBytes)) : Optional.empty();
   }
 
   private Lease lend(int bytes) {

@@ -1,6 +1,7 @@
 package io.sandstore.cli;
 
 import io.sandstore.host.jvm.Certificates;
+import io.sandstore.testkit.JvmTuning;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.ProcessFile;
 import java.io.IOException;
@@ -113,6 +114,7 @@ final class LocalGateway {
             .redirectErrorStream(true)
             .redirectOutput(file("log").toFile());
     List<String> command = new ArrayList<>(builder.command());
+    command.addAll(1, JvmTuning.options());
     command.addAll(options);
     if (!keysFromEnvironment) {
       command.addAll(List.of("--keys", keys().toString()));

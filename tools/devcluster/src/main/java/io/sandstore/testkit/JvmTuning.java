@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
-/** The JVM options that speed up nodes and mounts; docs/internals/profiling.md has the reasons. */
+/**
+ * The JVM options that speed up nodes, mounts and gateways; docs/internals/profiling.md has the
+ * reasons.
+ */
 @NullMarked
 public final class JvmTuning {
 
