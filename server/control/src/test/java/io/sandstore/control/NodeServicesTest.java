@@ -35,6 +35,7 @@ import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -89,14 +90,14 @@ class NodeServicesTest {
       }
     }
 
-    /** Uses a new connection, and trusts only the CAs in the file. */
     HttpResponse<String> getOverTls(String path, Path authorities) throws Exception {
-      SSLContext trust = SSLContext.getInstance("TLS");
-      trust.init(null, CaBundle.trustManagers(authorities), null);
-      try (HttpClient client = HttpClient.newBuilder().sslContext(trust).build()) {
-        HttpRequest request = HttpRequest.newBuilder(URI.create("https://" + http + path)).build();
-        return client.send(request, HttpResponse.BodyHandlers.ofString());
+      try (HttpClient client = trusting(authorities)) {
+        return client.send(overTls(path), HttpResponse.BodyHandlers.ofString());
       }
+    }
+
+    HttpRequest overTls(String path) {
+      return HttpRequest.newBuilder(URI.create("https://" + http + path)).timeout(LIMIT).build();
     }
 
     String cluster() throws IOException {
@@ -114,6 +115,12 @@ class NodeServicesTest {
       node.shutDown();
       services.close();
     }
+  }
+
+  private static HttpClient trusting(Path authorities) throws Exception {
+    SSLContext trust = SSLContext.getInstance("TLS");
+    trust.init(null, CaBundle.trustManagers(authorities), null);
+    return HttpClient.newBuilder().sslContext(trust).build();
   }
 
   private static int freePort() throws IOException {
@@ -174,6 +181,11 @@ class NodeServicesTest {
       await(() -> node.getOverTls("/readyz", ca).statusCode() == 200);
       assertThat(node.getOverTls("/metrics", ca).body()).contains("sandstore_ready 1.0");
       assertThat(node.getOverTls("/ui", ca).body()).contains("<title>Sand Store</title>");
+      try (HttpClient client = trusting(ca);
+          Stream<String> events =
+              client.send(node.overTls("/ui/events"), HttpResponse.BodyHandlers.ofLines()).body()) {
+        assertThat(events.filter(line -> line.startsWith("data:")).findFirst()).isPresent();
+      }
       assertThatIOException().isThrownBy(() -> node.get("/livez"));
       Callable<Certificate> presented =
           () -> node.getOverTls("/livez", ca).sslSession().orElseThrow().getPeerCertificates()[0];
