@@ -130,11 +130,11 @@ exercise: | jdk tools ## run random file operations on a mount, also while killi
 hadoop: | jdk tools ## run Hadoop's S3A contract tests against the S3 gateway
 	$(MVN) verify -Phadoop -pl testing/compare/hadoop -am -Dquick -Dspotless.check.skip -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
 
-COMPARE_MOUNTS = mounts $(if $(filter-out all,$(WORKLOADS)),--workloads '$(WORKLOADS)') $(if $(SCALE),--scale '$(SCALE)')
+COMPARE_WORKLOADS = $(if $(filter s3%,$(WORKLOADS)),s3,mounts) $(if $(filter-out all s3,$(WORKLOADS)),--workloads '$(WORKLOADS)') $(if $(SCALE),--scale '$(SCALE)')
 
-compare: build ## benchmark against etcd and HDFS in alternating runs: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help; WORKLOADS=all SCALE=1 compares the mount with SeaweedFS
+compare: build ## benchmark against etcd and HDFS in alternating runs: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help; WORKLOADS=all SCALE=1 compares the mount with SeaweedFS, WORKLOADS=s3 the gateway with SeaweedFS and MinIO
 	@$(MVN) -q -Pcompare -pl testing/compare -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
-	@bin/compare $(if $(WORKLOADS),$(COMPARE_MOUNTS) --profile,--profiles) '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(PEERS),--peers $(PEERS)) $(COMPARE_FLAGS)
+	@bin/compare $(if $(WORKLOADS),$(COMPARE_WORKLOADS) --profile,--profiles) '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(PEERS),--peers $(PEERS)) $(COMPARE_FLAGS)
 
 programs: build ## benchmark Lucene, git, sftp, zip and javac on a cluster and on a local directory: ROUNDS=3, DOCUMENTS=20000, ONLY=Lucene
 	@$(MVN) -q -Pprograms -pl testing/compare/programs -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }

@@ -4,16 +4,16 @@ import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.EnumMap;
 import java.util.EnumSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code make compare WORKLOADS=...}: everyday file workloads on mounts, in alternating rounds. */
@@ -56,13 +56,7 @@ final class CompareMounts implements Callable<Integer> {
   @Option(names = "--profile", description = "Sand Store's profile (default: ${DEFAULT-VALUE})")
   private String profile = "raft";
 
-  @Option(names = "--rounds", description = "measured rounds (default: ${DEFAULT-VALUE})")
-  private int rounds = 3;
-
-  @Option(
-      names = "--warm-up-rounds",
-      description = "earlier rounds that do not count (default: ${DEFAULT-VALUE})")
-  private int warmUpRounds = 1;
+  @Mixin private final Rounds rounds = new Rounds();
 
   @Option(names = "--dir", description = "directory for all data (default: ${DEFAULT-VALUE})")
   private Path directory = Path.of("target/compare-data");
@@ -76,8 +70,11 @@ final class CompareMounts implements Callable<Integer> {
     requireMachine();
     try (Writer rows = Files.newBufferedWriter(csv);
         Rig rig = new Rig(directory.resolve("mounts").toAbsolutePath())) {
-      rows.write("round,peer,workload,unit,rate\n");
-      print(measure(start(rig), rows));
+      Map<String, Rounds.Run> runs = new LinkedHashMap<>();
+      start(rig)
+          .forEach((peer, runner) -> runs.put(peer.toString(), i -> runner.round(i, workloads)));
+      List<String> baselines = List.of(Peer.SEAWEEDFS.toString(), Peer.LOCAL.toString());
+      System.out.print(rounds.measure(runs, rows).report(List.copyOf(runs.keySet()), baselines));
     }
     return 0;
   }
@@ -87,12 +84,7 @@ final class CompareMounts implements Callable<Integer> {
       throw new IOException(
           "--scale must be above 0 and at most %d, not %s".formatted(MAX_SCALE, scale));
     }
-    if (rounds < 1) {
-      throw new IOException("--rounds must be at least 1, not " + rounds);
-    }
-    if (warmUpRounds < 0) {
-      throw new IOException("--warm-up-rounds must be at least 0, not " + warmUpRounds);
-    }
+    rounds.checkOptions();
     if (peers.isEmpty() || workloads.isEmpty()) {
       throw new IOException("--peers and --workloads each need at least one name");
     }
@@ -137,41 +129,5 @@ final class CompareMounts implements Callable<Integer> {
       runners.put(Peer.SEAWEEDFS, new WorkloadRunner(root, storage, inputs, commands));
     }
     return runners;
-  }
-
-  private RateTable measure(Map<Peer, WorkloadRunner> runners, Writer rows)
-      throws IOException, InterruptedException {
-    RateTable table = new RateTable();
-    List<Map.Entry<Peer, WorkloadRunner>> order = new ArrayList<>(runners.entrySet());
-    for (int i = 0; i < warmUpRounds + rounds; i++) {
-      int round = i + 1 - warmUpRounds;
-      String label = round > 0 ? "round " + round : "warm-up " + (i + 1);
-      for (Map.Entry<Peer, WorkloadRunner> turn : order) {
-        Peer peer = turn.getKey();
-        for (Map.Entry<Workload, Double> result : turn.getValue().round(i, workloads).entrySet()) {
-          Workload workload = result.getKey();
-          String rate = String.format(Locale.ROOT, "%.1f", result.getValue());
-          System.out.printf("%s: %s: %s: %s %s%n", label, peer, workload, rate, workload.unit());
-          if (round > 0) {
-            table.add(workload, peer.toString(), result.getValue());
-            rows.write("%s,%s,%s,%s,%s\n".formatted(round, peer, workload, workload.unit(), rate));
-            rows.flush();
-          }
-        }
-      }
-      Collections.rotate(order, -1);
-    }
-    return table;
-  }
-
-  private void print(RateTable table) {
-    List<String> names = peers.stream().sorted().map(Peer::toString).toList();
-    System.out.print("\n" + table.medians(names));
-    for (Peer baseline : List.of(Peer.SEAWEEDFS, Peer.LOCAL)) {
-      List<String> others = names.stream().filter(n -> !n.equals(baseline.toString())).toList();
-      if (peers.contains(baseline) && !others.isEmpty()) {
-        System.out.print("\n" + table.ratios(others, baseline.toString()));
-      }
-    }
   }
 }

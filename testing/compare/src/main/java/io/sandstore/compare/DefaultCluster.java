@@ -7,17 +7,23 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A cluster and its mounts, started through {@code bin/sandstore} with its defaults and TLS. */
+/**
+ * A cluster, its mounts and its gateway, started through {@code bin/sandstore} with its defaults
+ * and TLS.
+ */
 final class DefaultCluster {
 
   private static final Path SANDSTORE = Path.of("bin/sandstore").toAbsolutePath();
+  private static final int GATEWAY_PORT = 9000;
 
   private final Rig rig;
   private final Path directory;
+  private final String profile;
 
   /** Starts three nodes, which run until the rig is closed. */
   DefaultCluster(Rig rig, String profile) throws IOException, InterruptedException {
     this.rig = rig;
+    this.profile = profile;
     directory = rig.path("sandstore");
     rig.setUp(
         () -> rig.run("%s cluster up --dir %s --profile %s", SANDSTORE, directory, profile),
@@ -27,6 +33,13 @@ final class DefaultCluster {
   /** Returns the directory that holds the data of all nodes. */
   Path storage() {
     return directory;
+  }
+
+  /** Starts the S3 gateway, which stops with the nodes. */
+  S3Endpoint startGateway() throws IOException {
+    rig.run("%s cluster up --dir %s --profile %s --s3", SANDSTORE, directory, profile);
+    String[] key = Files.readString(directory.resolve("s3.keys")).strip().split(" ", 2);
+    return new S3Endpoint(GATEWAY_PORT, key[0], key[1]);
   }
 
   /** Mounts the cluster until the rig is closed, and returns the mount point. */

@@ -4,8 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -15,17 +15,34 @@ import java.util.stream.Collectors;
 /** Collects the rates of all rounds, and formats their medians and ratios as Markdown tables. */
 final class RateTable {
 
-  private final Map<Workload, Map<String, List<Double>>> rates = new EnumMap<>(Workload.class);
+  /** A workload, which its {@code toString} names. */
+  interface Row {
+    String unit();
+  }
 
-  void add(Workload workload, String peer, double rate) {
+  private final Map<Row, Map<String, List<Double>>> rates = new LinkedHashMap<>();
+
+  void add(Row workload, String peer, double rate) {
     rates
         .computeIfAbsent(workload, _ -> new HashMap<>())
         .computeIfAbsent(peer, _ -> new ArrayList<>())
         .add(rate);
   }
 
+  /** Formats the medians, and then the ratios to each baseline that is one of the peers. */
+  String report(List<String> peers, List<String> baselines) {
+    StringBuilder report = new StringBuilder("\n").append(medians(peers));
+    for (String baseline : baselines) {
+      List<String> others = peers.stream().filter(peer -> !peer.equals(baseline)).toList();
+      if (peers.contains(baseline) && !others.isEmpty()) {
+        report.append('\n').append(ratios(others, baseline));
+      }
+    }
+    return report.toString();
+  }
+
   /** Formats the median, the minimum and the maximum of each peer. */
-  String medians(List<String> peers) {
+  private String medians(List<String> peers) {
     StringBuilder table = header("Median (range)", peers);
     rates.forEach(
         (workload, byPeer) ->
@@ -38,15 +55,17 @@ final class RateTable {
   }
 
   /** Formats each peer's median divided by that of the baseline. */
-  String ratios(List<String> peers, String baseline) {
+  private String ratios(List<String> peers, String baseline) {
     StringBuilder table = header("Relative to " + baseline, peers);
     rates.forEach(
         (workload, byPeer) -> {
           double base = median(requireNonNull(byPeer.get(baseline)));
           Function<String, String> ratio =
               peer ->
-                  String.format(
-                      Locale.ROOT, "%.3f", median(requireNonNull(byPeer.get(peer))) / base);
+                  base == 0
+                      ? "-"
+                      : String.format(
+                          Locale.ROOT, "%.3f", median(requireNonNull(byPeer.get(peer))) / base);
           table.append(row(workload.toString(), peers, ratio));
         });
     return table.toString();

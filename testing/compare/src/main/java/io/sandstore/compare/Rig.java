@@ -220,7 +220,10 @@ final class Rig implements AutoCloseable {
     String words = ("setsid " + command).replace(' ', '\0').formatted(values);
     ProcessBuilder builder = new ProcessBuilder(words.split("\0"));
     // They would speak of somebody's real cluster.
-    builder.environment().keySet().removeIf(name -> name.matches("(CEPH|SANDSTORE|WEED)_.*"));
+    builder
+        .environment()
+        .keySet()
+        .removeIf(name -> name.matches("(AWS|CEPH|MINIO|SANDSTORE|WEED)_.*"));
     return builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
   }
 

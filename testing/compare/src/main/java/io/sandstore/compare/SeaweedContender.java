@@ -6,7 +6,10 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** SeaweedFS with one master, three volume servers, one filer and its FUSE mount, on loopback. */
+/**
+ * SeaweedFS with one master, three volume servers, one filer and its mount or S3 server, on
+ * loopback.
+ */
 final class SeaweedContender extends DirectoryContender {
 
   /** The subdirectory of the rig that holds all of the servers' data. */
@@ -15,6 +18,7 @@ final class SeaweedContender extends DirectoryContender {
   private static final String HOST = "127.0.0.1";
   private static final int MASTER_PORT = 9360;
   private static final int FILER_PORT = MASTER_PORT + COPIES + 1;
+  private static final int S3_PORT = FILER_PORT + 1;
   private static final String MASTER = HOST + ":" + MASTER_PORT;
   private static final int CONNECT_MILLIS = 1000;
   private static final String WEED = "weed -logtostderr=true -config_dir=%s ";
@@ -40,11 +44,15 @@ final class SeaweedContender extends DirectoryContender {
   @Override
   public void requireMachine() throws IOException {
     Rig.requireRoot();
+    requireProgram();
+  }
+
+  static void requireProgram() throws IOException {
     Rig.requireOnPath("weed", "add SeaweedFS to PATH; see docs/benchmarks.md");
   }
 
-  @Override
-  Path mount(Rig rig) throws IOException, InterruptedException {
+  /** Starts the master, the volume servers and the filer, and returns their directory. */
+  private Path startServers(Rig rig) throws IOException, InterruptedException {
     Path home = Files.createDirectory(rig.path(STORAGE));
     writeConfiguration(home);
     rig.daemon(
@@ -76,6 +84,35 @@ final class SeaweedContender extends DirectoryContender {
         MASTER,
         home.resolve("filer.sock"));
     rig.await(SeaweedContender::connectToFiler);
+    return home;
+  }
+
+  /** Starts the servers and an S3 server in front of them. Does not wait for that one. */
+  S3Endpoint startS3(Rig rig) throws IOException, InterruptedException {
+    Path home = startServers(rig);
+    S3Endpoint endpoint = S3Endpoint.withRandomKey(S3_PORT);
+    String identities =
+        """
+        {"identities": [{"name": "compare", "actions": ["Admin"],
+          "credentials": [{"accessKey": "%s", "secretKey": "%s"}]}]}
+        """
+            .formatted(endpoint.accessKey(), endpoint.secret());
+    rig.daemon(
+        "weed-s3",
+        WEED + "s3 -filer=%s:%s -ip.bind=%s -port=%s -port.iceberg=0 -localSocket=%s -config=%s",
+        home,
+        HOST,
+        FILER_PORT,
+        HOST,
+        S3_PORT,
+        home.resolve("s3.sock"),
+        Files.writeString(home.resolve("s3.json"), identities));
+    return endpoint;
+  }
+
+  @Override
+  Path mount(Rig rig) throws IOException, InterruptedException {
+    Path home = startServers(rig);
     Path mounted =
         rig.fuse(
             WEED + "mount -filer=%s:%s -cacheDir=%s -localSocket=%s -dir",

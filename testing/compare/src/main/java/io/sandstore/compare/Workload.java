@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 
 /** The workloads of {@link CompareMounts}, in the order in which they run. */
-enum Workload {
+enum Workload implements RateTable.Row {
   TAR_X("files/s"),
   STAT("calls/s"),
   SMALL_WRITE("files/s"),
@@ -26,7 +26,8 @@ enum Workload {
     this.unit = unit;
   }
 
-  String unit() {
+  @Override
+  public String unit() {
     return unit;
   }
 
