@@ -13,7 +13,7 @@ record Release(String version, String classPath) {
 
   static final Release CURRENT = new Release("current", System.getProperty("java.class.path"));
 
-  /** Filled by {@code testing/suites/upgrade.sh}. */
+  /** Filled by {@code build_releases} in {@code testing/suites/lib.sh}. */
   private static final Path CACHE = Path.of("../../target/releases").toAbsolutePath().normalize();
 
   /** Returns an earlier release, and fails if it has not been built. */
