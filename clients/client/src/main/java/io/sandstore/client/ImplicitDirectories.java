@@ -40,7 +40,13 @@ public final class ImplicitDirectories {
     Outcome outcome = client.metadata().mutate(Command.newBuilder().setMkdir(op));
     if (outcome.getValue() == 0) {
       FileStat created = FileStat.of(outcome.getAttributes());
-      client.inode(created.inode()).xattrs().set(MARK, mark(created));
+      try {
+        client.inode(created.inode()).xattrs().set(MARK, mark(created));
+      } catch (PosixException e) {
+        if (e.errno() != Errno.ESTALE) { // otherwise another client has removed it already
+          throw e;
+        }
+      }
     }
   }
 
