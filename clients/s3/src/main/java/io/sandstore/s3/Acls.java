@@ -82,9 +82,14 @@ final class Acls {
         || rules.grant(BucketPolicy.Action.GET_OBJECT, key, Map.of()).isPresent();
   }
 
-  void setOnNewBucket(Exchange exchange, String user) throws IOException {
-    if (canned(exchange).equals(PUBLIC_READ)) {
+  /** Makes a new bucket public if requested. Creating it again never changes its ACL. */
+  void applyToCreateBucket(Exchange exchange, boolean created, String user) throws IOException {
+    boolean wanted = canned(exchange).equals(PUBLIC_READ);
+    if (created && wanted) {
       setOnBucket(exchange.bucket(), true, user);
+    } else if (wanted && access.current(exchange.bucket()).acl().isEmpty()) {
+      throw S3Error.BUCKET_EXISTS.with(
+          "bucket " + exchange.bucket() + " exists with another ACL: use PutBucketAcl");
     }
   }
 

@@ -99,22 +99,24 @@ final class Buckets {
     return directory.atime().isBefore(directory.ctime()) ? directory.atime() : directory.ctime();
   }
 
-  /** Creates the bucket and leaves sending the response to the caller. */
-  void create(Exchange exchange) throws IOException {
+  /** Creates the bucket, or returns false if it exists. The caller sends the response. */
+  boolean create(Exchange exchange) throws IOException {
     if (!isName(exchange.bucket())) {
       throw S3Error.INVALID_BUCKET_NAME.with(
           "invalid bucket name: use 3 to 63 lower-case letters, digits, dots and hyphens");
     }
     String path = store.path(exchange.bucket());
+    exchange.set("Location", "/" + exchange.bucket());
     try {
       store.client().mkdir(path, 0755);
+      return true;
     } catch (PosixException e) {
       if (e.errno() != Errno.EEXIST) {
         throw e;
       }
       requireWritableBucket(exchange.bucket()); // creating it again succeeds, as in us-east-1
+      return false;
     }
-    exchange.set("Location", "/" + exchange.bucket());
   }
 
   private void requireWritableBucket(String bucket) throws IOException {

@@ -124,9 +124,9 @@ final class Dispatcher {
     switch (operation) {
       case LIST_BUCKETS -> buckets.list(exchange);
       case CREATE_BUCKET -> {
-        buckets.create(exchange);
+        boolean created = buckets.create(exchange);
         settings.invalidate();
-        acls.setOnNewBucket(exchange, user);
+        acls.applyToCreateBucket(exchange, created, user);
         exchange.answer(200);
       }
       case DELETE_BUCKET -> {

@@ -208,6 +208,9 @@ final class Signatures {
       }
     }
     String time = message.header("x-amz-date");
+    if (time.isEmpty() && !message.header("date").isEmpty()) {
+      time = TIME.format(SignaturesV2.parseDate(message.header("date")));
+    }
     requireRecent(parse(time), now.get());
     String bodyHash = message.header("x-amz-content-sha256");
     if (bodyHash.isEmpty()) {

@@ -74,7 +74,8 @@ final class SignaturesV2 {
       key = credential.substring(0, colon);
       signature = credential.substring(colon + 1).strip();
       boolean amzDate = !message.headers().values("x-amz-date").isEmpty();
-      Signatures.requireRecent(parse(message.header(amzDate ? "x-amz-date" : "date")), now.get());
+      Signatures.requireRecent(
+          parseDate(message.header(amzDate ? "x-amz-date" : "date")), now.get());
       date = amzDate ? "" : message.header("date");
     }
     String headers =
@@ -106,10 +107,12 @@ final class SignaturesV2 {
     return found.getFirst().value();
   }
 
-  private static Instant parse(String date) throws S3Exception {
+  static Instant parseDate(String date) throws S3Exception {
     try {
+      String withoutWeekday = date.substring(date.indexOf(',') + 1).strip();
       Instant time =
-          DateTimeFormatter.RFC_1123_DATE_TIME.parse(date.replace(" UTC", " GMT"), Instant::from);
+          DateTimeFormatter.RFC_1123_DATE_TIME.parse(
+              withoutWeekday.replace(" UTC", " GMT"), Instant::from);
       if (!time.isBefore(Instant.EPOCH)) {
         return time;
       }

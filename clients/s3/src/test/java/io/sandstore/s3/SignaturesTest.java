@@ -79,6 +79,28 @@ class SignaturesTest {
   }
 
   @Test
+  void dateHeaderGivesTheTimeWithoutXAmzDate() throws Exception {
+    String date = "Fri, 24 May 2013 00:00:00 -0000";
+    String signed = "date;x-amz-content-sha256";
+    String scope = CREDENTIAL.substring(CREDENTIAL.indexOf('/') + 1);
+    String canonical =
+        "GET\n/a\n\ndate:%s\nx-amz-content-sha256:%s\n\n%s\n%s"
+            .formatted(date, EMPTY, signed, EMPTY);
+    String text = "AWS4-HMAC-SHA256\n20130524T000000Z\n" + scope + "\n" + Seal.hash(canonical);
+    String signature =
+        Seal.hex(Seal.hmac(Seal.keyOf("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", scope), text));
+    String authorization =
+        "AWS4-HMAC-SHA256 Credential=%s,SignedHeaders=%s,Signature=%s"
+            .formatted(CREDENTIAL, signed, signature);
+    Signatures.Headers headers =
+        headers(
+            Map.of("date", date, "x-amz-content-sha256", EMPTY, "authorization", authorization));
+    Signatures.Message message = new Signatures.Message("GET", "/a", "", headers);
+    assertThat(at(THEN).verify(message).signature()).isEqualTo(signature);
+    assertThat(refusal(message, THEN.plusSeconds(901))).isEqualTo(S3Error.TIME_TOO_SKEWED);
+  }
+
+  @Test
   void whateverIsOtherThanItWasSignedIsRefused() throws Exception {
     Signatures.Headers good = headers(get());
     assertThat(refusal(new Signatures.Message("PUT", "/test.txt", "", good), THEN))

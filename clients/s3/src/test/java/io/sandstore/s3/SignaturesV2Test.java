@@ -80,6 +80,8 @@ class SignaturesV2Test {
     assertThat(verify(THEN.plusSeconds(900), "GET", "", PATH, "", headers)).isEqualTo("ok");
     assertThat(verify(THEN.plusSeconds(901), "GET", "", PATH, "", headers))
         .isEqualTo("RequestTimeTooSkewed");
+    headers.put("date", "Mon, 27 Mar 2007 10:00:00 GMT"); // The weekday is ignored.
+    assertThat(verify(THEN, "GET", "", PATH, "", headers)).isEqualTo("RequestTimeTooSkewed");
     headers.put("date", "yesterday");
     assertThat(verify(THEN, "GET", "", PATH, "", headers)).isEqualTo("AccessDenied");
     headers.put("authorization", "AWS AKIAIOSFODNN7EXAMPLE");

@@ -609,6 +609,8 @@ class S3Test {
     s3.createBucket(b -> b.bucket("acls").acl("private").objectLockEnabledForBucket(false));
     Runnable publish =
         () -> s3.putObject(b -> b.bucket("acls").key("a").acl("public-read"), RequestBody.empty());
+    assertThat(refusal(() -> s3.createBucket(b -> b.bucket("acls").acl("public-read"))))
+        .isEqualTo(409);
     assertThat(refusal(publish)).isEqualTo(501);
     s3.putBucketAcl(b -> b.bucket("acls").acl("public-read"));
     publish.run();
