@@ -243,7 +243,7 @@ final class BucketSettings {
 
   private Optional<FileStat> directory(String bucket) throws IOException {
     return own.files()
-        .find(own.path(bucket))
+        .findNoFollow(own.path(bucket)) // A link must not revive a moved bucket's policy.
         .map(found -> found.stat())
         .filter(FileStat::isDirectory);
   }

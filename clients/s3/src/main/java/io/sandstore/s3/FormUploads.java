@@ -15,6 +15,7 @@ import org.eclipse.jetty.server.Response;
 /** Answers PostObject, the upload from a signed HTML form, by turning it into a PutObject. */
 final class FormUploads {
 
+  private static final int NAME_CHARS_MAX = 1024;
   private static final String FORM = "multipart/form-data";
   private static final Pattern URL = Pattern.compile("(?i)https?://[!-~]{1,2048}");
 
@@ -38,7 +39,7 @@ final class FormUploads {
       throws IOException {
     FormReader form = new FormReader(request.header("content-type"), in);
     Map<String, String> fields = form.fields();
-    String key = fields.getOrDefault("key", "").replace("${filename}", form.filename());
+    String key = key(fields.getOrDefault("key", ""), form.filename());
     if (key.isEmpty()) {
       throw S3Error.INVALID_ARGUMENT.with("the form needs a field named key before the file");
     }
@@ -54,6 +55,15 @@ final class FormUploads {
     String path = (target.hosted() ? "/" : "/" + target.bucket() + "/") + Uris.encode(key, true);
     HttpURI uri = response.getRequest().getHttpURI();
     answer(exchange, fields, etag, uri.getScheme() + "://" + uri.getAuthority() + path);
+  }
+
+  /** Bounds both parts first: this runs before authentication, and their lengths multiply. */
+  static String key(String template, String filename) throws S3Exception {
+    if (Math.max(template.length(), filename.length()) > NAME_CHARS_MAX) {
+      throw S3Error.KEY_TOO_LONG.with(
+          "the key or the file name exceeds the limit of " + NAME_CHARS_MAX + " characters");
+    }
+    return template.replace("${filename}", filename);
   }
 
   private static RequestHeaders headers(Map<String, String> fields) throws S3Exception {

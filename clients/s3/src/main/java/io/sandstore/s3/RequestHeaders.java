@@ -18,9 +18,12 @@ final class RequestHeaders implements Signatures.Headers {
 
   private static final Pattern NAME = Pattern.compile("[a-z0-9!#$%&'*+.^_`|~-]+");
 
-  /** Parameters of a version 4 URL that stand for headers, in addition to user metadata. */
+  /**
+   * Parameters of a version 4 URL that stand for headers, in addition to user metadata. An ACL is
+   * not among them: release 0.2.0 accepted any there, and kept the object private.
+   */
   private static final Set<String> IN_VERSION_4_QUERY =
-      Set.of("x-amz-acl", "x-amz-tagging", "x-amz-website-redirect-location");
+      Set.of("x-amz-tagging", "x-amz-website-redirect-location");
 
   private final Map<String, List<String>> values = HashMap.newHashMap(24);
 

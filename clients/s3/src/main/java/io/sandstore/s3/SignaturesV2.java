@@ -148,7 +148,7 @@ final class SignaturesV2 {
     List<String> signed = new ArrayList<>();
     for (Uris.Parameter p :
         query.stream().sorted(Comparator.comparing(Uris.Parameter::name)).toList()) {
-      if (SIGNED_PARAMETERS.contains(p.name()) || Operation.SUBRESOURCES.contains(p.name())) {
+      if (isSigned(p.name())) {
         requireUnambiguous(p);
         signed.add(p.value().isEmpty() ? p.name() : p.name() + "=" + p.value());
       }
@@ -159,11 +159,15 @@ final class SignaturesV2 {
     return bareBucket ? List.of(path + suffix, path + "/" + suffix) : List.of(path + suffix);
   }
 
+  private static boolean isSigned(String parameter) {
+    return SIGNED_PARAMETERS.contains(parameter) || Operation.SUBRESOURCES.contains(parameter);
+  }
+
   /** Values are signed decoded, so one could otherwise swallow the parameters that follow it. */
   private static void requireUnambiguous(Uris.Parameter parameter) throws S3Exception {
     String[] parts = parameter.value().split("&", -1);
     for (int i = 1; i < parts.length; i++) {
-      if (Operation.SUBRESOURCES.contains(parts[i].split("=", 2)[0])) {
+      if (isSigned(parts[i].split("=", 2)[0])) {
         throw Signatures.mismatch();
       }
     }

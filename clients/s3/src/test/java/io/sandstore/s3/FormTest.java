@@ -80,6 +80,17 @@ class FormTest {
     assertThatThrownBy(() -> file(head("k") + "abc" + END, 4, 9)).hasMessageContaining("requires");
   }
 
+  @Test
+  void keyAndFileNameAreBoundedBeforeTheyAreCombined() throws Exception {
+    String most = "n".repeat(1024);
+    assertThat(FormUploads.key("${filename}", most)).isEqualTo(most);
+    assertThat(FormUploads.key(most, "a")).isEqualTo(most);
+    assertThatThrownBy(() -> FormUploads.key("${filename}", most + "n"))
+        .hasMessageContaining("limit of 1024");
+    assertThatThrownBy(() -> FormUploads.key(most + "n", "a"))
+        .hasMessageContaining("limit of 1024");
+  }
+
   /** Returns the size range or the error code. */
   private static String check(String conditions, Map<String, String> more, Instant now) {
     String json = "{'expiration':'" + EXPIRY + "','conditions':[" + conditions + "]}";

@@ -1,12 +1,16 @@
 package io.sandstore.s3;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.time.Instant;
+import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Test;
 
 /** The signatures are those of the examples in AWS's documentation. */
@@ -70,6 +74,20 @@ class SignaturesV2Test {
     for (String subresource : Operation.SUBRESOURCES) {
       assertThat(get(QUERY + "&" + subresource)).as(subresource).isEqualTo(mismatch);
     }
+  }
+
+  @Test
+  void signedParameterCannotBeHiddenInTheValueBeforeIt() throws Exception {
+    String both = "response-cache-control=no-cache&response-content-disposition=attachment";
+    Mac mac = Mac.getInstance("HmacSHA1");
+    mac.init(
+        new SecretKeySpec("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY".getBytes(UTF_8), "HmacSHA1"));
+    byte[] signature = mac.doFinal(("GET\n\n\n1175139620\n" + PATH + "?" + both).getBytes(UTF_8));
+    String signed =
+        QUERY.substring(0, QUERY.lastIndexOf('=') + 1)
+            + Uris.encode(Base64.getEncoder().encodeToString(signature), false);
+    assertThat(get(signed + "&" + both)).isEqualTo("ok");
+    assertThat(get(signed + "&" + both.replace("&", "%26"))).isEqualTo("SignatureDoesNotMatch");
   }
 
   @Test

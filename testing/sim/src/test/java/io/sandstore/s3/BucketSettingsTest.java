@@ -66,6 +66,18 @@ class BucketSettingsTest {
   }
 
   @Test
+  void linkDoesNotReviveTheSettingsOfAMovedBucket() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          BucketSettings settings = settings(client);
+          settings.put("bucket", Kind.POLICY, "", TEXT);
+          client.rename("/bucket", "/archive");
+          client.symlink("/archive", "/bucket");
+          assertThat(settings.read("bucket", Kind.POLICY)).isEmpty();
+        });
+  }
+
+  @Test
   void allDocumentsFitAtTheirLimitsAndVersionOneStaysReadable() throws Exception {
     Simulated.cluster(
         (host, client) -> {
