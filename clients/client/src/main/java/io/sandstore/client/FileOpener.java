@@ -10,15 +10,14 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.SetAttributes;
-import io.sandstore.wire.Xattr;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 
 /**
  * Implements open(2): validates the flags, finds or creates the file with one request and adds it
@@ -38,13 +37,12 @@ final class FileOpener {
     String name = location.getPath();
     checkFlags(name, flags);
     if (flags.contains(OpenFlag.O_AS_OPENED)) {
-      return openWithContents(
-          metadata, location, flags, Optional.empty(), List.of(), new ArrayList<>());
+      return openWithContents(metadata, location, flags, Optional.empty(), List.of(), _ -> {});
     }
     if (flags.contains(OpenFlag.O_RDONLY) && !flags.contains(OpenFlag.O_CREAT)) {
       Optional<KeptFiles.Asked> lease = metadata.context().metadataCache().askAtOnce();
       if (lease.isPresent()) {
-        return openWithContents(metadata, location, flags, lease, List.of(), new ArrayList<>());
+        return openWithContents(metadata, location, flags, lease, List.of(), _ -> {});
       }
     }
     return openFiles.open(
@@ -92,7 +90,7 @@ final class FileOpener {
    * @param lease if present, those contents are valid while the lease is; if empty, they are valid
    *     until the file is closed
    * @param xattrNames the extended attributes to fetch as well
-   * @param xattrs receives those of them that the file has
+   * @param onFound receives the response, with those of them that the file has
    */
   SandFile openWithContents(
       MetadataClient metadata,
@@ -100,7 +98,7 @@ final class FileOpener {
       Set<OpenFlag> flags,
       Optional<KeptFiles.Asked> lease,
       List<String> xattrNames,
-      List<Xattr> xattrs)
+      Consumer<Answer> onFound)
       throws IOException {
     AtomicReference<AsOpened> contents = new AtomicReference<>();
     AtomicReference<KeptFiles.Kept> cacheEntry = new AtomicReference<>();
@@ -115,7 +113,7 @@ final class FileOpener {
               () -> {
                 Frame response = metadata.lookupWithContents(location, noFollow, xattrNames, lease);
                 Answer found = response.header().getAnswer();
-                xattrs.addAll(found.getXattrsList());
+                onFound.accept(found);
                 lease.flatMap(request -> metadata.cache(request, found)).ifPresent(cacheEntry::set);
                 if (hasAllContents(response) && (lease.isEmpty() || cacheEntry.get() != null)) {
                   contents.set(AsOpened.of(response, metadata.context().readAheadPermits()));

@@ -12,8 +12,6 @@ import java.time.Instant;
  * @param mode permission bits; see {@link SandstoreClient#as}
  * @param links names of a file; of a directory, directories in it and 2
  * @param device number of a character or block device, else 0
- * @param overwrites how often bytes of a regular file were overwritten or removed, counted from
- *     feature level 10 on. While it stays the same, the file has only been appended to.
  */
 public record FileStat(
     long inode,
@@ -29,8 +27,7 @@ public record FileStat(
     int atimeNs,
     int mtimeNs,
     int ctimeNs,
-    long device,
-    long overwrites) {
+    long device) {
 
   /** Kinds of files. */
   public enum Type {
@@ -75,27 +72,6 @@ public record FileStat(
     this(inode, type, mode, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, 0, 0, 0, 0);
   }
 
-  /** Creates the attributes of a file that was never overwritten. */
-  public FileStat(
-      long inode,
-      Type type,
-      int mode,
-      int uid,
-      int gid,
-      long size,
-      int links,
-      long atimeMs,
-      long mtimeMs,
-      long ctimeMs,
-      int atimeNs,
-      int mtimeNs,
-      int ctimeNs,
-      long device) {
-    this(
-        inode, type, mode, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, atimeNs, mtimeNs,
-        ctimeNs, device, 0);
-  }
-
   static FileStat of(Attributes a) {
     FileType type = a.getType();
     return new FileStat(
@@ -120,8 +96,7 @@ public record FileStat(
         a.getAtimeNs(),
         a.getMtimeNs(),
         a.getCtimeNs(),
-        a.getDevice(),
-        a.getOverwrites());
+        a.getDevice());
   }
 
   public boolean isDirectory() {

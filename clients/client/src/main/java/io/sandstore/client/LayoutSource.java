@@ -35,6 +35,8 @@ final class LayoutSource {
   /** If set, only layouts that still have the bytes of this version are returned. */
   private @Nullable FileStat pinned;
 
+  private long pinnedOverwrites;
+
   private int lastExtents;
   private int recentQueries;
   private long lastQueryNanos;
@@ -45,8 +47,9 @@ final class LayoutSource {
   }
 
   /** Makes {@link #get} fail with ESTALE once bytes of this version of the file have changed. */
-  void pin(FileStat version) {
+  void pin(FileStat version, long overwrites) {
     pinned = version;
+    pinnedOverwrites = overwrites;
   }
 
   /** Returns a layout that covers the range, or its start if the response has {@code more} set. */
@@ -61,10 +64,10 @@ final class LayoutSource {
   }
 
   /** Below feature level 10, overwrites are not counted and only the mtime reveals them. */
-  private static boolean hasBytesOf(FileStat version, Attributes now) {
+  private boolean hasBytesOf(FileStat version, Attributes now) {
     boolean sameTime =
         now.getMtimeMs() == version.mtimeMs() && now.getMtimeNs() == version.mtimeNs();
-    return now.getOverwrites() == version.overwrites()
+    return now.getOverwrites() == pinnedOverwrites
         && (now.getSize() > version.size() || (now.getSize() == version.size() && sameTime));
   }
 

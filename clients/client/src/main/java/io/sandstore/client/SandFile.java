@@ -128,9 +128,11 @@ public final class SandFile implements Closeable {
    * Makes reads fail with ESTALE once bytes that the file had when it was opened are overwritten or
    * removed, so that successive reads never mix two versions. Appends are allowed; setting the
    * modification time may count as a change. This costs no request. Call it before using the file.
+   *
+   * @param overwrites the {@link WholeFiles#overwrites} count that {@link WholeFiles#open} returned
    */
-  public void failReadsAfterOverwrite() {
-    layouts.pin(statWhenOpened);
+  public void failReadsAfterOverwrite(long overwrites) {
+    layouts.pin(statWhenOpened, overwrites);
   }
 
   /** See {@link HandleReader#useSmallReadCache}. */

@@ -1,8 +1,12 @@
 package io.sandstore.client;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
@@ -19,10 +23,12 @@ import io.sandstore.wire.Xattr;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Collectors;
+import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Files as a store of objects has them: each gets its name at once with its bytes and extended
@@ -40,6 +46,12 @@ public final class WholeFiles {
   public static final String SUMS = "user.sandstore.sums";
 
   /**
+   * A read-only pseudo attribute for {@link #overwrites}. It does not count toward the limit of
+   * four.
+   */
+  public static final String OVERWRITES = "sandstore.overwrites";
+
+  /**
    * As many bytes as {@link #publish(String, byte[], int, Map, Condition)} takes at any feature
    * level.
    */
@@ -51,16 +63,24 @@ public final class WholeFiles {
   private final SandstoreClient client;
   private final Optional<KeepPermissions> keep;
   private final Optional<Subtree> subtree;
+  private final long linked;
+  private final OptionalLong expectedOverwrites;
 
   public WholeFiles(SandstoreClient client) {
-    this(client, Optional.empty(), Optional.empty());
+    this(client, Optional.empty(), Optional.empty(), 0, OptionalLong.empty());
   }
 
   private WholeFiles(
-      SandstoreClient client, Optional<KeepPermissions> keep, Optional<Subtree> subtree) {
+      SandstoreClient client,
+      Optional<KeepPermissions> keep,
+      Optional<Subtree> subtree,
+      long linked,
+      OptionalLong expectedOverwrites) {
     this.client = client;
     this.keep = keep;
     this.subtree = subtree;
+    this.linked = linked;
+    this.expectedOverwrites = expectedOverwrites;
   }
 
   /**
@@ -77,7 +97,9 @@ public final class WholeFiles {
         client,
         Optional.of(
             KeepPermissions.newBuilder().setModeMask(modeMask).setOtherName(otherName).build()),
-        subtree);
+        subtree,
+        linked,
+        expectedOverwrites);
   }
 
   /**
@@ -89,7 +111,40 @@ public final class WholeFiles {
    */
   public WholeFiles readingBeneath(String path, long directory) {
     return new WholeFiles(
-        client, keep, Optional.of(new Subtree(client.metadata(), path, directory)));
+        client,
+        keep,
+        Optional.of(new Subtree(client.metadata(), path, directory)),
+        linked,
+        expectedOverwrites);
+  }
+
+  /**
+   * Returns a view in which publishing fails with ESTALE once a second file, such as a lock file,
+   * has been removed. The cluster checks this from feature level 10 on.
+   *
+   * @param inode of the second file; 0 requires nothing
+   */
+  public WholeFiles publishingWhileLinked(long inode) {
+    return new WholeFiles(client, keep, subtree, inode, expectedOverwrites);
+  }
+
+  /**
+   * Returns a view in which {@link Condition.Unchanged} also requires this {@link #overwrites}
+   * count, and so detects a write that kept the size and the modification time.
+   */
+  public WholeFiles expectingOverwrites(long count) {
+    return new WholeFiles(client, keep, subtree, linked, OptionalLong.of(count));
+  }
+
+  /**
+   * Returns how often bytes of a regular file were overwritten or removed, counted from feature
+   * level 10 on. While the count stays the same, the file has only been appended to.
+   *
+   * @param xattrs the result of a call that requested {@link #OVERWRITES}
+   */
+  public static long overwrites(Map<String, byte[]> xattrs) {
+    byte[] count = xattrs.get(OVERWRITES);
+    return count == null ? 0 : Long.parseLong(new String(count, US_ASCII));
   }
 
   private Location entry(String path) throws IOException {
@@ -106,18 +161,6 @@ public final class WholeFiles {
 
     /** This file, and nobody wrote to it since. */
     record Unchanged(FileStat file) implements Condition {}
-
-    /**
-     * For publishing: another condition holds, and a second file, such as a lock file, has not been
-     * removed; else ESTALE. The second file is checked from feature level 10 on.
-     */
-    record WhileLinked(long inode, Condition condition) implements Condition {
-      public WhileLinked {
-        if (condition instanceof WhileLinked) {
-          throw new IllegalArgumentException("WhileLinked cannot be nested");
-        }
-      }
-    }
   }
 
   public static final Condition ANYTHING = new Condition.Anything();
@@ -145,15 +188,12 @@ public final class WholeFiles {
   private Optional<Described> find(String path, boolean noFollow, String[] xattrs)
       throws IOException {
     try {
-      Lookup op =
-          Lookup.newBuilder()
-              .setLocation(entry(path))
-              .setNoFollow(noFollow || subtree.isPresent())
-              .addAllXattrs(List.of(xattrs))
-              .build();
-      Answer answer = client.metadata().query(Query.newBuilder().setLookup(op));
       return Optional.of(
-          new Described("", FileStat.of(answer.getAttributes()), map(answer.getXattrsList())));
+          lookup(
+              Lookup.newBuilder()
+                  .setLocation(entry(path))
+                  .setNoFollow(noFollow || subtree.isPresent()),
+              xattrs));
     } catch (PosixException e) {
       return switch (e.errno()) {
         case ENOENT, ENOTDIR -> Optional.empty();
@@ -162,17 +202,34 @@ public final class WholeFiles {
     }
   }
 
+  /** Returns the current committed attributes of an open file. */
+  public Described describe(SandFile file, String... xattrs) throws IOException {
+    return lookup(Lookup.newBuilder().setInode(file.inode()), xattrs);
+  }
+
+  private Described lookup(Lookup.Builder op, String[] xattrs) throws IOException {
+    Answer answer =
+        client.metadata().query(Query.newBuilder().setLookup(op.addAllXattrs(stored(xattrs))));
+    return described("", answer.getAttributes(), answer.getXattrsList(), xattrs);
+  }
+
   /** Opens a file to read it; a small one's bytes come with the answer. */
   public Opened open(String path, String... xattrs) throws IOException {
-    List<Xattr> found = new ArrayList<>();
+    AtomicReference<Answer> found = new AtomicReference<>();
     EnumSet<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDONLY, OpenFlag.O_AS_OPENED);
     subtree.ifPresent(_ -> flags.add(OpenFlag.O_NOFOLLOW));
     SandFile file =
         client
             .opener()
             .openWithContents(
-                client.metadata(), entry(path), flags, Optional.empty(), List.of(xattrs), found);
-    return new Opened(file, map(found));
+                client.metadata(),
+                entry(path),
+                flags,
+                Optional.empty(),
+                stored(xattrs),
+                found::set);
+    Answer answer = requireNonNull(found.get());
+    return new Opened(file, map(answer.getAttributes(), answer.getXattrsList(), xattrs));
   }
 
   /** A page of a directory; see {@link SandstoreClient#readdir(String, String, int)}. */
@@ -183,21 +240,35 @@ public final class WholeFiles {
                 subtree.isPresent() ? subtree.get().directory(path) : MetadataClient.location(path))
             .setAfter(after)
             .setLimit(limit)
-            .addAllXattrs(List.of(xattrs))
+            .addAllXattrs(stored(xattrs))
             .build();
     Answer answer = client.metadata().query(Query.newBuilder().setReadDirectory(op));
     List<Described> entries = new ArrayList<>();
     for (DirectoryEntry entry : answer.getEntriesList()) {
-      entries.add(
-          new Described(
-              entry.getName(), FileStat.of(entry.getAttributes()), map(entry.getXattrsList())));
+      entries.add(described(entry.getName(), entry.getAttributes(), entry.getXattrsList(), xattrs));
     }
     return new Page(entries, answer.getMore());
   }
 
-  private static Map<String, byte[]> map(List<Xattr> xattrs) {
-    return xattrs.stream()
-        .collect(Collectors.toUnmodifiableMap(Xattr::getName, x -> x.getValue().toByteArray()));
+  /** Returns the requested names that the cluster stores. */
+  private static List<String> stored(String[] requested) {
+    List<String> names = new ArrayList<>(List.of(requested));
+    names.removeIf(OVERWRITES::equals);
+    return names;
+  }
+
+  private static Described described(
+      String name, Attributes file, List<Xattr> stored, String[] requested) {
+    return new Described(name, FileStat.of(file), map(file, stored, requested));
+  }
+
+  private static Map<String, byte[]> map(Attributes file, List<Xattr> stored, String[] requested) {
+    Map<String, byte[]> xattrs = new HashMap<>();
+    stored.forEach(xattr -> xattrs.put(xattr.getName(), xattr.getValue().toByteArray()));
+    if (file.getOverwrites() != 0 && List.of(requested).contains(OVERWRITES)) {
+      xattrs.put(OVERWRITES, Long.toString(file.getOverwrites()).getBytes(US_ASCII));
+    }
+    return Map.copyOf(xattrs);
   }
 
   /**
@@ -253,14 +324,11 @@ public final class WholeFiles {
   private FileStat publish(
       Publish.Builder op, Location to, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
-    op.setTo(to);
+    op.setTo(to).setWhileLinked(linked);
     xattrs.forEach(
         (name, value) ->
             op.addXattrs(Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(value))));
     expected(condition).ifPresent(op::setExpected);
-    if (condition instanceof Condition.WhileLinked linked) {
-      op.setWhileLinked(linked.inode());
-    }
     return keep.isPresent()
         ? client.context().permissionKeeper().publish(client, op.setKeep(keep.get()), this::send)
         : FileStat.of(send(op).getAttributes());
@@ -278,28 +346,25 @@ public final class WholeFiles {
    * @throws PosixException as of {@link #publish(String, byte[], int, Map, Condition)}
    */
   public void unlink(String path, Condition condition) throws IOException {
-    if (condition instanceof Condition.WhileLinked) {
-      throw new IllegalArgumentException("WhileLinked applies only to publishing");
-    }
     Unlink.Builder op = Unlink.newBuilder().setLocation(MetadataClient.location(path));
     expected(condition).ifPresent(op::setExpected);
     client.metadata().mutate(Command.newBuilder().setUnlink(op));
   }
 
-  private static Optional<Expected> expected(Condition condition) {
+  private Optional<Expected> expected(Condition condition) {
     return switch (condition) {
       case Condition.Anything() -> Optional.empty();
-      case Condition.WhileLinked linked -> expected(linked.condition());
       case Condition.Nothing() -> Optional.of(Expected.getDefaultInstance());
-      case Condition.Unchanged(FileStat file) ->
-          Optional.of(
-              Expected.newBuilder()
-                  .setInode(file.inode())
-                  .setSize(file.size())
-                  .setMtimeMs(file.mtimeMs())
-                  .setMtimeNs(file.mtimeNs())
-                  .setOverwrites(file.overwrites())
-                  .build());
+      case Condition.Unchanged(FileStat file) -> {
+        Expected.Builder expected =
+            Expected.newBuilder()
+                .setInode(file.inode())
+                .setSize(file.size())
+                .setMtimeMs(file.mtimeMs())
+                .setMtimeNs(file.mtimeNs());
+        expectedOverwrites.ifPresent(expected::setOverwrites);
+        yield Optional.of(expected.build());
+      }
     };
   }
 }

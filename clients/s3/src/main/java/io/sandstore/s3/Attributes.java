@@ -20,8 +20,13 @@ import java.util.regex.Pattern;
  * @param sums checksums in base64 by {@link Sum#header}, and other facts about the bytes. The
  *     cluster removes them when the file is written.
  * @param tags by their keys
+ * @param overwrites see {@link WholeFiles#overwrites}; only read, never stored
  */
-record Attributes(Map<String, String> headers, Map<String, String> sums, Map<String, String> tags) {
+record Attributes(
+    Map<String, String> headers,
+    Map<String, String> sums,
+    Map<String, String> tags,
+    long overwrites) {
 
   static final String META = "x-amz-meta-";
 
@@ -39,7 +44,7 @@ record Attributes(Map<String, String> headers, Map<String, String> sums, Map<Str
 
   static final String HEADERS = "user.s3.headers";
   static final String TAGS = "user.s3.tags";
-  static final String[] ALL = {WholeFiles.SUMS, HEADERS, TAGS};
+  static final String[] ALL = {WholeFiles.SUMS, HEADERS, TAGS, WholeFiles.OVERWRITES};
   private static final String MD5_OF_NOTHING = "d41d8cd98f00b204e9800998ecf8427e";
 
   /** The entry of {@link #sums} for an ETag that is not the MD5 of the bytes. */
@@ -49,13 +54,18 @@ record Attributes(Map<String, String> headers, Map<String, String> sums, Map<Str
 
   static final Attributes NONE = new Attributes(Map.of(), Map.of(), Map.of());
 
+  /** Creates the attributes of a new file. */
+  Attributes(Map<String, String> headers, Map<String, String> sums, Map<String, String> tags) {
+    this(headers, sums, tags, 0);
+  }
+
   static Attributes of(Map<String, byte[]> xattrs) {
     Map<String, String> headers = lines(xattrs.get(HEADERS));
     Map<String, String> sums = lines(xattrs.get(WholeFiles.SUMS));
     // Whoever has the cluster mounted can write anything there: one file must not spoil a list.
     headers.keySet().removeIf(name -> !isKept(name));
     sums.entrySet().removeIf(sum -> !Sum.isPossible(sum.getKey(), sum.getValue()));
-    return new Attributes(headers, sums, lines(xattrs.get(TAGS)));
+    return new Attributes(headers, sums, lines(xattrs.get(TAGS)), WholeFiles.overwrites(xattrs));
   }
 
   /** True of a header, in lower case, that is given back as it came. */
@@ -142,12 +152,12 @@ record Attributes(Map<String, String> headers, Map<String, String> sums, Map<Str
   }
 
   /** The suffix tells clients that it is no MD5. Without overwrites, it is as in release 0.2.0. */
-  private static String versionEtag(FileStat file) {
+  private String versionEtag(FileStat file) {
     HexFormat hex = HexFormat.of();
     return hex.toHexDigits(file.inode())
         + hex.toHexDigits(file.mtimeMs() * 1_000_000 + file.mtimeNs())
         + hex.toHexDigits(file.size(), 12)
-        + (file.overwrites() == 0 ? "" : Long.toHexString(file.overwrites()))
+        + (overwrites == 0 ? "" : Long.toHexString(overwrites))
         + "-1";
   }
 }

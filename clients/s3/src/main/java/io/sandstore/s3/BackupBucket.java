@@ -30,15 +30,8 @@ public final class BackupBucket implements BackupPlace {
    *
    * @param endpoint as {@code https://host[:port]}; the bucket's name goes into the path
    * @param token of a session; empty: none
-   * @param caBundle PEM file of the CAs to trust for HTTPS; empty: those of the Java runtime
    */
-  public record Access(
-      URI endpoint, String region, String key, String secret, String token, String caBundle) {
-
-    /** Trusts the CAs of the Java runtime. */
-    public Access(URI endpoint, String region, String key, String secret, String token) {
-      this(endpoint, region, key, secret, token, "");
-    }
+  public record Access(URI endpoint, String region, String key, String secret, String token) {
 
     /** Of the variables that all tools of S3 read. */
     public static Access of(Map<String, String> environment) {
@@ -62,8 +55,7 @@ public final class BackupBucket implements BackupPlace {
           region,
           key,
           secret,
-          environment.getOrDefault("AWS_SESSION_TOKEN", ""),
-          environment.getOrDefault("AWS_CA_BUNDLE", ""));
+          environment.getOrDefault("AWS_SESSION_TOKEN", ""));
     }
 
     @Override
@@ -96,9 +88,27 @@ public final class BackupBucket implements BackupPlace {
   }
 
   /**
+   * Opens the place that the variables of {@link Access#of} describe. If AWS_CA_BUNDLE names a PEM
+   * file, HTTPS trusts its CAs instead of those of the Java runtime.
+   *
+   * @param place {@code BUCKET} or {@code BUCKET/PREFIX}
+   */
+  public static BackupBucket of(Map<String, String> environment, String place) {
+    return new BackupBucket(
+        Access.of(environment),
+        place,
+        REQUEST_LIMIT,
+        environment.getOrDefault("AWS_CA_BUNDLE", ""));
+  }
+
+  /**
    * @param limit for a request with its answer
    */
   BackupBucket(Access access, String place, Duration limit) {
+    this(access, place, limit, "");
+  }
+
+  private BackupBucket(Access access, String place, Duration limit, String caBundle) {
     int slash = place.indexOf('/');
     String bucket = slash < 0 ? place : place.substring(0, slash);
     String rest = slash < 0 ? "" : place.substring(slash).replaceAll("^/+|/+$", "");
@@ -107,7 +117,7 @@ public final class BackupBucket implements BackupPlace {
       throw new IllegalArgumentException(
           "the backup location has no bucket: use s3://BUCKET/PREFIX");
     }
-    this.client = new BucketClient(access, bucket, limit);
+    this.client = new BucketClient(access, bucket, limit, caBundle);
   }
 
   @Override

@@ -65,8 +65,9 @@ final class BucketClient {
 
   /**
    * @param timeout for one attempt, including the response body
+   * @param caBundle PEM file of the CAs to trust for HTTPS; empty: those of the Java runtime
    */
-  BucketClient(BackupBucket.Access access, String bucket, Duration timeout) {
+  BucketClient(BackupBucket.Access access, String bucket, Duration timeout, String caBundle) {
     this.endpoint = access.endpoint();
     this.bucket = bucket;
     if (endpoint.getHost() == null || !String.valueOf(endpoint.getScheme()).matches("(?i)https?")) {
@@ -80,7 +81,7 @@ final class BucketClient {
             .endpointUrl(EndpointUrl.fromString(server + "/" + Uris.encode(bucket, false)))
             .build();
     SdkHttpClient http =
-        httpClient(access)
+        httpClient(endpoint, caBundle)
             .connectionTimeout(CONNECT_TIMEOUT)
             .socketTimeout(timeout)
             .proxyConfiguration(proxy -> proxy.useEnvironmentVariablesValues(false))
@@ -115,13 +116,13 @@ final class BucketClient {
             .build();
   }
 
-  private static UrlConnectionHttpClient.Builder httpClient(BackupBucket.Access access) {
+  private static UrlConnectionHttpClient.Builder httpClient(URI endpoint, String caBundle) {
     UrlConnectionHttpClient.Builder http = UrlConnectionHttpClient.builder();
-    if (access.caBundle().isEmpty() || !"https".equalsIgnoreCase(access.endpoint().getScheme())) {
+    if (caBundle.isEmpty() || !"https".equalsIgnoreCase(endpoint.getScheme())) {
       return http;
     }
     try {
-      TrustManager[] trust = CaBundle.trustManagers(Path.of(access.caBundle()));
+      TrustManager[] trust = CaBundle.trustManagers(Path.of(caBundle));
       return http.tlsTrustManagersProvider(() -> trust);
     } catch (IOException e) {
       throw new IllegalArgumentException("AWS_CA_BUNDLE: " + e.getMessage(), e);

@@ -1,6 +1,5 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.WholeFiles.Condition;
 import java.time.Instant;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
@@ -25,11 +24,6 @@ record Conditions(
 
   Conditions whileLinked(long inode) {
     return new Conditions(match, noneMatch, modifiedSince, unmodifiedSince, inode);
-  }
-
-  /** Adds {@link #linked} to the condition under which a file is published. */
-  Condition fence(Condition condition) {
-    return linked == 0 ? condition : new Condition.WhileLinked(linked, condition);
   }
 
   /**

@@ -3,6 +3,7 @@ package io.sandstore.s3;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.WholeFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumMap;
@@ -110,7 +111,7 @@ final class ObjectCopies {
         Sum.ofAlgorithm(exchange.header(Sum.ALGORITHM))
             .filter(sum -> !old.sums().containsKey(sum.header()));
     try (SandFile file = store.unnamed()) {
-      share(source.file(), 0, source.file().size(), file);
+      share(source, 0, source.file().size(), file);
       if (added.isPresent()) {
         attributes = attributes.withOnlyChecksums(digests(file, Set.of(added.get())));
       }
@@ -122,16 +123,18 @@ final class ObjectCopies {
   /**
    * Copies a range of a file to the start of another.
    *
-   * @throws S3Exception OperationAborted if the source no longer is as {@code from} describes it
+   * @throws S3Exception OperationAborted if the source no longer is as {@code source} describes it
    */
-  void share(FileStat from, long start, long length, SandFile to) throws IOException {
+  void share(StoredObject source, long start, long length, SandFile to) throws IOException {
+    FileStat from = source.file();
     if (length > 0) {
       try (SandFile file = store.client().open(from.inode(), Set.of(OpenFlag.O_RDONLY))) {
         boolean all = to.copyFrom(file, start, 0, length) == length;
-        FileStat now = file.stat();
+        WholeFiles.Described current = store.files().describe(file, WholeFiles.OVERWRITES);
+        FileStat now = current.stat();
         if (!all
             || now.size() != from.size()
-            || now.overwrites() != from.overwrites()
+            || WholeFiles.overwrites(current.xattrs()) != source.attributes().overwrites()
             || !now.mtime().equals(from.mtime())) {
           throw S3Error.CONFLICT.with(
               "the source object changed during the copy: retry the request");

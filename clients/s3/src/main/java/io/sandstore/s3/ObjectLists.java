@@ -39,7 +39,8 @@ final class ObjectLists {
     if (exchange.has("encoding-type") && !exchange.parameter("encoding-type").equals("url")) {
       throw S3Error.INVALID_ARGUMENT.with("encoding-type must be url");
     }
-    Listing found = Listing.of(store, exchange.bucket(), query, WholeFiles.SUMS);
+    Listing found =
+        Listing.of(store, exchange.bucket(), query, WholeFiles.SUMS, WholeFiles.OVERWRITES);
     boolean encodes = exchange.parameter("encoding-type").equals("url");
     UnaryOperator<String> text = encodes ? key -> Uris.encode(key, true) : key -> key;
     Xml xml = Xml.document(versions ? "ListVersionsResult" : "ListBucketResult");

@@ -277,11 +277,15 @@ final class ObjectStore {
       Draft draft)
       throws IOException {
     ObjectName name = ObjectName.of(key);
-    WholeFiles target = files.keepingPermissions(keptBits, name.besideInSameDirectory());
+    WholeFiles target =
+        files
+            .keepingPermissions(keptBits, name.besideInSameDirectory())
+            .publishingWhileLinked(conditions.linked());
     String path = path(bucket, name.path());
     Optional<FileStat> link = Optional.empty();
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       Condition condition = WholeFiles.ANYTHING;
+      long overwrites = 0;
       if (!conditions.isEmptyForWrites()) {
         Optional<StoredObject> now = find(bucket, key);
         conditions.requireToWrite(now);
@@ -291,11 +295,14 @@ final class ObjectStore {
             link.or(() -> file.map(StoredObject::file))
                 .<Condition>map(Condition.Unchanged::new)
                 .orElse(WholeFiles.NOTHING);
+        overwrites = link.isEmpty() && file.isPresent() ? file.get().attributes().overwrites() : 0;
         link = Optional.empty();
       }
       try {
         return new StoredObject(
-            path, draft.publish(target, path, conditions.fence(condition)), attributes);
+            path,
+            draft.publish(target.expectingOverwrites(overwrites), path, condition),
+            attributes);
       } catch (PosixException e) {
         switch (e.errno()) {
           case EISDIR -> path = path(bucket, name.beside());
@@ -346,11 +353,12 @@ final class ObjectStore {
         return;
       }
       StoredObject object = now.get();
+      long overwrites = link.isEmpty() ? object.attributes().overwrites() : 0;
       try {
         if (object.file().isDirectory()) {
           client.rmdir(object.path());
         } else if (!unlink(
-            object.path(), link.orElse(object.file()), path(bucket, name.beside()))) {
+            object.path(), link.orElse(object.file()), overwrites, path(bucket, name.beside()))) {
           link = Optional.empty();
           continue;
         } else if (key.endsWith("/")) {
@@ -373,9 +381,11 @@ final class ObjectStore {
    *
    * @return false if a concurrent request has moved the file to that name
    */
-  private boolean unlink(String path, FileStat file, String beside) throws IOException {
+  private boolean unlink(String path, FileStat file, long overwrites, String beside)
+      throws IOException {
+    WholeFiles exact = files.expectingOverwrites(overwrites);
     if (path.equals(beside)) {
-      files.unlink(path, new Condition.Unchanged(file));
+      exact.unlink(path, new Condition.Unchanged(file));
       return true;
     }
     Optional<FileStat> hidden = directories.lstat(beside);
@@ -385,7 +395,7 @@ final class ObjectStore {
       }
       files.unlink(beside, new Condition.Unchanged(hidden.get()));
     }
-    files.unlink(path, new Condition.Unchanged(file));
+    exact.unlink(path, new Condition.Unchanged(file));
     return !directories.isNamed(beside, file);
   }
 }

@@ -217,7 +217,7 @@ final class Objects {
     }
     for (int attempt = 0; attempt < GET_ATTEMPTS_MAX; attempt++) {
       try (ObjectStore.OpenObject open = store.open(exchange.bucket(), exchange.key())) {
-        open.file().failReadsAfterOverwrite();
+        open.file().failReadsAfterOverwrite(open.object().attributes().overwrites());
         answer(exchange, open.object(), Optional.of(open.file()), allowed);
         return;
       } catch (PosixException e) {

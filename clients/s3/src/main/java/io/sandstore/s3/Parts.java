@@ -94,7 +94,7 @@ final class Parts {
       }
     }
     try (SandFile file = store.unnamed()) {
-      copies.share(source.file(), range.start(), length, file);
+      copies.share(source, range.start(), length, file);
       sums.putAll(ObjectCopies.digests(file, missing));
       PrivateCopies.restrict(file, List.of(source.file()));
       Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);

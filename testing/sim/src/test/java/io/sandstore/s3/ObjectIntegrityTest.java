@@ -121,10 +121,51 @@ class ObjectIntegrityTest {
           assertThat(copy("file", "b").with("x-amz-copy-source-if-none-match", "*").send().body())
               .isEqualTo("{Condition=x-amz-copy-source-If-None-Match}");
           WholeFiles.Condition unchanged = new WholeFiles.Condition.Unchanged(old);
-          assertThatThrownBy(() -> store.files().unlink("/bucket/file", unchanged))
+          assertThatThrownBy(
+                  () -> store.files().expectingOverwrites(0).unlink("/bucket/file", unchanged))
               .isInstanceOfSatisfying(
                   PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EEXIST));
           assertThat(request("GET", "file").ok().body()).isEqualTo("new");
+        });
+  }
+
+  @Test
+  void everyOperationUsesTheSameEtagOfAnOverwrittenFile() throws Exception {
+    simulate(
+        () -> {
+          for (String key : new String[] {"replaced", "deleted"}) {
+            write(key, 0, "old");
+            write(key, 0, "new");
+          }
+          String etag = etag("replaced");
+          assertThat(request("GET", "replaced").ok().etag()).isEqualTo(etag);
+          assertThat(copy("replaced", "copy").ok().etag()).isEqualTo(etag);
+          request("PUT", "replaced").body("put").with("if-match", etag).ok();
+          store.delete(BUCKET, "deleted", new Conditions(etag("deleted"), "", "", ""));
+          assertThat(store.find(BUCKET, "deleted")).isEmpty();
+        });
+  }
+
+  @Test
+  void copyAndDeleteDetectAnOverwriteAfterTheirLookup() throws Exception {
+    simulate(
+        () -> {
+          write("file", 0, "old");
+          StoredObject old = store.require(BUCKET, "file");
+          write("file", 0, "new");
+          try (SandFile copy = store.unnamed()) {
+            assertThatThrownBy(() -> new ObjectCopies(store).share(old, 0, 3, copy))
+                .isInstanceOf(S3Exception.class);
+          }
+          Conditions current = new Conditions(etag("file"), "", "", "");
+          ObjectStore.Precondition overtaken =
+              object -> {
+                current.requireToWrite(object);
+                write("file", 0, "end");
+              };
+          assertThatThrownBy(() -> store.deleteIf(BUCKET, "file", overtaken))
+              .isInstanceOf(S3Exception.class);
+          assertThat(request("GET", "file").ok().body()).isEqualTo("end");
         });
   }
 
@@ -134,7 +175,7 @@ class ObjectIntegrityTest {
         () -> {
           write("file", 0, "0123456789");
           try (SandFile file = store.client().open("/bucket/file", Set.of(OpenFlag.O_RDONLY), 0)) {
-            file.failReadsAfterOverwrite();
+            file.failReadsAfterOverwrite(0);
             write("file", 10, "more");
             assertThat(file.read(ByteBuffer.allocate(5), 0)).isEqualTo(5);
             write("file", 9, "x");

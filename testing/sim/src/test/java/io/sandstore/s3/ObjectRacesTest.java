@@ -136,7 +136,7 @@ class ObjectRacesTest {
           }
           try (SandFile copy = store.unnamed()) {
             ObjectCopies copies = new ObjectCopies(store);
-            assertThatThrownBy(() -> copies.share(source.file(), 0, 6, copy))
+            assertThatThrownBy(() -> copies.share(source, 0, 6, copy))
                 .isInstanceOf(S3Exception.class);
           }
         });

@@ -41,7 +41,7 @@ abstract class BackupPlaces extends FileCommand {
           "PLACE is empty: give a local directory or s3://BUCKET/PREFIX");
     }
     return text.startsWith(S3)
-        ? new BackupBucket(BackupBucket.Access.of(System.getenv()), text.substring(S3.length()))
+        ? BackupBucket.of(System.getenv(), text.substring(S3.length()))
         : new BackupDirectory(Path.of(text));
   }
 

@@ -123,7 +123,7 @@ class S3Test {
             S3Door.KEY,
             "AWS_SECRET_ACCESS_KEY",
             S3Door.SECRET);
-    return new BackupBucket(BackupBucket.Access.of(environment), "over-https");
+    return BackupBucket.of(environment, "over-https");
   }
 
   /** Uses a new connection, and does not check the host name, like a Kubernetes probe. */
