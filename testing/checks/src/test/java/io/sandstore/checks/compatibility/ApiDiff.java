@@ -21,6 +21,8 @@ import java.util.stream.Stream;
 import javassist.CtClass;
 import javassist.Modifier;
 import javassist.NotFoundException;
+import javassist.bytecode.AttributeInfo;
+import javassist.bytecode.ByteArray;
 
 /** Lists, with japicmp, the changes between two sets of jars that can break a program. */
 final class ApiDiff {
@@ -56,6 +58,17 @@ final class ApiDiff {
       breaks.add(name + " CLASS_REMOVED");
       return;
     }
+    CtClass before = type.getOldClass().orElseThrow();
+    CtClass after = type.getNewClass().orElseThrow();
+    if (before.getClassFile2().getAttribute("Record") != null
+        && !components(before).equals(components(after))) {
+      breaks.add(name + " RECORD_COMPONENTS_CHANGED"); // Record patterns no longer compile.
+    }
+    if (!before.isEnum()
+        && !permitted(before).isEmpty()
+        && !permitted(before).equals(permitted(after))) {
+      breaks.add(name + " PERMITTED_SUBTYPES_CHANGED"); // Switches are no longer exhaustive.
+    }
     boolean implementable = isImplementable(type);
     add(name, type, implementable);
     add(name, type.getSuperclass(), implementable);
@@ -80,6 +93,27 @@ final class ApiDiff {
         breaks.add(name + " " + change.getType());
       }
     }
+  }
+
+  /** Returns the instance fields in order. A record has one for each component and no others. */
+  private static List<String> components(CtClass type) {
+    return Stream.of(type.getDeclaredFields())
+        .filter(field -> !Modifier.isStatic(field.getModifiers()))
+        .map(field -> field.getName() + " " + field.getSignature())
+        .toList();
+  }
+
+  /** Returns the permitted subtypes of a sealed type, or else nothing. */
+  private static SortedSet<String> permitted(CtClass type) {
+    SortedSet<String> names = new TreeSet<>();
+    AttributeInfo attribute = type.getClassFile2().getAttribute("PermittedSubclasses");
+    if (attribute != null) {
+      byte[] table = attribute.get(); // a count and the constant pool indexes, of 16 bits each
+      for (int at = 2; at < table.length; at += 2) {
+        names.add(attribute.getConstPool().getClassInfo(ByteArray.readU16bit(table, at)));
+      }
+    }
+    return names;
   }
 
   private static boolean wasHidden(JApiHasAccessModifier member) {

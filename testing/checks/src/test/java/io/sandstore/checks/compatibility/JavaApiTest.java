@@ -23,6 +23,8 @@ class JavaApiTest {
         public void read() {}
         void internal() {}
         public interface Port { void start(); }
+        public record Point(int x) {}
+        public sealed interface Shape { record Dot() implements Shape {} }
       }
       """;
 
@@ -69,6 +71,20 @@ class JavaApiTest {
   void aNewAbstractMethodOnAPortIsABreak() throws Exception {
     assertThat(breaksOfReplacing("void start();", "void start(); void stop();"))
         .containsExactly("Api$Port#stop() METHOD_ADDED_TO_INTERFACE");
+  }
+
+  @Test
+  void aNewRecordComponentIsABreakEvenIfTheOldConstructorStays() throws Exception {
+    assertThat(
+            breaksOfReplacing(
+                "(int x) {}", "(int x, int y) { public Point(int x) { this(x, 0); } }"))
+        .containsExactly("Api$Point RECORD_COMPONENTS_CHANGED");
+  }
+
+  @Test
+  void aNewSubtypeOfASealedTypeIsABreak() throws Exception {
+    assertThat(breaksOfReplacing("record Dot", "record Line() implements Shape {} record Dot"))
+        .containsExactly("Api$Shape PERMITTED_SUBTYPES_CHANGED");
   }
 
   @Test
