@@ -5,6 +5,7 @@ import io.sandstore.wire.Compound;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.Publish;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.SetXattr;
 import java.util.HashSet;
@@ -82,12 +83,7 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
           content(command.getLink().getInode(), command.getLink().getFrom());
           name(command.getLink().getTo());
         }
-        case PUBLISH -> {
-          if (command.getPublish().getInode() != 0) {
-            inode(command.getPublish().getInode());
-          }
-          name(command.getPublish().getTo());
-        }
+        case PUBLISH -> publish(command.getPublish());
         case COMPOUND -> command.getCompound().getStepsList().forEach(this::step);
         case EVICT -> command.getEvict().getEntriesList().forEach(this::evicted);
         // What these change is no file's, or that of one without a name.
@@ -115,10 +111,20 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
       inodes.add(id);
     }
 
+    private void publish(Publish op) {
+      if (op.getInode() != 0) {
+        inode(op.getInode());
+      }
+      if (op.getWhileLinked() != 0) {
+        inode(op.getWhileLinked()); // A write-back client may have unlinked it in its cache.
+      }
+      name(op.getTo());
+    }
+
     /** A step with single names is refused unless they have the inodes that it states. */
     private void step(Compound.Step step) {
       if (step.hasPublish()) {
-        name(step.getPublish().getTo()); // No earlier step can change where this path leads.
+        publish(step.getPublish()); // No earlier step can change where this path leads.
         return;
       }
       for (long id : new long[] {Steps.inode(step), step.getReplaced()}) {

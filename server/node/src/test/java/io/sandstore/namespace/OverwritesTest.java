@@ -149,6 +149,17 @@ class OverwritesTest {
     assertThat(errno(publish.setWhileLinked(999))).isEqualTo(errno);
   }
 
+  @Test
+  void publishRecallsTheLeasesOnItsSecondFile() {
+    start(FeatureLevel.newest());
+    Publish publish = Publish.newBuilder().setTo(at("/g")).setWhileLinked(FILE).build();
+    Command.Builder grouped = Command.newBuilder();
+    grouped.getCompoundBuilder().addStepsBuilder().setPublish(publish);
+    for (Command.Builder command : List.of(Command.newBuilder().setPublish(publish), grouped)) {
+      assertThat(namespace.touched(command.build()).inodes()).contains(FILE);
+    }
+  }
+
   private Errno errno(Publish.Builder publish) {
     return apply(Command.newBuilder().setPublish(publish)).getFault().getErrno();
   }
