@@ -1,6 +1,7 @@
 package io.sandstore.client;
 
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Location;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -50,6 +51,12 @@ final class Footprint {
       case WRITE -> inode(command.getWrite().getInode());
       case ALLOCATE -> inode(command.getAllocate().getInode());
       case COPY_RANGE -> inode(command.getCopyRange().getTarget());
+      case COMPOUND -> {
+        command.getCompound().getStepsList().stream()
+            .filter(Compound.Step::hasPublish)
+            .forEach(step -> name(step.getPublish().getTo()));
+        complete = false;
+      }
       default -> complete = false;
     }
   }
