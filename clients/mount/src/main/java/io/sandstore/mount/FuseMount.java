@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster that is mounted by this process. What programs do below the directory goes to the
@@ -20,16 +21,8 @@ public final class FuseMount implements Closeable {
    * @param allowOther others than the user who mounts may use it
    * @param readOnly nothing may be changed
    * @param cache files that are open for writing use the page cache too
-   * @param writeBack operations may complete before they are durable; see {@link WriteBack}
    */
-  public record Options(
-      String source, boolean allowOther, boolean readOnly, boolean cache, boolean writeBack) {
-
-    /** Creates options without write-back. */
-    public Options(String source, boolean allowOther, boolean readOnly, boolean cache) {
-      this(source, allowOther, readOnly, cache, false);
-    }
-  }
+  public record Options(String source, boolean allowOther, boolean readOnly, boolean cache) {}
 
   private static final String DEVICE = "/dev/fuse";
 
@@ -71,6 +64,17 @@ public final class FuseMount implements Closeable {
    */
   public static FuseMount mount(SandstoreClient client, MountPoint point, Options options)
       throws IOException {
+    return mount(client, point, options, false);
+  }
+
+  /**
+   * As above.
+   *
+   * @param writeBack operations may complete before they are durable; see {@link WriteBack}
+   */
+  public static FuseMount mount(
+      SandstoreClient client, MountPoint point, Options options, boolean writeBack)
+      throws IOException {
     FuseKernel kernel = FuseKernel.linux();
     check(client, point);
     int fd = kernel.open(DEVICE, FuseKernel.O_RDWR | FuseKernel.O_CLOEXEC);
@@ -90,8 +94,8 @@ public final class FuseMount implements Closeable {
                 fd,
                 options,
                 new ShownPlaces(),
-                ByteBuffer.allocateDirect(WriteBack.memoryBytes())));
-    FuseSession session = new FuseSession(kernel, fd, initFlags(options), operations);
+                writeBack ? ByteBuffer.allocateDirect(WriteBack.memoryBytes()) : null));
+    FuseSession session = new FuseSession(kernel, fd, initFlags(writeBack), operations);
     session.start();
     point.raiseReadAhead();
     return new FuseMount(point, operations, session);
@@ -105,6 +109,17 @@ public final class FuseMount implements Closeable {
    */
   public static FuseMount mount(
       SandstoreClient client, MountPoint point, Options options, Kept kept) throws IOException {
+    return mount(client, point, options, false, kept);
+  }
+
+  /**
+   * As above.
+   *
+   * @param writeBack operations may complete before they are durable; see {@link WriteBack}
+   */
+  public static FuseMount mount(
+      SandstoreClient client, MountPoint point, Options options, boolean writeBack, Kept kept)
+      throws IOException {
     FuseKernel kernel = FuseKernel.linux();
     boolean goesOn = kept.isMounted();
     if (!goesOn) {
@@ -117,8 +132,9 @@ public final class FuseMount implements Closeable {
             client,
             new NodeIds(kept.generation()),
             kept::setGeneration,
-            factory(kernel, Kept.DEVICE, options, kept.places(), kept.writeBack()));
-    FuseSession session = new FuseSession(kernel, Kept.DEVICE, initFlags(options), operations);
+            factory(
+                kernel, Kept.DEVICE, options, kept.places(), writeBack ? kept.writeBack() : null));
+    FuseSession session = new FuseSession(kernel, Kept.DEVICE, initFlags(writeBack), operations);
     if (goesOn) {
       session.takeOver();
     } else {
@@ -129,21 +145,19 @@ public final class FuseMount implements Closeable {
   }
 
   /** With HAS_SYNCFS, every sync(1) on the machine waits for the cluster. */
-  private static long initFlags(Options options) {
-    return options.writeBack ? INIT_FLAGS | Fuse.HAS_SYNCFS : INIT_FLAGS;
+  private static long initFlags(boolean writeBack) {
+    return writeBack ? INIT_FLAGS | Fuse.HAS_SYNCFS : INIT_FLAGS;
   }
 
   private static BiFunction<SandstoreClient, NodeIds, Operations> factory(
-      FuseKernel kernel, int fd, Options options, ShownPlaces places, ByteBuffer writeBackMemory) {
+      FuseKernel kernel,
+      int fd,
+      Options options,
+      ShownPlaces places,
+      @Nullable ByteBuffer writeBackMemory) {
     KernelNotifier notifier = KernelNotifier.of(kernel, fd);
     return (client, ids) ->
-        new Operations(
-            client,
-            options.cache,
-            options.writeBack ? writeBackMemory : null,
-            ids,
-            notifier,
-            places);
+        new Operations(client, options.cache, writeBackMemory, ids, notifier, places);
   }
 
   /** No mount of nothing, nor on nothing. */

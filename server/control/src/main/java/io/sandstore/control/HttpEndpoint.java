@@ -8,6 +8,7 @@ import com.sun.net.httpserver.HttpsServer;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.sandstore.config.NodeConfig;
+import io.sandstore.config.TlsFiles;
 import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.node.Audit;
 import io.sandstore.node.Node;
@@ -77,7 +78,7 @@ final class HttpEndpoint implements Closeable {
       throw new IOException("SANDSTORE_HTTP must be host:port, not '" + address + "'");
     }
     try {
-      server = listen(new InetSocketAddress(uri.getHost(), uri.getPort()), config.operations());
+      server = listen(new InetSocketAddress(uri.getHost(), uri.getPort()), TlsFiles.of(settings));
     } catch (IOException e) {
       throw new IOException("cannot listen on " + address + ": " + e.getMessage(), e);
     }
@@ -103,7 +104,7 @@ final class HttpEndpoint implements Closeable {
     server.start();
   }
 
-  private static HttpServer listen(InetSocketAddress address, NodeConfig.Operations settings)
+  private static HttpServer listen(InetSocketAddress address, TlsFiles settings)
       throws IOException {
     if (settings.httpCert().isEmpty()) {
       return HttpServer.create(address, BACKLOG);

@@ -36,7 +36,7 @@ public final class NodeServices implements Closeable {
   }
 
   /**
-   * @param settings the settings that {@code config} was parsed from, for the dashboard
+   * @param settings the settings that {@code config} was parsed from, for the HTTP port
    */
   public NodeServices(NodeConfig config, Map<String, String> settings, Metrics metrics) {
     this.settings = Map.copyOf(settings);

@@ -68,7 +68,7 @@ class NodeServicesTest {
       NodeConfig config = NodeConfig.of(environment);
       Host host = JvmHost.create(config.buffers());
       Path data = Files.createDirectories(directory.resolve(disk));
-      services = new NodeServices(config, new Metrics(Duration.ZERO));
+      services = new NodeServices(config, environment, new Metrics(Duration.ZERO));
       node = new Node(host, new FileDisk(data), config, services.discovery(), services.views());
       services.attach(node);
       starting =

@@ -101,9 +101,6 @@ public record NodeConfig(
    * @param slow operations that take longer are logged; zero: none
    * @param drain how long a node that stops goes on serving after it has handed over what it does
    *     for the others
-   * @param keyFile this node's private key; empty: it is in {@code certificates}
-   * @param httpCert certificate file or directory of the HTTP port; empty: it serves plain HTTP
-   * @param httpKey its private key; empty: it is next to the certificate
    */
   public record Operations(
       List<String> etcd,
@@ -116,40 +113,7 @@ public record NodeConfig(
       String logLevel,
       String logFormat,
       boolean metrics,
-      Duration slow,
-      String keyFile,
-      String httpCert,
-      String httpKey) {
-
-    /** For a node whose private key is in the directory of its certificate. */
-    public Operations(
-        List<String> etcd,
-        String etcdPrefix,
-        String etcdCertificates,
-        String certificates,
-        String http,
-        String podLabel,
-        Duration drain,
-        String logLevel,
-        String logFormat,
-        boolean metrics,
-        Duration slow) {
-      this(
-          etcd,
-          etcdPrefix,
-          etcdCertificates,
-          certificates,
-          http,
-          podLabel,
-          drain,
-          logLevel,
-          logFormat,
-          metrics,
-          slow,
-          "",
-          "",
-          "");
-    }
+      Duration slow) {
 
     public static Operations none() {
       return new Operations(
@@ -385,9 +349,6 @@ public record NodeConfig(
         !operations.http.equals(listen),
         "SANDSTORE_HTTP and SANDSTORE_LISTEN are both '%s': use different addresses"
             .formatted(listen));
-    require(
-        operations.httpKey.isEmpty() || !operations.httpCert.isEmpty(),
-        "SANDSTORE_HTTP_KEY needs SANDSTORE_HTTP_CERT: set both for HTTPS, or neither");
     return this;
   }
 
@@ -404,6 +365,7 @@ public record NodeConfig(
    */
   public static NodeConfig of(Map<String, String> environment) {
     Profile profile = profile(environment);
+    var _ = TlsFiles.of(environment);
     return of(profile, new Reader(values(profile, environment)));
   }
 
@@ -611,10 +573,7 @@ public record NodeConfig(
           text("LOG_LEVEL"),
           text("LOG_FORMAT"),
           flag("METRICS"),
-          Duration.ofMillis(number("SLOW_MS", 0)),
-          optional("KEY_FILE"),
-          optional("HTTP_CERT"),
-          optional("HTTP_KEY"));
+          Duration.ofMillis(number("SLOW_MS", 0)));
     }
   }
 

@@ -111,15 +111,19 @@ class NodeConfigTest {
             .hasMessageContaining("needs SANDSTORE_HTTP_CERT");
         environment.put("SANDSTORE_HTTP_CERT", "/chain");
         environment.put(key.name(), "/key");
-        assertThat(NodeConfig.of(environment).operations().httpKey()).isEqualTo("/key");
+        assertThat(TlsFiles.of(environment).httpKey()).isEqualTo("/key");
       } else {
         environment.put(
             key.name(), other.getOrDefault(key.name(), bounded.getOrDefault(key.name(), "77")));
       }
-      assertThat(NodeConfig.of(environment))
+      assertThat(parsed(environment))
           .as("%s changes something", key.name())
-          .isNotIn(NodeConfig.of(byDns), NodeConfig.of(BASE));
+          .isNotIn(parsed(byDns), parsed(BASE));
     }
+  }
+
+  private static Map.Entry<NodeConfig, TlsFiles> parsed(Map<String, String> environment) {
+    return Map.entry(NodeConfig.of(environment), TlsFiles.of(environment));
   }
 
   @Test

@@ -13,11 +13,14 @@ import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Identity;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -27,30 +30,18 @@ import org.jspecify.annotations.Nullable;
  * @param description what it is for, in its author's words; may be empty
  * @param made what it is made of
  * @param keys of the log and of the blocks, with this profile's defaults
- * @param tuned names of the settings that its file sets
  */
 public record ConfiguredProfile(
     String name,
     String description,
     Parts made,
     List<Settings.Key> keys,
-    Map<String, String> ofNodes,
-    Set<String> tuned)
+    Map<String, String> ofNodes)
     implements Profile {
 
   public ConfiguredProfile {
     keys = List.copyOf(keys);
     ofNodes = Map.copyOf(ofNodes);
-    tuned = Set.copyOf(tuned);
-  }
-
-  public ConfiguredProfile(
-      String name,
-      String description,
-      Parts made,
-      List<Settings.Key> keys,
-      Map<String, String> ofNodes) {
-    this(name, description, made, keys, ofNodes, ofNodes.keySet());
   }
 
   /**
@@ -63,8 +54,7 @@ public record ConfiguredProfile(
   static ConfiguredProfile of(
       String name, String description, Parts parts, Map<String, String> tuning) {
     Map<String, String> left = new TreeMap<>(tuning);
-    List<Settings.Key> keys = new ArrayList<>(parts.log().keys());
-    keys.addAll(parts.blocks().keys());
+    List<Settings.Key> keys = keysOf(parts);
     keys.replaceAll(key -> tuned(key, left.remove(key.name())));
     for (String key : left.keySet()) {
       if (!NODE_KEYS.contains(key)) {
@@ -80,10 +70,25 @@ public record ConfiguredProfile(
                     NODE_KEYS));
       }
     }
-    ConfiguredProfile profile =
-        new ConfiguredProfile(name, description, parts, keys, left, tuning.keySet());
+    ConfiguredProfile profile = new ConfiguredProfile(name, description, parts, keys, left);
     profile.check(Settings.of(keys, Map.of()));
     return profile;
+  }
+
+  private static List<Settings.Key> keysOf(Parts parts) {
+    List<Settings.Key> keys = new ArrayList<>(parts.log().keys());
+    keys.addAll(parts.blocks().keys());
+    return keys;
+  }
+
+  @Override
+  public Set<String> tuned() {
+    // By identity: a key that the file sets is a copy, even if its value is the default.
+    Set<Settings.Key> untouched = Collections.newSetFromMap(new IdentityHashMap<>());
+    untouched.addAll(keysOf(made));
+    Set<String> names = new TreeSet<>(ofNodes.keySet());
+    keys.stream().filter(key -> !untouched.contains(key)).forEach(key -> names.add(key.name()));
+    return names;
   }
 
   private static Settings.Key tuned(Settings.Key key, @Nullable String value) {

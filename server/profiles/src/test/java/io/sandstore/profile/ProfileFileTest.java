@@ -49,6 +49,16 @@ class ProfileFileTest {
   }
 
   @Test
+  void settingCountsAsTunedEvenAtItsDefault() {
+    ConfiguredProfile plain = parse(LEAST);
+    assertThat(plain.tuned()).isEmpty();
+    for (var key : plain.keys()) {
+      assertThat(parse(LEAST + key.name() + " = " + key.standard() + "\n").tuned())
+          .containsExactly(key.name());
+    }
+  }
+
+  @Test
   void twoLinesAreAProfile() {
     ConfiguredProfile mine = parse(LEAST);
     assertThat(mine.name()).isEqualTo("mine");

@@ -129,8 +129,7 @@ final class MountCommand implements Callable<Integer> {
         ClientConfig.of(seeds.text())
             .withTimeout(Duration.ofSeconds(timeoutSeconds))
             .withBlocksInFlight(BLOCKS_IN_FLIGHT);
-    FuseMount.Options options =
-        new FuseMount.Options(seeds.text(), allowOther, readOnly, cache, writeBack);
+    FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
     try (SandstoreClient client =
@@ -144,8 +143,8 @@ final class MountCommand implements Callable<Integer> {
       try {
         mount =
             keeps.isPresent()
-                ? FuseMount.mount(client, point, options, keeps.get())
-                : FuseMount.mount(client, point, options);
+                ? FuseMount.mount(client, point, options, writeBack, keeps.get())
+                : FuseMount.mount(client, point, options, writeBack);
         mounted.complete(mount);
       } finally {
         mounted.cancel(false);

@@ -1,6 +1,7 @@
 package io.sandstore.cli;
 
 import io.sandstore.config.NodeConfig;
+import io.sandstore.config.TlsFiles;
 import io.sandstore.control.Metrics;
 import io.sandstore.control.NodeServices;
 import io.sandstore.host.Deadline;
@@ -163,9 +164,8 @@ final class NodeCommand implements Callable<Integer> {
   }
 
   /** A node is whom its certificate names, and nobody else. */
-  private static Optional<Certificates> certificates(NodeConfig config) {
+  private static Optional<Certificates> certificates(NodeConfig config, String keyFile) {
     String directory = config.operations().certificates();
-    String keyFile = config.operations().keyFile();
     Optional<Certificates> certificates =
         keyFile.isEmpty() || directory.isBlank()
             ? Certificates.in(directory)
@@ -224,7 +224,9 @@ final class NodeCommand implements Callable<Integer> {
       Metrics metrics = new Metrics(config.operations().slow());
       Telemetry telemetry = config.operations().metrics() ? metrics : Telemetry.NONE;
       CountDownLatch leftOut = new CountDownLatch(1);
-      Host machine = JvmHost.create(config.buffers(), telemetry, certificates(config));
+      Host machine =
+          JvmHost.create(
+              config.buffers(), telemetry, certificates(config, TlsFiles.of(settings).keyFile()));
       Host host =
           machine.with(
               (reason, cause) -> {
