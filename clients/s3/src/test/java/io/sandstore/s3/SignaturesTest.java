@@ -207,7 +207,10 @@ class SignaturesTest {
     assertThat(refusal(new Signatures.Message("GET", "/test.txt", "", headers(twice)), THEN))
         .isEqualTo(S3Error.AUTHORIZATION_MALFORMED);
     ChunkedBody body =
-        new ChunkedBody(stream("0\r\n" + "abcdefghijklmnopq".replaceAll(".", "$0:b\r\n")), Optional.empty(), true);
+        new ChunkedBody(
+            stream("0\r\n" + "abcdefghijklmnopq".replaceAll(".", "$0:b\r\n")),
+            Optional.empty(),
+            true);
     assertThatThrownBy(body::readAllBytes).hasMessageContaining("after the last chunk");
   }
 
