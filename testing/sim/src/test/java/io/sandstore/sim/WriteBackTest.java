@@ -388,12 +388,13 @@ class WriteBackTest {
           other.mkdir("/d/closed", 0755);
           startAsUser();
           mount.create("a", 0600, "first");
-          mount.create("b", 0600, "second");
+          String needsABlock = "second".repeat(2000);
+          mount.create("b", 0600, needsABlock);
           assertThat(mount.stat("a").uid()).isEqualTo(501);
           assertThat(steps).isZero();
           sync();
           assertThat(List.of(steps, blocks)).containsExactly(4, 1);
-          assertThat(mount.read("b")).isEqualTo("second");
+          assertThat(mount.read("b")).isEqualTo(needsABlock);
 
           assertFails(() -> mount.create("closed/file", 0600, ""), Errno.EACCES);
           assertFails(() -> mount.setattr("a", AttributeChange.NONE.withUid(0)), Errno.EPERM);
