@@ -164,7 +164,7 @@ class BackupTest {
 
   private static String plain(DirectoryEntry entry) {
     DirectoryEntry.Builder plain = entry.toBuilder().clearExtents().clearName();
-    plain.getAttributesBuilder().clearInode().clearCtimeMs();
+    plain.getAttributesBuilder().clearInode().clearCtimeMs().clearOverwrites();
     return plain.toString();
   }
 
