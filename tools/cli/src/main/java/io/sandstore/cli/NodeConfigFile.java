@@ -15,7 +15,13 @@ final class NodeConfigFile {
 
   private static final int BYTES_MAX = 64 << 10;
   private static final Set<String> PATHS =
-      Set.of("SANDSTORE_DATA_DIR", "SANDSTORE_CERTS", "SANDSTORE_KEY_FILE", "SANDSTORE_ETCD_CERTS");
+      Set.of(
+          "SANDSTORE_DATA_DIR",
+          "SANDSTORE_CERTS",
+          "SANDSTORE_KEY_FILE",
+          "SANDSTORE_HTTP_CERT",
+          "SANDSTORE_HTTP_KEY",
+          "SANDSTORE_ETCD_CERTS");
 
   private NodeConfigFile() {}
 
