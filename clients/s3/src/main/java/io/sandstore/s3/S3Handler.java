@@ -214,7 +214,7 @@ final class S3Handler extends Handler.Abstract {
      * they are not waited for longer than those who may.
      */
     private void drain() {
-      boolean waits = request.getHeaders().contains("Expect");
+      boolean waits = request.getHeaders().contains("Expect", "100-continue");
       long length = request.getLength();
       if (!waits && length > 0 && length <= DRAINED_MAX) {
         try (InputStream in = Content.Source.asInputStream(request)) {
