@@ -40,9 +40,22 @@ public final class Gateway implements Closeable {
    * @param domain below which buckets are hosts; empty: they are in the path only
    * @param requestsMax at a time; others are told to slow down
    * @param uploadsKept how long an upload stays to which nothing is added
+   * @param bucketMode permission bits of the directories that CreateBucket creates
    */
   public record Options(
-      String listen, String root, String domain, int requestsMax, Duration uploadsKept) {}
+      String listen,
+      String root,
+      String domain,
+      int requestsMax,
+      Duration uploadsKept,
+      int bucketMode) {
+
+    /** Creates options with which every user can read a new bucket. */
+    public Options(
+        String listen, String root, String domain, int requestsMax, Duration uploadsKept) {
+      this(listen, root, domain, requestsMax, uploadsKept, 0755);
+    }
+  }
 
   private final Server server;
   private final ServerConnector connector;
@@ -92,7 +105,7 @@ public final class Gateway implements Closeable {
     threads.setDaemon(true);
     threads.setName("s3");
     Server server = new Server(threads);
-    HttpConnectionFactory http = new HttpConnectionFactory(http());
+    HttpConnectionFactory http = new HttpConnections(http());
     ServerConnector connector =
         certificate.isPresent()
             ? new ServerConnector(server, HttpsConnections.around(http, certificate.get()))
