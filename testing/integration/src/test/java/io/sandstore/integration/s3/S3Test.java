@@ -637,6 +637,19 @@ class S3Test {
   }
 
   @Test
+  void unknownExpectationIsIgnoredAndContinueIsAnswered() throws Exception {
+    s3.createBucket(b -> b.bucket("expect"));
+    S3Raw put = new S3Raw(door.gateway.port(), "PUT", "/expect/a").body("abc");
+    assertThat(put.with("expect", "something-else").send()).isEqualTo("200");
+    assertThat(get("expect", "a")).asString(UTF_8).isEqualTo("abc");
+    try (Socket socket = new Socket("127.0.0.1", door.gateway.port())) {
+      socket.setSoTimeout(20_000);
+      socket.getOutputStream().write(put.with("expect", "100-Continue").head().getBytes(UTF_8));
+      assertThat(socket.getInputStream().readNBytes(12)).asString(UTF_8).isEqualTo("HTTP/1.1 100");
+    }
+  }
+
+  @Test
   void harmlessHeadersAreAcceptedAndObjectLockIsNot() {
     assertThat(
             refusal(() -> s3.createBucket(b -> b.bucket("lock").objectLockEnabledForBucket(true))))
