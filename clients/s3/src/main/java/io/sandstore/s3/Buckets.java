@@ -100,7 +100,7 @@ final class Buckets {
   }
 
   /** Creates the bucket, or returns false if it exists. The caller sends the response. */
-  boolean create(Exchange exchange) throws IOException {
+  boolean create(Exchange exchange, int mode) throws IOException {
     if (!isName(exchange.bucket())) {
       throw S3Error.INVALID_BUCKET_NAME.with(
           "invalid bucket name: use 3 to 63 lower-case letters, digits, dots and hyphens");
@@ -108,7 +108,7 @@ final class Buckets {
     String path = store.path(exchange.bucket());
     exchange.set("Location", "/" + exchange.bucket());
     try {
-      store.client().mkdir(path, 0755);
+      store.client().mkdir(path, mode);
       return true;
     } catch (PosixException e) {
       if (e.errno() != Errno.EEXIST) {
@@ -139,8 +139,10 @@ final class Buckets {
     exchange.answer(204);
   }
 
+  /** Needs only search permission: clients probe a bucket even if they can use just one prefix. */
   void head(Exchange exchange) throws IOException {
     store.requireBucket(exchange.bucket());
+    store.client().access(store.path(exchange.bucket()), SandstoreClient.EXECUTE);
     exchange.set("x-amz-bucket-region", REGION);
     exchange.answer(200);
   }

@@ -20,6 +20,7 @@ final class Dispatcher {
 
   private final ObjectStore store;
   private final BucketSettings settings;
+  private final int bucketMode;
   private final Objects own;
   private final UserStores users;
   private final BucketDocuments configuration;
@@ -29,10 +30,11 @@ final class Dispatcher {
   private final RandomGenerator random = new SecureRandom();
   private final Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
 
-  Dispatcher(ObjectStore store, BucketSettings settings) {
+  Dispatcher(ObjectStore store, BucketSettings settings, int bucketMode) {
     PublicAccess publicAccess = new PublicAccess(settings);
     this.store = store;
     this.settings = settings;
+    this.bucketMode = bucketMode;
     this.lifecycles = new Lifecycles(settings);
     this.own = new Objects(store, lifecycles.header()::set);
     this.users = new UserStores(store);
@@ -124,7 +126,7 @@ final class Dispatcher {
     switch (operation) {
       case LIST_BUCKETS -> buckets.list(exchange);
       case CREATE_BUCKET -> {
-        boolean created = buckets.create(exchange);
+        boolean created = buckets.create(exchange, bucketMode);
         settings.invalidate();
         acls.applyToCreateBucket(exchange, created, user);
         exchange.answer(200);

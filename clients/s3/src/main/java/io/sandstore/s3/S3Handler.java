@@ -41,7 +41,7 @@ final class S3Handler extends Handler.Abstract {
     BucketSettings settings = new BucketSettings(store);
     this.store = store;
     this.cors = new Cors(settings);
-    this.dispatcher = new Dispatcher(store, settings);
+    this.dispatcher = new Dispatcher(store, settings, options.bucketMode());
     this.forms = new FormUploads(signatures, dispatcher);
     this.signatures = signatures;
     this.options = options;

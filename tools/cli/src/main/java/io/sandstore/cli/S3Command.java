@@ -63,6 +63,14 @@ final class S3Command implements Callable<Integer> {
   String root = "/";
 
   @Option(
+      names = "--bucket-mode",
+      paramLabel = "MODE",
+      description =
+          "octal mode of new buckets; with 700, only the owner and admins can access them "
+              + "(default: 755)")
+  String bucketMode = "755";
+
+  @Option(
       names = "--domain",
       paramLabel = "NAME",
       description = "also accept virtual-hosted-style requests to BUCKET.NAME")
@@ -85,10 +93,11 @@ final class S3Command implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     Duration accepting = Duration.ofSeconds(Units.SECONDS.parse("--drain", drain, 0, 300));
+    int mode = bucketMode();
     Optional<ServerCertificate> certificate = certificate();
     AccessKeys known = keys.read();
     Gateway.Options options =
-        new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7));
+        new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7), mode);
     try (SandstoreClient client =
             new SandstoreClient(seeds.host(32), ClientConfig.of(seeds.text()));
         Gateway gateway = Gateway.start(client, known, options, certificate)) {
@@ -101,6 +110,14 @@ final class S3Command implements Callable<Integer> {
       gateway.awaitEnd();
     }
     return 0;
+  }
+
+  private int bucketMode() {
+    if (!bucketMode.matches("0?7[0-7]{2}")) {
+      throw new IllegalArgumentException(
+          "--bucket-mode is '" + bucketMode + "': expected an octal mode from 700 to 777");
+    }
+    return Integer.parseInt(bucketMode, 8);
   }
 
   private Optional<ServerCertificate> certificate() {

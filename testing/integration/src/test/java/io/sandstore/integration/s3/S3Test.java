@@ -649,6 +649,50 @@ class S3Test {
     }
   }
 
+  /** Starts a gateway for users' keys, on a new directory in which every user creates buckets. */
+  private static Gateway sharedGateway(String root, int bucketMode) throws Exception {
+    door.client.mkdir(root, 01777);
+    return Gateway.start(
+        door.client,
+        issuingKeys(),
+        new Gateway.Options("127.0.0.1:0", root, "", 8, Duration.ofDays(7), bucketMode));
+  }
+
+  private static AccessKeys issuingKeys() throws Exception {
+    return AccessKeys.parse(List.of("own a-secret-that-is-long-enough"), "test");
+  }
+
+  private static S3Client newUser(Gateway gateway, int uid) throws Exception {
+    AccountBook book = new AccountBook(door.client);
+    book.addUser("u" + uid, Account.User.newBuilder().setRole("user").setUid(uid).setGid(uid));
+    AccessKeys.Key key = issuingKeys().issue(book, "u" + uid);
+    return S3Door.sdk(gateway, key.name(), key.secret());
+  }
+
+  @Test
+  void bucketMode700DeniesOtherUsersUntilTheOwnerSharesTheBucket() throws Exception {
+    s3.createBucket(b -> b.bucket("default-mode"));
+    assertThat(door.client.stat("/default-mode").mode()).isEqualTo(0755);
+    try (Gateway gateway = sharedGateway("/_private", 0700);
+        S3Client owner = newUser(gateway, 601);
+        S3Client other = newUser(gateway, 602)) {
+      owner.createBucket(b -> b.bucket("mine"));
+      owner.putObject(b -> b.bucket("mine").key("a"), RequestBody.fromString("a"));
+      List<Runnable> reads =
+          List.of(
+              () -> other.headBucket(b -> b.bucket("mine")),
+              () -> other.listObjectsV2(b -> b.bucket("mine")),
+              () -> other.headObject(b -> b.bucket("mine").key("a")),
+              () -> other.getObjectAsBytes(b -> b.bucket("mine").key("a")));
+      assertThat(reads).map(S3Test::refusal).containsOnly(403);
+      owner.putBucketPolicy(b -> b.bucket("mine").policy(publicPrefix("mine", "")));
+      reads.forEach(Runnable::run);
+      owner.deleteBucketPolicy(b -> b.bucket("mine"));
+      door.client.setattr("/_private/mine", AttributeChange.NONE.withMode(0711));
+      other.headBucket(b -> b.bucket("mine"));
+    }
+  }
+
   @Test
   void harmlessHeadersAreAcceptedAndObjectLockIsNot() {
     assertThat(
