@@ -82,7 +82,10 @@ final class Acls {
         || rules.grant(BucketPolicy.Action.GET_OBJECT, key, Map.of()).isPresent();
   }
 
-  /** Makes a new bucket public if requested. Creating it again never changes its ACL. */
+  /**
+   * Makes a new bucket public if requested. An owner who creates it again without a public ACL
+   * makes it private, as in us-east-1. Unlike there, creating it again never publishes it.
+   */
   void applyToCreateBucket(Exchange exchange, boolean created, String user) throws IOException {
     boolean wanted = canned(exchange).equals(PUBLIC_READ);
     if (created && wanted) {
@@ -90,6 +93,19 @@ final class Acls {
     } else if (wanted && access.current(exchange.bucket()).acl().isEmpty()) {
       throw S3Error.BUCKET_EXISTS.with(
           "bucket " + exchange.bucket() + " exists with another ACL: use PutBucketAcl");
+    } else if (!created && !wanted) {
+      resetIfOwner(exchange.bucket(), user);
+    }
+  }
+
+  /** Other users who may write to a bucket also create it again, as rclone does before a copy. */
+  private void resetIfOwner(String bucket, String user) throws IOException {
+    try {
+      setOnBucket(bucket, false, user);
+    } catch (S3Exception e) {
+      if (e.error() != S3Error.ACCESS_DENIED) {
+        throw e;
+      }
     }
   }
 

@@ -694,6 +694,22 @@ class S3Test {
   }
 
   @Test
+  void creatingABucketAgainResetsItsAclOnlyForItsOwner() throws Exception {
+    try (Gateway gateway = sharedGateway("/_again", 0755);
+        Visitor anyone = new Visitor(gateway.port());
+        S3Client owner = newUser(gateway, 603);
+        S3Client writer = newUser(gateway, 604)) {
+      owner.createBucket(b -> b.bucket("again").acl("public-read"));
+      door.client.setattr("/_again/again", AttributeChange.NONE.withMode(0777));
+      owner.createBucket(b -> b.bucket("again").acl("public-read"));
+      writer.createBucket(b -> b.bucket("again"));
+      assertThat(anyone.status("/again")).isEqualTo(200);
+      owner.createBucket(b -> b.bucket("again"));
+      assertThat(anyone.status("/again")).isEqualTo(403);
+    }
+  }
+
+  @Test
   void harmlessHeadersAreAcceptedAndObjectLockIsNot() {
     assertThat(
             refusal(() -> s3.createBucket(b -> b.bucket("lock").objectLockEnabledForBucket(true))))
