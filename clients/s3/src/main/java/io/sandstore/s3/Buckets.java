@@ -15,7 +15,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** Handles the requests that list, create, describe and delete buckets. */
+/** Handles the requests that list, create and describe buckets. */
 final class Buckets {
 
   private static final String REGION = "us-east-1";
@@ -132,11 +132,6 @@ final class Buckets {
           ? S3Error.BUCKET_EXISTS.with("cannot create bucket " + bucket + ": another user has it")
           : e;
     }
-  }
-
-  void delete(Exchange exchange) throws IOException {
-    new BucketRemoval(store).remove(exchange.bucket());
-    exchange.answer(204);
   }
 
   /** Needs only search permission: clients probe a bucket even if they can use just one prefix. */

@@ -39,7 +39,7 @@ final class Dispatcher {
     this.own = new Objects(store, lifecycles.header()::set);
     this.users = new UserStores(store);
     this.configuration = new BucketDocuments(settings, publicAccess);
-    this.publicReads = new PublicReads(publicAccess, own);
+    this.publicReads = new PublicReads(store, settings, publicAccess, own);
     this.acls = new Acls(settings, publicAccess);
   }
 
@@ -51,8 +51,12 @@ final class Dispatcher {
     UnsupportedFeatures.reject(exchange);
     verifyUnusedBody(operation, exchange);
     if (!publicReads.answer(operation, exchange)) {
-      throw PublicReads.denied();
+      throw anonymousRejection(exchange.bucket());
     }
+  }
+
+  S3Exception anonymousRejection(String bucket) throws IOException {
+    return publicReads.rejection(bucket);
   }
 
   /**
@@ -132,9 +136,10 @@ final class Dispatcher {
         exchange.answer(200);
       }
       case DELETE_BUCKET -> {
-        buckets.delete(exchange);
+        new BucketRemoval(view).remove(exchange.bucket());
         lifecycles.header().forget(exchange.bucket());
         settings.invalidate();
+        exchange.answer(204);
         removeUploads(exchange.bucket(), user);
       }
       case HEAD_BUCKET -> buckets.head(exchange);

@@ -13,25 +13,40 @@ import java.util.Optional;
  */
 final class PublicReads {
 
+  private static final int OTHERS_LIST = 0005;
+
   private final PublicAccess access;
   private final Objects objects;
+  private final BucketSettings.Loader<Boolean> visiblyMissing;
 
-  PublicReads(PublicAccess access, Objects objects) {
+  PublicReads(ObjectStore store, BucketSettings settings, PublicAccess access, Objects objects) {
+    this.visiblyMissing = settings.cached(bucket -> isVisiblyMissing(store, bucket));
     this.access = access;
     this.objects = objects;
   }
 
-  /** Returns the error for private and missing buckets alike, which hides their names. */
+  /** Returns the error for an anonymous request that is not allowed. */
+  S3Exception rejection(String bucket) throws IOException {
+    if (Buckets.isName(bucket) && visiblyMissing.load(bucket)) {
+      return S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist");
+    }
+    return denied();
+  }
+
   static S3Exception denied() {
     return S3Error.ACCESS_DENIED.with("anonymous access is not allowed here: sign the request");
   }
 
-  /** Rejects an anonymous request that no policy can allow. */
-  static void requireRead(Signatures.Message message, Target target) throws S3Exception {
+  /** The names in a root directory that not everyone may list stay hidden. */
+  private static boolean isVisiblyMissing(ObjectStore store, String bucket) throws IOException {
+    return (store.client().stat(store.root()).mode() & OTHERS_LIST) == OTHERS_LIST
+        && store.files().find(store.path(bucket)).filter(f -> f.stat().isDirectory()).isEmpty();
+  }
+
+  /** Returns false for an anonymous request that no policy can allow. */
+  static boolean isRead(Signatures.Message message, Target target) {
     boolean reads = message.method().equals("GET") || message.method().equals("HEAD");
-    if (!reads || !Buckets.isName(target.bucket())) {
-      throw denied();
-    }
+    return reads && Buckets.isName(target.bucket());
   }
 
   /** Answers a request if everyone may make it. Otherwise returns false and sends nothing. */

@@ -151,7 +151,10 @@ final class S3Handler extends Handler.Abstract {
       }
       boolean presigned = Signatures.isPresigned(parameters);
       if (!presigned && message.header("authorization").isEmpty()) {
-        PublicReads.requireRead(message, target);
+        if (!PublicReads.isRead(message, target)) {
+          boolean mayCreate = message.method().equals("PUT") && target.key().isEmpty();
+          throw mayCreate ? PublicReads.denied() : dispatcher.anonymousRejection(target.bucket());
+        }
         Exchange exchange = exchange(message, target, parameters, Body.of(message, Seal.NONE, in));
         dispatcher.answerAnonymous(operation(exchange), exchange);
         return;

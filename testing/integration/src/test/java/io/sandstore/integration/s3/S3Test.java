@@ -527,7 +527,6 @@ class S3Test {
     door.client.symlink("../secret", "/site/pub/file-link");
     door.client.symlink("..", "/site/pub/up");
     assertThat(visitor.status("/site/pub/page")).isEqualTo(403);
-    assertThat(visitor.status("/no-such-bucket/page")).isEqualTo(403);
     assertThat(refusal(() -> s3.getBucketPolicy(b -> b.bucket("site")))).isEqualTo(404);
 
     String policy = publicPrefix("site", "pub/");
@@ -706,6 +705,22 @@ class S3Test {
       assertThat(anyone.status("/again")).isEqualTo(200);
       owner.createBucket(b -> b.bucket("again"));
       assertThat(anyone.status("/again")).isEqualTo(403);
+    }
+  }
+
+  @Test
+  void anonymousRequestGetsNoSuchBucketUnlessTheRootIsUnlistable() throws Exception {
+    try (Gateway gateway = sharedGateway("/_names", 0755);
+        Visitor anyone = new Visitor(gateway.port())) {
+      door.client.mkdir("/_names/present", 0755);
+      for (String method : List.of("GET", "HEAD", "PUT", "DELETE")) {
+        assertThat(anyone.send(method, "/absent/a", "").statusCode()).as(method).isEqualTo(404);
+        assertThat(anyone.send(method, "/present/a", "").statusCode()).as(method).isEqualTo(403);
+      }
+      assertThat(anyone.get("/absent").body()).contains("NoSuchBucket");
+      assertThat(anyone.send("PUT", "/absent", "").statusCode()).isEqualTo(403);
+      door.client.setattr("/_names", AttributeChange.NONE.withMode(0711));
+      assertThat(anyone.status("/another/a")).isEqualTo(403);
     }
   }
 
