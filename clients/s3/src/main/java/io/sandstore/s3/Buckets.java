@@ -45,7 +45,10 @@ final class Buckets {
     return xml.open(name).element("ID", OWNER).element("DisplayName", OWNER).close();
   }
 
-  void list(Exchange exchange) throws IOException {
+  /**
+   * @param onlyAccessible omits the buckets that the caller cannot enter, at one request per bucket
+   */
+  void list(Exchange exchange, boolean onlyAccessible) throws IOException {
     int most = exchange.number("max-buckets", BUCKETS_MAX, BUCKETS_MAX);
     if (most == 0) {
       throw S3Error.INVALID_ARGUMENT.with("max-buckets must be at least 1");
@@ -55,7 +58,7 @@ final class Buckets {
     String region = exchange.parameter("bucket-region");
     List<Described> found =
         region.isEmpty() || region.equals(REGION)
-            ? page(store, prefix, after, most + 1)
+            ? page(store, prefix, after, most + 1, onlyAccessible)
             : List.of();
     List<Described> shown = found.subList(0, Math.min(most, found.size()));
     Xml xml = owner(Xml.document("ListAllMyBucketsResult"), "Owner").open("Buckets");
@@ -79,6 +82,12 @@ final class Buckets {
   /** Returns at most {@code limit} buckets that have a prefix and follow a name, in order. */
   static List<Described> page(ObjectStore store, String prefix, String after, int limit)
       throws IOException {
+    return page(store, prefix, after, limit, false);
+  }
+
+  private static List<Described> page(
+      ObjectStore store, String prefix, String after, int limit, boolean onlyAccessible)
+      throws IOException {
     List<Described> buckets = new ArrayList<>();
     WholeFiles.Page page;
     String last = after;
@@ -86,12 +95,28 @@ final class Buckets {
       page = store.files().list(store.root(), last, 0);
       for (Described entry : page.entries()) {
         last = entry.name();
-        if (entry.stat().isDirectory() && isName(last) && last.startsWith(prefix)) {
+        if (buckets.size() < limit
+            && entry.stat().isDirectory()
+            && isName(last)
+            && last.startsWith(prefix)
+            && (!onlyAccessible || canEnter(store, last))) {
           buckets.add(entry);
         }
       }
     } while (page.more() && buckets.size() < limit);
-    return buckets.subList(0, Math.min(limit, buckets.size()));
+    return buckets;
+  }
+
+  private static boolean canEnter(ObjectStore store, String bucket) throws IOException {
+    try {
+      store.client().access(store.path(bucket), SandstoreClient.EXECUTE);
+      return true;
+    } catch (PosixException e) {
+      if (e.errno() == Errno.EACCES || ObjectStore.isMissing(e)) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   /** Neither reads nor new entries change a directory's access time. */

@@ -18,6 +18,8 @@ final class Dispatcher {
   /** Total size of the large XML requests in flight. Parsing takes several times as much. */
   private static final int DOCUMENT_BYTES_MAX = 32 << 20;
 
+  private static final int OTHERS_SEARCH = 0001;
+
   private final ObjectStore store;
   private final BucketSettings settings;
   private final int bucketMode;
@@ -121,6 +123,10 @@ final class Dispatcher {
     };
   }
 
+  private boolean createsPrivateBuckets() {
+    return (bucketMode & OTHERS_SEARCH) == 0;
+  }
+
   private void run(Operation operation, Exchange exchange, String user) throws IOException {
     ObjectStore view = view(user, operation);
     Buckets buckets = new Buckets(view);
@@ -128,7 +134,7 @@ final class Dispatcher {
     Uploads uploads = new Uploads(view, random);
     Parts parts = new Parts(view, objects, uploads, documents);
     switch (operation) {
-      case LIST_BUCKETS -> buckets.list(exchange);
+      case LIST_BUCKETS -> buckets.list(exchange, !user.isEmpty() && createsPrivateBuckets());
       case CREATE_BUCKET -> {
         boolean created = buckets.create(exchange, bucketMode);
         settings.invalidate();

@@ -693,6 +693,20 @@ class S3Test {
   }
 
   @Test
+  void bucketMode700ListsOnlyTheBucketsThatAUserCanEnter() throws Exception {
+    try (Gateway gateway = sharedGateway("/_listed", 0700);
+        S3Client user = newUser(gateway, 605)) {
+      door.client.mkdir("/_listed/a-closed", 0700);
+      user.createBucket(b -> b.bucket("b-own"));
+      door.client.mkdir("/_listed/c-closed", 0750);
+      door.client.mkdir("/_listed/d-open", 0755);
+      assertThat(user.listBucketsPaginator(b -> b.maxBuckets(1)).buckets())
+          .map(bucket -> bucket.name())
+          .containsExactly("b-own", "d-open");
+    }
+  }
+
+  @Test
   void creatingABucketAgainResetsItsAclOnlyForItsOwner() throws Exception {
     try (Gateway gateway = sharedGateway("/_again", 0755);
         Visitor anyone = new Visitor(gateway.port());
