@@ -80,12 +80,25 @@ final class PublicReads {
     return grant.isPresent();
   }
 
+  /** Only a caller that may list a key learns that it does not exist. */
+  private static Optional<Grant> listing(Rules rules, String key) {
+    return rules.grant(Action.LIST_BUCKET, "", Map.of("prefix", key));
+  }
+
+  private static void reportIfMissing(Rules rules, String bucket, String key) throws IOException {
+    Optional<Grant> grant = listing(rules, key);
+    if (grant.isPresent()) {
+      grant.get().view(bucket).require(bucket, key);
+    }
+  }
+
   private boolean getObject(Exchange exchange) throws IOException {
     Rules rules = access.cached(exchange.bucket());
     Action action = exchange.has("versionId") ? Action.GET_OBJECT_VERSION : Action.GET_OBJECT;
     Optional<Grant> byPolicy = rules.grant(action, exchange.key(), Map.of());
     Optional<Grant> grant = byPolicy.or(rules::acl);
     if (grant.isEmpty()) {
+      reportIfMissing(rules, exchange.bucket(), exchange.key());
       return false;
     }
     if (exchange.parameters().keySet().stream().anyMatch(name -> name.startsWith("response-"))) {
@@ -97,9 +110,7 @@ final class PublicReads {
           .get(exchange, object -> byPolicy.isPresent() || Acls.isPublic(object));
       return true;
     } catch (S3Exception e) {
-      // Only a caller that may list a key learns that it does not exist.
-      if (e.error() == S3Error.NO_SUCH_KEY
-          && rules.grant(Action.LIST_BUCKET, "", Map.of("prefix", exchange.key())).isEmpty()) {
+      if (e.error() == S3Error.NO_SUCH_KEY && listing(rules, exchange.key()).isEmpty()) {
         return false;
       }
       throw e;

@@ -707,6 +707,17 @@ class S3Test {
   }
 
   @Test
+  void policyThatOnlyAllowsListingReportsMissingKeysOfItsPrefix() throws Exception {
+    s3.createBucket(b -> b.bucket("index"));
+    put("index", "pub/a", new byte[1]);
+    String policy = publicPrefix("index", "pub/").replace("index/pub/", "index/elsewhere/");
+    s3.putBucketPolicy(b -> b.bucket("index").policy(policy));
+    assertThat(visitor.status("/index/pub/missing")).isEqualTo(404);
+    assertThat(visitor.status("/index/pub/a")).isEqualTo(403);
+    assertThat(visitor.status("/index/missing")).isEqualTo(403);
+  }
+
+  @Test
   void creatingABucketAgainResetsItsAclOnlyForItsOwner() throws Exception {
     try (Gateway gateway = sharedGateway("/_again", 0755);
         Visitor anyone = new Visitor(gateway.port());
