@@ -174,14 +174,14 @@ final class Dispatcher {
       case DELETE_OBJECTS -> new BulkDelete(view, documents).handle(exchange);
       case GET_OBJECT -> objects.get(exchange);
       case PUT_OBJECT -> objects.put(exchange);
-      case COPY_OBJECT -> new ObjectCopies(view).copy(exchange);
+      case COPY_OBJECT -> new ObjectCopies(view, publicReads::copySource).copy(exchange);
       case DELETE_OBJECT -> objects.delete(exchange);
       case GET_OBJECT_ATTRIBUTES -> new ObjectSummaries(view).get(exchange);
       case GET_OBJECT_TAGGING -> new ObjectTags(view).get(exchange);
       case PUT_OBJECT_TAGGING -> new ObjectTags(view).put(exchange);
       case DELETE_OBJECT_TAGGING -> new ObjectTags(view).delete(exchange);
       case CREATE_MULTIPART_UPLOAD -> parts.begin(exchange);
-      case UPLOAD_PART -> parts.put(exchange);
+      case UPLOAD_PART -> parts.put(exchange, new ObjectCopies(view, publicReads::copySource));
       case COMPLETE_MULTIPART_UPLOAD -> parts.complete(exchange);
       case ABORT_MULTIPART_UPLOAD -> parts.abort(exchange);
       case LIST_PARTS -> parts.listParts(exchange);

@@ -3,7 +3,10 @@ package io.sandstore.s3;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumMap;
@@ -22,9 +25,33 @@ final class ObjectCopies {
 
   private record Name(String bucket, String key) {}
 
+  /**
+   * An object to copy.
+   *
+   * @param publisher the view to read it in, if the caller may read it only because it is public
+   */
+  record Source(StoredObject object, Optional<ObjectStore> publisher) {
+
+    /** Returns the tags that the caller may read: tags are never public. */
+    Map<String, String> tags() {
+      return publisher.isPresent() ? Map.of() : object.attributes().tags();
+    }
+  }
+
+  /** Finds objects that everyone may read. */
+  interface PublicSources {
+    Optional<Source> find(String bucket, String key) throws IOException;
+  }
+
   private final ObjectStore store;
+  private final PublicSources publicSources;
 
   ObjectCopies(ObjectStore store) {
+    this(store, (_, _) -> Optional.empty());
+  }
+
+  ObjectCopies(ObjectStore store, PublicSources publicSources) {
+    this.publicSources = publicSources;
     this.store = store;
   }
 
@@ -43,11 +70,25 @@ final class ObjectCopies {
   }
 
   /** Returns the source of a copy if it meets the request's conditions. */
-  StoredObject source(Exchange exchange) throws IOException {
-    Name name = sourceName(exchange);
-    StoredObject object = store.require(name.bucket, name.key);
-    Conditions.of(exchange::header, "x-amz-copy-source-").requireToCopy(object);
-    return object;
+  Source source(Exchange exchange) throws IOException {
+    Source source = readable(sourceName(exchange));
+    Conditions.of(exchange::header, "x-amz-copy-source-").requireToCopy(source.object);
+    return source;
+  }
+
+  private Source readable(Name name) throws IOException {
+    try {
+      StoredObject object = store.require(name.bucket, name.key);
+      if (PrivateCopies.isPrivate(object.file())) {
+        store.client().inode(object.file().inode()).access(SandstoreClient.READ);
+      }
+      return new Source(object, Optional.empty());
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      return publicSources.find(name.bucket, name.key).orElseThrow(() -> e);
+    }
   }
 
   private static boolean replaces(Exchange exchange, String directive) throws S3Exception {
@@ -75,7 +116,7 @@ final class ObjectCopies {
   /** Replaces only the bytes that were copied: otherwise a slow copy would undo a newer write. */
   private StoredObject copyOntoItself(Exchange exchange, Conditions conditions) throws IOException {
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      StoredObject source = source(exchange);
+      Source source = source(exchange);
       if (!replaces(exchange, "x-amz-metadata-directive")
           && !replaces(exchange, "x-amz-tagging-directive")
           && exchange.header("x-amz-storage-class").isEmpty()
@@ -83,9 +124,9 @@ final class ObjectCopies {
         throw S3Error.INVALID_REQUEST.with(
             "cannot copy an object to itself without changing its metadata");
       }
-      conditions.requireToWrite(Optional.of(source));
+      conditions.requireToWrite(Optional.of(source.object));
       try {
-        return copy(exchange, source, new Conditions(source.etag(), "", "", ""));
+        return copy(exchange, source, new Conditions(source.object.etag(), "", "", ""));
       } catch (S3Exception e) {
         if (e.error() != S3Error.PRECONDITION_FAILED) {
           throw e;
@@ -95,8 +136,12 @@ final class ObjectCopies {
     throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
   }
 
-  private StoredObject copy(Exchange exchange, StoredObject source, Conditions conditions)
+  private StoredObject copy(Exchange exchange, Source from, Conditions conditions)
       throws IOException {
+    if (from.publisher.isPresent()) {
+      WriteAccess.require(store, exchange.bucket(), exchange.key());
+    }
+    StoredObject source = from.object;
     Attributes given = Objects.attributes(exchange);
     Attributes old = source.attributes();
     Attributes attributes =
@@ -105,13 +150,13 @@ final class ObjectCopies {
                     ? given.headers()
                     : Acls.forCopy(old, given),
                 old.sums(),
-                replaces(exchange, "x-amz-tagging-directive") ? given.tags() : old.tags())
+                replaces(exchange, "x-amz-tagging-directive") ? given.tags() : from.tags())
             .withEtag(source.etag());
     Optional<Sum> added =
         Sum.ofAlgorithm(exchange.header(Sum.ALGORITHM))
             .filter(sum -> !old.sums().containsKey(sum.header()));
     try (SandFile file = store.unnamed()) {
-      share(source, 0, source.file().size(), file);
+      copyRange(from, 0, source.file().size(), file);
       if (added.isPresent()) {
         attributes = attributes.withOnlyChecksums(digests(file, Set.of(added.get())));
       }
@@ -126,20 +171,45 @@ final class ObjectCopies {
    * @throws S3Exception OperationAborted if the source no longer is as {@code source} describes it
    */
   void share(StoredObject source, long start, long length, SandFile to) throws IOException {
-    FileStat from = source.file();
     if (length > 0) {
-      try (SandFile file = store.client().open(from.inode(), Set.of(OpenFlag.O_RDONLY))) {
-        boolean all = to.copyFrom(file, start, 0, length) == length;
-        WholeFiles.Described current = store.files().describe(file, WholeFiles.OVERWRITES);
-        FileStat now = current.stat();
-        if (!all
-            || now.size() != from.size()
-            || WholeFiles.overwrites(current.xattrs()) != source.attributes().overwrites()
-            || !now.mtime().equals(from.mtime())) {
-          throw S3Error.CONFLICT.with(
-              "the source object changed during the copy: retry the request");
-        }
+      try (SandFile file = store.client().open(source.file().inode(), Set.of(OpenFlag.O_RDONLY))) {
+        requireUnchanged(store, source, file, to.copyFrom(file, start, 0, length) == length);
       }
+    }
+  }
+
+  /** Like {@link #share}, but rewrites a public source: sharing needs the caller's permission. */
+  void copyRange(Source source, long start, long length, SandFile to) throws IOException {
+    if (source.publisher.isEmpty() || source.object.file().isDirectory()) {
+      share(source.object, start, length, to);
+      return;
+    }
+    ObjectStore view = source.publisher.get();
+    long inode = source.object.file().inode();
+    try (SandFile file = view.client().open(inode, Set.of(OpenFlag.O_RDONLY))) {
+      ByteBuffer buffer = ByteBuffer.allocate(READ_BYTES);
+      long copied = 0;
+      while (copied < length) {
+        buffer.clear().limit((int) Math.min(READ_BYTES, length - copied));
+        if (file.read(buffer, start + copied) <= 0) {
+          break;
+        }
+        copied += buffer.position();
+        to.write(buffer.flip());
+      }
+      requireUnchanged(view, source.object, file, copied == length);
+    }
+  }
+
+  private static void requireUnchanged(
+      ObjectStore view, StoredObject source, SandFile file, boolean complete) throws IOException {
+    WholeFiles.Described current = view.files().describe(file, WholeFiles.OVERWRITES);
+    FileStat now = current.stat();
+    if (!complete
+        || now.size() != source.file().size()
+        || WholeFiles.overwrites(current.xattrs()) != source.attributes().overwrites()
+        || !now.mtime().equals(source.file().mtime())) {
+      throw S3Error.CONFLICT.with("the source object changed during the copy: retry the request");
     }
   }
 

@@ -50,7 +50,7 @@ final class Parts {
         .element("UploadId", id);
   }
 
-  void put(Exchange exchange) throws IOException {
+  void put(Exchange exchange, ObjectCopies copies) throws IOException {
     int number = exchange.number("partNumber", 0, Integer.MAX_VALUE);
     if (number < 1 || number > Uploads.PARTS_MAX) {
       throw S3Error.INVALID_ARGUMENT.with(
@@ -62,7 +62,7 @@ final class Parts {
     Set<Sum> wanted = EnumSet.of(Sum.MD5);
     UploadChecksums.of(upload).algorithm().ifPresent(wanted::add);
     if (!exchange.header("x-amz-copy-source").isEmpty()) {
-      copy(exchange, id, number, wanted);
+      copy(exchange, copies, id, number, wanted);
       return;
     }
     wanted.forEach(exchange.body()::compute);
@@ -76,10 +76,11 @@ final class Parts {
   }
 
   /** Shares the source's blocks, and reads them only for checksums that the source lacks. */
-  private void copy(Exchange exchange, String id, int number, Set<Sum> wanted) throws IOException {
+  private void copy(Exchange exchange, ObjectCopies copies, String id, int number, Set<Sum> wanted)
+      throws IOException {
     exchange.body().discard();
-    ObjectCopies copies = new ObjectCopies(store);
-    StoredObject source = copies.source(exchange);
+    ObjectCopies.Source from = copies.source(exchange);
+    StoredObject source = from.object();
     long size = source.file().size();
     Objects.Range range = Objects.Range.ofCopy(exchange.header("x-amz-copy-source-range"), size);
     long length = range.end() - range.start();
@@ -94,7 +95,7 @@ final class Parts {
       }
     }
     try (SandFile file = store.unnamed()) {
-      copies.share(source, range.start(), length, file);
+      copies.copyRange(from, range.start(), length, file);
       sums.putAll(ObjectCopies.digests(file, missing));
       PrivateCopies.restrict(file, List.of(source.file()));
       Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);

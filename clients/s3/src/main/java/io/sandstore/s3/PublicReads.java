@@ -67,6 +67,20 @@ final class PublicReads {
     };
   }
 
+  /** Returns the source of a copy if everyone may read it. */
+  Optional<ObjectCopies.Source> copySource(String bucket, String key) throws IOException {
+    Rules rules = access.cached(bucket);
+    Optional<Grant> byPolicy = rules.grant(Action.GET_OBJECT, key, Map.of());
+    Optional<ObjectStore> view = byPolicy.or(rules::acl).map(grant -> grant.view(bucket));
+    Optional<StoredObject> found = view.isEmpty() ? Optional.empty() : view.get().find(bucket, key);
+    if (found.isEmpty()) {
+      reportIfMissing(rules, bucket, key);
+    }
+    return found
+        .filter(object -> byPolicy.isPresent() || Acls.isPublic(object))
+        .map(object -> new ObjectCopies.Source(object, view));
+  }
+
   private interface Read {
     void from(ObjectStore store) throws IOException;
   }

@@ -142,7 +142,7 @@ final class SimRequest implements Signatures.Headers {
       case COPY_OBJECT -> new ObjectCopies(store).copy(exchange);
       case GET_OBJECT_ATTRIBUTES -> new ObjectSummaries(store).get(exchange);
       case CREATE_MULTIPART_UPLOAD -> parts.begin(exchange);
-      case UPLOAD_PART -> parts.put(exchange);
+      case UPLOAD_PART -> parts.put(exchange, new ObjectCopies(store));
       case COMPLETE_MULTIPART_UPLOAD -> parts.complete(exchange);
       case LIST_PARTS -> parts.listParts(exchange);
       case LIST_MULTIPART_UPLOADS -> new UploadListing(uploads).list(exchange);

@@ -717,6 +717,53 @@ class S3Test {
     assertThat(visitor.status("/index/missing")).isEqualTo(403);
   }
 
+  private static void copyToCopies(S3Client user, String key) {
+    user.copyObject(
+        b -> b.sourceBucket("from").sourceKey(key).destinationBucket("copies").destinationKey("a"));
+  }
+
+  @Test
+  void userCopiesOnlyThePublicObjectsOfAPrivateBucket() throws Exception {
+    try (Gateway gateway = sharedGateway("/_copied", 0700);
+        S3Client owner = newUser(gateway, 606);
+        S3Client other = newUser(gateway, 607)) {
+      byte[] bytes = TestCluster.content(3, 600_000);
+      owner.createBucket(b -> b.bucket("from").acl("public-read"));
+      owner.putObject(
+          b -> b.bucket("from").key("pub/a").tagging("k=v"), RequestBody.fromBytes(bytes));
+      owner.putObject(b -> b.bucket("from").key("secret"), RequestBody.fromString("secret"));
+      door.client.symlink("../secret", "/_copied/from/pub/link");
+      owner.putBucketPolicy(b -> b.bucket("from").policy(publicPrefix("from", "pub/")));
+      other.createBucket(b -> b.bucket("copies"));
+
+      copyToCopies(other, "pub/a");
+      assertThat(TestCluster.read(door.client, "/_copied/copies/a")).isEqualTo(bytes);
+      assertThat(other.getObjectTagging(b -> b.bucket("copies").key("a")).tagSet()).isEmpty();
+      assertThat(refusal(() -> copyToCopies(other, "secret"))).isEqualTo(403);
+      assertThat(refusal(() -> copyToCopies(other, "pub/link"))).isEqualTo(404);
+
+      String id = other.createMultipartUpload(b -> b.bucket("copies").key("b")).uploadId();
+      String etag =
+          other
+              .uploadPartCopy(
+                  b ->
+                      b.sourceBucket("from")
+                          .sourceKey("pub/a")
+                          .copySourceRange("bytes=7-499999")
+                          .destinationBucket("copies")
+                          .destinationKey("b")
+                          .uploadId(id)
+                          .partNumber(1))
+              .copyPartResult()
+              .eTag();
+      CompletedPart part = CompletedPart.builder().partNumber(1).eTag(etag).build();
+      other.completeMultipartUpload(
+          b -> b.bucket("copies").key("b").uploadId(id).multipartUpload(u -> u.parts(part)));
+      assertThat(TestCluster.read(door.client, "/_copied/copies/b"))
+          .isEqualTo(Arrays.copyOfRange(bytes, 7, 500_000));
+    }
+  }
+
   @Test
   void creatingABucketAgainResetsItsAclOnlyForItsOwner() throws Exception {
     try (Gateway gateway = sharedGateway("/_again", 0755);
