@@ -168,8 +168,7 @@ final class TcpLink implements Link {
         ByteBuffer large = ByteBuffer.allocate(8 + headerBytes);
         large.putInt(headerBytes).putInt(payloadBytes);
         encode(frame.header(), large);
-        flush();
-        writeFully(large.flip());
+        flush(large.flip());
       }
       ByteBuffer payload = frame.payload().duplicate();
       if (region != null) {
@@ -178,8 +177,7 @@ final class TcpLink implements Link {
       } else if (inline && payloadBytes <= out.remaining()) {
         out.put(payload);
       } else if (payloadBytes > 0) {
-        flush();
-        writeFully(payload);
+        flush(payload);
       }
       if (senders.decrementAndGet() == 0) {
         flush();
@@ -199,9 +197,14 @@ final class TcpLink implements Link {
   }
 
   private void flush() throws IOException {
+    flush(Frame.NO_PAYLOAD);
+  }
+
+  /** Writes the output buffer and then a payload. With TLS the receiver wakes once for both. */
+  private void flush(ByteBuffer payload) throws IOException {
     out.flip();
     try {
-      writeFully(out);
+      writeFully(out, payload);
     } finally {
       out.clear();
     }
@@ -228,7 +231,7 @@ final class TcpLink implements Link {
       ByteBuffer piece = lease.buffer();
       piece.limit((int) Math.min(count, Math.min(piece.capacity(), TlsChannel.PIECE_BYTES)));
       region.readInto(piece, position);
-      writeFully(piece.flip());
+      writeFully(piece.flip(), Frame.NO_PAYLOAD);
       return piece.limit();
     } finally {
       out.clear();
@@ -243,13 +246,17 @@ final class TcpLink implements Link {
     }
   }
 
-  private void writeFully(ByteBuffer bytes) throws IOException {
-    telemetry.network(bytes.remaining(), 0);
+  private void writeFully(ByteBuffer head, ByteBuffer body) throws IOException {
+    telemetry.network((long) head.remaining() + body.remaining(), 0);
     sentAt = System.nanoTime();
     sending = true;
     try {
-      while (bytes.hasRemaining()) {
-        channel.write(bytes);
+      while (head.hasRemaining() || body.hasRemaining()) {
+        if (secured.isPresent()) {
+          secured.get().write(head, body);
+        } else {
+          channel.write(head.hasRemaining() ? head : body);
+        }
         sentAt = System.nanoTime();
       }
     } finally {

@@ -47,7 +47,7 @@ final class TlsChannel implements ByteChannel {
   static final int PIECE_BYTES = 128 << 10;
 
   /** For pieces. No link waits for one: without, it goes on with its own small buffers. */
-  static final BufferPool LARGE = new BufferPool(16, PIECE_BYTES + 1024);
+  static final BufferPool LARGE = new BufferPool(16, PIECE_BYTES + 2048);
 
   /**
    * Records without a byte for anybody that may come between two writes. With each the other end
@@ -296,29 +296,32 @@ final class TlsChannel implements ByteChannel {
    */
   @Override
   public int write(ByteBuffer from) throws IOException {
+    return write(NOTHING, from);
+  }
+
+  /** Like {@link #write(ByteBuffer)} for two buffers in order, which share one system call. */
+  int write(ByteBuffer head, ByteBuffer body) throws IOException {
     proof();
     if (plain) {
-      return channel.write(from);
+      return channel.write(head.hasRemaining() ? head : body);
     }
-    if (from.remaining() <= BUFFER_BYTES) {
-      return write(from, out);
-    }
+    // Also for a short message: a heap buffer would be copied after the engine and again to send.
     try (BufferPool.Lease large = LARGE.takeOr(out)) {
-      return write(from, large.buffer());
+      return write(head, body, large.buffer());
     }
   }
 
-  private int write(ByteBuffer from, ByteBuffer records) throws IOException {
-    int before = from.remaining();
+  private int write(ByteBuffer head, ByteBuffer body, ByteBuffer records) throws IOException {
+    int before = head.remaining() + body.remaining();
     int answered = emptyRecords.get();
     records.clear();
-    while (from.hasRemaining() && records.remaining() >= RECORD_BYTES) {
-      if (!went(engine.wrap(from, records))) {
+    while ((head.hasRemaining() || body.hasRemaining()) && records.remaining() >= RECORD_BYTES) {
+      if (!went(engine.wrap(head.hasRemaining() ? head : body, records))) {
         throw closed();
       }
     }
     send(records);
-    int sent = before - from.remaining();
+    int sent = before - head.remaining() - body.remaining();
     if (sent > 0) { // and so all that was asked for before
       emptyRecords.addAndGet(-answered);
     }
