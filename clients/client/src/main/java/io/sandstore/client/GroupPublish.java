@@ -32,6 +32,9 @@ final class GroupPublish {
   /** Commands in flight for one identity. Files that arrive meanwhile form the next command. */
   private static final int SENDERS = 2;
 
+  /** A second command starts only for this much data: a commit costs far more than a small file. */
+  private static final int OVERLAP_BYTES = 2 << 20;
+
   /** After this long a file is sent anyway: the commands ahead may be waiting for a lease. */
   static final Duration QUEUED_MAX = Duration.ofMillis(100);
 
@@ -59,6 +62,18 @@ final class GroupPublish {
   private static final class Lane {
     final List<Waiting> queue = new ArrayList<>();
     int senders;
+
+    /** Returns whether to send the queue while {@code others} commands are in flight. */
+    boolean shouldSend(int others) {
+      if (others == 0) {
+        return !queue.isEmpty();
+      }
+      long bytes = 0;
+      for (Waiting file : queue) {
+        bytes += file.item.data().size();
+      }
+      return others < SENDERS && bytes >= OVERLAP_BYTES;
+    }
   }
 
   private final ClientContext context;
@@ -105,8 +120,8 @@ final class GroupPublish {
     synchronized (this) {
       lane = lanes.computeIfAbsent(file.item.caller().credentials(), _ -> new Lane());
       lane.queue.add(file);
-      if (lane.senders < SENDERS) {
-        startSender(lane);
+      if (lane.shouldSend(lane.senders)) {
+        startSender(lane, take(lane));
       }
     }
     try {
@@ -116,7 +131,9 @@ final class GroupPublish {
         } catch (TimeoutException e) {
           synchronized (this) {
             while (lane.queue.contains(file)) {
-              startSender(lane);
+              // The first overdue file goes alone, since it probably needs the same lease.
+              startSender(
+                  lane, lane.senders < SENDERS ? List.of(lane.queue.removeFirst()) : take(lane));
             }
           }
         }
@@ -134,8 +151,7 @@ final class GroupPublish {
     }
   }
 
-  private void startSender(Lane lane) {
-    List<Waiting> first = take(lane);
+  private void startSender(Lane lane, List<Waiting> first) {
     Optional<Credentials> identity = first.getFirst().item.caller().credentials();
     lane.senders++;
     context
@@ -152,7 +168,7 @@ final class GroupPublish {
 
   /** Returns the sender's next files. If there are none, the sender must end. */
   private synchronized List<Waiting> next(Lane lane, Optional<Credentials> identity) {
-    if (!lane.queue.isEmpty() && lane.senders <= SENDERS) {
+    if (lane.shouldSend(lane.senders - 1)) {
       return take(lane);
     }
     if (--lane.senders == 0) {

@@ -134,6 +134,7 @@ public final class Gateway implements Closeable {
   private static HttpConfiguration http() {
     HttpConfiguration http = new HttpConfiguration();
     http.setSendServerVersion(false);
+    http.setInputBufferSize(64 << 10); // the default takes a system call for every 8 KiB
     http.setRequestHeaderSize(HEADER_BYTES_MAX);
     http.setHeaderCacheCaseSensitive(true); // headers are signed as they were sent
     http.setUriCompliance(UriCompliance.UNSAFE); // any key is one, and none is a path here

@@ -87,6 +87,8 @@ final class Uris {
         i += 2;
       } else if (c == '+' && plusIsSpace) {
         bytes.write(' ');
+      } else if (c < 0x80) {
+        bytes.write(c);
       } else {
         bytes.writeBytes(String.valueOf(c).getBytes(StandardCharsets.UTF_8));
       }

@@ -97,7 +97,7 @@ class GroupPublishTest {
     run(
         () -> {
           assertThat(together(i -> publish(client, "/d/" + i, 40_000))).containsOnly(Errno.OK);
-          assertThat(commands).isBetween(2, 3).isEqualTo(blocks);
+          assertThat(commands).isEqualTo(2).isEqualTo(blocks);
           assertStored(40_000);
         });
   }

@@ -23,6 +23,8 @@ import picocli.CommandLine.Option;
             + "docs/guides/s3.md.",
     mixinStandardHelpOptions = true)
 final class S3Command implements Callable<Integer> {
+  /** The protocol's limit. Data in the log saves a PUT one round trip and two fsyncs per node. */
+  private static final int INLINE_BYTES = 64 << 10;
 
   /** Lines of access keys, where there is no file. */
   static final String VARIABLE = "SANDSTORE_S3_KEYS";
@@ -99,7 +101,8 @@ final class S3Command implements Callable<Integer> {
     Gateway.Options options =
         new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7), mode);
     try (SandstoreClient client =
-            new SandstoreClient(seeds.host(32), ClientConfig.of(seeds.text()));
+            new SandstoreClient(
+                seeds.host(32), ClientConfig.of(seeds.text()).withInlineBytes(INLINE_BYTES));
         Gateway gateway = Gateway.start(client, known, options, certificate)) {
       Runtime.getRuntime().addShutdownHook(new Thread(() -> drain(gateway, accepting)));
       System.out.println(
