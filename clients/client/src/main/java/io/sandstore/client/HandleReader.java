@@ -78,6 +78,11 @@ final class HandleReader {
     contentsLease = lease;
   }
 
+  /** See {@link SandFile#willRead}. */
+  void willRead(long start, long end) {
+    readAhead.restrictTo(start, end);
+  }
+
   /** Reads from an offset. Returns the number of bytes, or -1 at or after the end of the file. */
   int read(ByteBuffer into, long offset) throws IOException {
     if (!into.hasRemaining()) {
@@ -96,7 +101,8 @@ final class HandleReader {
     boolean continues =
         offset == nextOffset
             && (smallReadCache == null || sequentialBytes >= READ_AHEAD_AFTER_BYTES);
-    boolean sequential = continues || into.remaining() >= ReadAhead.WINDOW_BYTES;
+    boolean announced = readAhead.staysInRange(offset, into.remaining());
+    boolean sequential = announced || continues || into.remaining() >= ReadAhead.WINDOW_BYTES;
     if (!sequential) {
       readAhead.clear();
     }
@@ -104,7 +110,10 @@ final class HandleReader {
     List<Extent> failedExtents = List.of();
     while (true) {
       long window = sequential ? ReadAhead.STREAMING_BYTES : 0;
-      Answer layout = layouts.get(offset, into.remaining() + window);
+      Answer layout =
+          announced
+              ? layouts.getShared(offset, into.remaining(), window)
+              : layouts.get(offset, into.remaining() + window);
       long size = layout.getAttributes().getSize();
       if (offset >= size) {
         return -1;

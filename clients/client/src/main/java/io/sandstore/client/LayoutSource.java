@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
@@ -26,6 +27,14 @@ final class LayoutSource {
 
   private static final int SHORT_LAYOUT_EXTENTS = 32;
 
+  /** A shared layout covers this much more than its first read needs. */
+  private static final long SHARED_BYTES = 64 << 20;
+
+  private static final Duration SHARED_FOR = Duration.ofSeconds(1);
+
+  /** A layout of the pinned version, for reads from {@code start} to before {@code end}. */
+  private record Shared(Answer layout, long start, long end, Deadline expiry) {}
+
   private final MetadataClient metadata;
   private final long inode;
 
@@ -36,6 +45,8 @@ final class LayoutSource {
   private @Nullable FileStat pinned;
 
   private long pinnedOverwrites;
+
+  private @Nullable Shared shared;
 
   private int lastExtents;
   private int recentQueries;
@@ -60,6 +71,33 @@ final class LayoutSource {
       throw new PosixException(
           Errno.ESTALE, "cannot read inode " + inode + ": it was modified after it was opened");
     }
+    return layout;
+  }
+
+  /**
+   * Like {@link #get}, but reuses a recent layout if the version is pinned. Blocks are immutable,
+   * so that layout leads either to the pinned bytes or to a missing block.
+   *
+   * @param ahead further bytes to cover for read-ahead
+   */
+  Answer getShared(long offset, int length, long ahead) throws IOException {
+    FileStat version = pinned;
+    if (version == null || length > version.size() - offset) {
+      return get(offset, length + ahead);
+    }
+    Shared last = shared;
+    if (last != null
+        && offset >= last.start
+        && length <= last.end - offset
+        && !last.expiry.passed()) {
+      return last.layout;
+    }
+    Deadline expiry = metadata.context().clock().deadline(SHARED_FOR);
+    Answer layout = get(offset, length + SHARED_BYTES + ahead);
+    shared =
+        layout.getMore()
+            ? null
+            : new Shared(layout, offset, offset + length + SHARED_BYTES, expiry);
     return layout;
   }
 
@@ -123,6 +161,7 @@ final class LayoutSource {
 
   /** Drops the cached layout. */
   void invalidate() {
+    shared = null;
     metadata.context().metadataCache().drop(inode);
     CacheSession cache = metadata.context().cache();
     if (cache != null) {

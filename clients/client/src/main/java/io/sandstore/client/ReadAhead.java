@@ -73,6 +73,11 @@ final class ReadAhead {
   /** Extents from this file offset on are fetched in the larger chunks. */
   private long streamingFrom = Long.MAX_VALUE;
 
+  /** The announced range of the file. Without one, the end is {@link Long#MAX_VALUE}. */
+  private long rangeStart;
+
+  private long rangeEnd = Long.MAX_VALUE;
+
   ReadAhead(ClientContext context, BufferReclaimer reclaimer, long handleId) {
     this.context = context;
     this.reclaimer = reclaimer;
@@ -81,6 +86,33 @@ final class ReadAhead {
 
   int held() {
     return held.get();
+  }
+
+  /** Fetches only this range of the file from now on, and in the larger chunks. */
+  void restrictTo(long start, long end) {
+    clear();
+    rangeStart = Math.max(0, start);
+    rangeEnd = Math.clamp(end, 0, Long.MAX_VALUE - 1);
+  }
+
+  /** Returns whether a read is inside the announced range. If not, lifts the restriction. */
+  boolean staysInRange(long offset, int length) {
+    if (isRestricted() && (offset < rangeStart || length > rangeEnd - offset)) {
+      clear();
+      rangeStart = 0;
+      rangeEnd = Long.MAX_VALUE;
+    }
+    return isRestricted();
+  }
+
+  private boolean isRestricted() {
+    return rangeEnd != Long.MAX_VALUE;
+  }
+
+  /** Returns the position in an extent's block that is nearest to an offset in the file. */
+  private static int inBlock(Extent extent, long fileOffset) {
+    return extent.getBlockOffset()
+        + Math.clamp(fileOffset - extent.getOffset(), 0, extent.getLength());
   }
 
   /** Gives back what is furthest ahead, down to a share, or all if the reader is idle. */
@@ -140,21 +172,20 @@ final class ReadAhead {
   }
 
   private boolean isStreamed(Extent extent) {
-    return extent.getOffset() >= streamingFrom;
+    return isRestricted() || extent.getOffset() >= streamingFrom;
   }
 
   private Chunk chunk(Extent extent, int at) {
     return chunk(extent, at, isStreamed(extent) ? STREAMING_CHUNK_BYTES : CHUNK_BYTES);
   }
 
-  private static Chunk chunk(Extent extent, int at, int bytes) {
+  private Chunk chunk(Extent extent, int at, int bytes) {
     int start = at / bytes * bytes;
-    int end = extent.getBlockOffset() + extent.getLength();
     return new Chunk(
         extent.getBlock(),
         extent.getCapability(),
-        Math.max(start, extent.getBlockOffset()),
-        Math.min(start + bytes, end));
+        Math.max(start, inBlock(extent, rangeStart)),
+        Math.min(start + bytes, inBlock(extent, rangeEnd)));
   }
 
   private void lookAhead(Extent extent, int at, List<Extent> following) throws IOException {
@@ -170,7 +201,7 @@ final class ReadAhead {
 
   /** What is left of the window behind this extent; 0 if no more can be asked for now. */
   private int ask(Extent extent, int from, int window, int whole) throws IOException {
-    int end = extent.getBlockOffset() + extent.getLength();
+    int end = inBlock(extent, rangeEnd);
     int at = from;
     int left = window;
     while (at < end && left > 0) {

@@ -135,6 +135,23 @@ public final class SandFile implements Closeable {
     layouts.pin(statWhenOpened, overwrites);
   }
 
+  /**
+   * Announces that the bytes from {@code start} to before {@code end} will be read in order.
+   * Read-ahead then starts at full size and fetches nothing outside the range. A read outside the
+   * range cancels this.
+   *
+   * <p>After {@link #failReadsAfterOverwrite}, reads in the range also share layout queries. They
+   * can then return the bytes of the opened version for up to a second after an overwrite.
+   */
+  public void willRead(long start, long end) {
+    lock.lock();
+    try {
+      reader.willRead(start, end);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** See {@link HandleReader#useSmallReadCache}. */
   void useSmallReadCache(ReadPieces cache) {
     reader.useSmallReadCache(cache);

@@ -290,6 +290,9 @@ final class Objects {
     long left = range.end - range.start;
     try (BufferPool.Lease lease = buffers.forResponse(left)) {
       ByteBuffer piece = lease.buffer();
+      if (left > piece.capacity()) {
+        file.willRead(range.start, range.end);
+      }
       while (left > 0) { // The client library reads ahead while a piece is being sent.
         piece.clear().limit((int) Math.min(piece.capacity(), left));
         if (file.read(piece, range.end - left) <= 0) {

@@ -1,0 +1,102 @@
+package io.sandstore.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** Reads after {@link SandFile#willRead}, of a range that spans two blocks. */
+class AnnouncedReadTest {
+
+  private static final int PIECE = 500_000;
+  private static final int START = 3_000_001;
+  private static final int END = START + 4 * PIECE;
+
+  private final CalmCluster cluster = new CalmCluster(Map.of());
+  private final byte[] content = new byte[9 << 20];
+  private int queries;
+  private long requestedBytes;
+
+  private static void write(Host host, byte[] bytes, long offset) throws IOException {
+    try (SandstoreClient client = CalmCluster.client(host);
+        SandFile file = client.open("/file", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+      file.write(ByteBuffer.wrap(bytes), offset);
+    }
+  }
+
+  private SandFile announce(Host host) throws Exception {
+    cluster.awaitAll(host);
+    new Random(1).nextBytes(content);
+    write(host, content, 0);
+    SandFile file =
+        CalmCluster.client(cluster.begin("reader")).open("/file", Set.of(OpenFlag.O_RDONLY), 0);
+    file.failReadsAfterOverwrite(0);
+    file.willRead(START, END);
+    return file;
+  }
+
+  private void assertReads(SandFile file, int offset) throws IOException {
+    ByteBuffer piece = ByteBuffer.allocate(PIECE);
+    assertThat(file.read(piece, offset)).isEqualTo(PIECE);
+    assertThat(piece.flip().mismatch(ByteBuffer.wrap(content, offset, PIECE))).isEqualTo(-1);
+  }
+
+  @Test
+  void rangeTakesOneLayoutQueryAndRequestsNoOtherBytes() throws Exception {
+    cluster.run(
+        host -> {
+          SandFile file = announce(host);
+          cluster.observe(
+              sent -> {
+                if (sent.from().name.equals("reader")) {
+                  queries += sent.header().getAsk().getQuery().hasLayout() ? 1 : 0;
+                  requestedBytes += sent.header().getReadBlock().getLength();
+                }
+              });
+          for (int offset = START; offset < END; offset += PIECE) {
+            assertReads(file, offset);
+          }
+          assertThat(queries).isEqualTo(1);
+          assertThat(requestedBytes).isEqualTo(END - START);
+        });
+  }
+
+  @Test
+  void readsOutsideTheRangeReturnTheRightBytes() throws Exception {
+    cluster.run(
+        host -> {
+          SandFile file = announce(host);
+          for (int offset : new int[] {0, START - 1, END - PIECE + 1, END}) {
+            file.willRead(START, END);
+            assertReads(file, START);
+            assertReads(file, offset);
+          }
+        });
+  }
+
+  @Test
+  void overwriteGivesTheOpenedBytesAndThenFails() throws Exception {
+    cluster.run(
+        host -> {
+          SandFile file = announce(host);
+          assertReads(file, START);
+          write(host, new byte[100], START + PIECE);
+          assertReads(file, START + PIECE);
+          host.clock().sleep(Duration.ofSeconds(2));
+          assertThatThrownBy(() -> assertReads(file, START + 2 * PIECE))
+              .isInstanceOf(PosixException.class)
+              .hasMessageContaining("modified after it was opened");
+        });
+  }
+}
