@@ -40,22 +40,9 @@ public final class Gateway implements Closeable {
    * @param domain below which buckets are hosts; empty: they are in the path only
    * @param requestsMax at a time; others are told to slow down
    * @param uploadsKept how long an upload stays to which nothing is added
-   * @param bucketMode permission bits of the directories that CreateBucket creates
    */
   public record Options(
-      String listen,
-      String root,
-      String domain,
-      int requestsMax,
-      Duration uploadsKept,
-      int bucketMode) {
-
-    /** Creates options with which every user can read a new bucket. */
-    public Options(
-        String listen, String root, String domain, int requestsMax, Duration uploadsKept) {
-      this(listen, root, domain, requestsMax, uploadsKept, 0755);
-    }
-  }
+      String listen, String root, String domain, int requestsMax, Duration uploadsKept) {}
 
   private final Server server;
   private final ServerConnector connector;
@@ -91,6 +78,21 @@ public final class Gateway implements Closeable {
       Options options,
       Optional<ServerCertificate> certificate)
       throws IOException {
+    return start(client, keys, options, certificate, 0755);
+  }
+
+  /**
+   * Like {@link #start(SandstoreClient, AccessKeys, Options, Optional)}.
+   *
+   * @param bucketMode permission bits of the directories that CreateBucket creates
+   */
+  public static Gateway start(
+      SandstoreClient client,
+      AccessKeys keys,
+      Options options,
+      Optional<ServerCertificate> certificate,
+      int bucketMode)
+      throws IOException {
     URI address = URI.create("http://" + options.listen());
     if (address.getHost() == null || address.getPort() < 0) {
       throw new IOException(
@@ -116,7 +118,7 @@ public final class Gateway implements Closeable {
     connector.setAcceptQueueSize(CONNECTIONS_MAX);
     server.addConnector(connector);
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
-    S3Handler requests = new S3Handler(store, signatures, options);
+    S3Handler requests = new S3Handler(store, signatures, options, bucketMode);
     DrainingHandler handler = new DrainingHandler(requests);
     server.setHandler(handler);
     Sweeper sweeper = new Sweeper(store, requests.lifecycles(), options.uploadsKept());

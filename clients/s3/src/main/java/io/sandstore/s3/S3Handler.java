@@ -37,11 +37,11 @@ final class S3Handler extends Handler.Abstract {
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
-  S3Handler(ObjectStore store, Signatures signatures, Gateway.Options options) {
+  S3Handler(ObjectStore store, Signatures signatures, Gateway.Options options, int bucketMode) {
     BucketSettings settings = new BucketSettings(store);
     this.store = store;
     this.cors = new Cors(settings);
-    this.dispatcher = new Dispatcher(store, settings, options.bucketMode());
+    this.dispatcher = new Dispatcher(store, settings, bucketMode);
     this.forms = new FormUploads(signatures, dispatcher);
     this.signatures = signatures;
     this.options = options;

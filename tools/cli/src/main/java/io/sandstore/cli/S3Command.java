@@ -99,11 +99,11 @@ final class S3Command implements Callable<Integer> {
     Optional<ServerCertificate> certificate = certificate();
     AccessKeys known = keys.read();
     Gateway.Options options =
-        new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7), mode);
+        new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7));
     try (SandstoreClient client =
             new SandstoreClient(
                 seeds.host(32), ClientConfig.of(seeds.text()).withInlineBytes(INLINE_BYTES));
-        Gateway gateway = Gateway.start(client, known, options, certificate)) {
+        Gateway gateway = Gateway.start(client, known, options, certificate, mode)) {
       Runtime.getRuntime().addShutdownHook(new Thread(() -> drain(gateway, accepting)));
       System.out.println(
           "S3 for %s on port %d%s, with %s"

@@ -35,6 +35,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -654,7 +655,9 @@ class S3Test {
     return Gateway.start(
         door.client,
         issuingKeys(),
-        new Gateway.Options("127.0.0.1:0", root, "", 8, Duration.ofDays(7), bucketMode));
+        new Gateway.Options("127.0.0.1:0", root, "", 8, Duration.ofDays(7)),
+        Optional.empty(),
+        bucketMode);
   }
 
   private static AccessKeys issuingKeys() throws Exception {
