@@ -70,9 +70,11 @@ final class HedgedRead {
           other.apply(first.peer).ifPresent(second -> attempts.add(new Attempt(second)));
         }
         winner = firstToArrive(attempts);
-        for (Attempt overtaken : attempts) {
-          if (overtaken != winner) {
-            overtaken.peer.failed();
+        for (Attempt attempt : attempts) {
+          // The second replica started late, so losing the race says nothing about it.
+          if (attempt != winner
+              && (attempt == first || attempt.arrival.isCompletedExceptionally())) {
+            attempt.peer.failed();
           }
         }
       }
