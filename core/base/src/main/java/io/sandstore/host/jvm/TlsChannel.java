@@ -46,8 +46,11 @@ final class TlsChannel implements ByteChannel {
    */
   static final int PIECE_BYTES = 128 << 10;
 
+  /** One piece after encryption. */
+  private static final int LARGE_BYTES = PIECE_BYTES + 2048;
+
   /** For pieces. No link waits for one: without, it goes on with its own small buffers. */
-  static final BufferPool LARGE = new BufferPool(16, PIECE_BYTES + 2048);
+  static final BufferPool LARGE = new BufferPool(16, LARGE_BYTES);
 
   /**
    * Records without a byte for anybody that may come between two writes. With each the other end
@@ -67,7 +70,7 @@ final class TlsChannel implements ByteChannel {
   private final SSLEngine engine;
 
   // On the heap: it is what a node has more of, and gets back soon.
-  private final ByteBuffer in = ByteBuffer.allocate(BUFFER_BYTES).limit(0);
+  private ByteBuffer in = ByteBuffer.allocate(BUFFER_BYTES).limit(0);
   private final ByteBuffer out = ByteBuffer.allocate(BUFFER_BYTES);
 
   /** What was deciphered and has not been read. */
@@ -348,12 +351,26 @@ final class TlsChannel implements ByteChannel {
         if (into.position() > before) {
           return into.position() - before;
         }
-        if (!(into.remaining() < 2 * BUFFER_BYTES ? more() : muchMore(into))) {
+        boolean bulk = into.remaining() >= 2 * BUFFER_BYTES;
+        if (bulk && client && !in.isDirect()) {
+          useDirectBuffers();
+        }
+        if (!((bulk && !in.isDirect()) ? muchMore(into) : more())) {
           return -1; // lengths of frames say whether something is missing
         }
       }
     }
     return move(rest, into);
+  }
+
+  /**
+   * Replaces the heap buffers once a dialed connection carries file data. A response then takes one
+   * system call per {@link #PIECE_BYTES}, and its first and last records skip two copies. Accepted
+   * connections are too many for that, and borrow a buffer in {@link #muchMore}.
+   */
+  private void useDirectBuffers() {
+    in = ByteBuffer.allocateDirect(LARGE_BYTES).put(in).flip();
+    rest = ByteBuffer.allocateDirect(CLEAR_BYTES).limit(0);
   }
 
   /** As {@link #more}, for one who has much room: all whole records go there at once. */
