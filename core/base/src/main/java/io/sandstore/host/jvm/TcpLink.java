@@ -55,6 +55,9 @@ final class TcpLink implements Link {
   /** Payloads up to this size are not worth a block buffer. */
   private static final int SMALL_BYTES = 64 << 10;
 
+  /** The longest pause between two writes of one burst. */
+  private static final long BURST_NANOS = 100_000;
+
   private final ByteChannel channel;
 
   /** What takes bytes from a file by itself: the socket, unless they must be enciphered first. */
@@ -84,6 +87,7 @@ final class TcpLink implements Link {
   private final AtomicInteger senders = new AtomicInteger();
   private ByteBuffer out = ByteBuffer.allocate(GREETING_BYTES);
   private boolean sentBefore;
+  private long flushedAt;
 
   /**
    * @param secured what speaks TLS over the socket, if anything does
@@ -180,7 +184,7 @@ final class TcpLink implements Link {
         flush(payload);
       }
       if (senders.decrementAndGet() == 0) {
-        flush();
+        flushAfterOtherSenders();
       }
     } catch (IOException | RuntimeException | Error e) {
       close();
@@ -194,6 +198,28 @@ final class TcpLink implements Link {
     CodedOutputStream coded = CodedOutputStream.newInstance(into);
     header.writeTo(coded);
     coded.flush();
+  }
+
+  /**
+   * Flushes, but during a burst first lets other virtual threads add their frames, so that they
+   * share one system call and one TLS record. A burst is a write that closely follows another with
+   * no frame received in between, so a caller with one request in flight never yields.
+   */
+  @SuppressWarnings({"ThreadPriorityCheck", "LockNotBeforeTry"}) // Only batching depends on it.
+  private void flushAfterOtherSenders() throws IOException {
+    boolean burst = flushedAt - receivedAt > 0 && System.nanoTime() - flushedAt < BURST_NANOS;
+    if (burst && out.position() > 0 && Thread.currentThread().isVirtual()) {
+      writing.unlock();
+      try {
+        Thread.yield();
+      } finally {
+        writing.lock();
+      }
+    }
+    if (out.position() > 0) {
+      flushedAt = System.nanoTime();
+      flush();
+    }
   }
 
   private void flush() throws IOException {
