@@ -11,6 +11,7 @@ import io.sandstore.wire.Ping;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -106,6 +107,37 @@ class TcpLinkTest {
       assertThat(sent).isLessThan(4000);
       other.getOutputStream().write(0);
       Thread.sleep(10);
+    }
+  }
+
+  /** A sender that yields before its flush must not leave the last frames in the buffer. */
+  @Test
+  void burstFromVirtualThreadsArrivesCompleteAndInOrderPerSender() throws Exception {
+    int senders = 32;
+    int framesEach = 200;
+    for (int sender = 0; sender < senders; sender++) {
+      long firstId = (long) sender * framesEach;
+      Thread.ofVirtual().start(() -> sendIds(firstId, framesEach));
+    }
+    other.setSoTimeout(20_000);
+    DataInputStream in = new DataInputStream(other.getInputStream());
+    assertThat(in.readNBytes(MAGIC.length)).isEqualTo(MAGIC);
+    int[] received = new int[senders];
+    for (int frame = 0; frame < senders * framesEach; frame++) {
+      int headerBytes = in.readInt();
+      assertThat(in.readInt()).isZero();
+      int id = (int) Header.parseFrom(in.readNBytes(headerBytes)).getId();
+      assertThat(id % framesEach).isEqualTo(received[id / framesEach]++);
+    }
+  }
+
+  private void sendIds(long first, int count) {
+    try {
+      for (long id = first; id < first + count; id++) {
+        link.send(Frame.of(Header.newBuilder().setId(id).build()));
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
