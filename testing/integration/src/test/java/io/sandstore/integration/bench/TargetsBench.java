@@ -246,15 +246,17 @@ final class TargetsBench {
 
   /** For five minutes: on two cores the compilers take a third of them for the first two. */
   private static void locks() throws Exception {
+    // The default heap holds a million files, which the creates can exceed.
+    Map<String, String> heap = Map.of("_JAVA_OPTIONS", "-Xmx1g");
     List<TargetsBench> both =
         List.of(
-            new TargetsBench("raft", 9370, Map.of(), false),
-            new TargetsBench("raft", 9374, Map.of(), true));
-    inTurns(both, "creates by 64, a second", 150, TargetsBench::createsOfMany);
-    inTurns(both, "create p50, us", 40, bench -> 1e3 * run(List.of(bench::create)).p50());
-    inTurns(both, "sequential write, MB/s", 40, TargetsBench::writeRate);
-    inTurns(both, "sequential read, MB/s", 20, TargetsBench::readRate);
-    inTurns(both, "failover, ms", 45, TargetsBench::failoverMillis);
+            new TargetsBench("raft", 9370, heap, false),
+            new TargetsBench("raft", 9374, heap, true));
+    inTurns(both, "creates by 64, a second", 90, TargetsBench::createsOfMany);
+    inTurns(both, "create p50, us", 20, bench -> 1e3 * run(List.of(bench::create)).p50());
+    inTurns(both, "sequential write, MB/s", 30, TargetsBench::writeRate);
+    inTurns(both, "sequential read, MB/s", 15, TargetsBench::readRate);
+    inTurns(both, "failover, ms", 25, TargetsBench::failoverMillis);
   }
 
   /** The first half of the turns warms up; of the others the median counts. */
