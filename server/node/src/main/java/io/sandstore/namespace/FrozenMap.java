@@ -55,7 +55,8 @@ final class FrozenMap<K extends Comparable<K>, V> {
   FrozenMap(Weight<K, V> weight, Comparator<? super K> order) {
     this.weight = weight;
     this.order = order;
-    this.live = new TreeMap<>(order);
+    // Without a comparator, each comparison is one interface call instead of two.
+    this.live = order.equals(Comparator.naturalOrder()) ? new TreeMap<>() : new TreeMap<>(order);
     this.before = new TreeMap<>(order);
   }
 
@@ -68,7 +69,7 @@ final class FrozenMap<K extends Comparable<K>, V> {
       sorted.sort(Map.Entry.comparingByKey(newOrder));
       entries = sorted;
     }
-    other.live.putAll(new Sorted<>(newOrder, entries.size(), entries.iterator()));
+    other.live.putAll(new Sorted<>(other.live.comparator(), entries.size(), entries.iterator()));
     other.bytes = bytes;
     return other;
   }
@@ -115,7 +116,7 @@ final class FrozenMap<K extends Comparable<K>, V> {
    * @param sorted must have as many entries as {@code size} says; each is used before the next
    */
   void load(int size, Iterator<? extends Map.Entry<K, V>> sorted) {
-    live.putAll(new Sorted<>(order, size, new Weighing<>(this, sorted)));
+    live.putAll(new Sorted<>(live.comparator(), size, new Weighing<>(this, sorted)));
   }
 
   /** About how much memory the entries take, and the memory of how they were. */
@@ -244,11 +245,11 @@ final class FrozenMap<K extends Comparable<K>, V> {
   /** What {@link TreeMap#putAll} builds a balanced tree of without comparing: a sorted map. */
   @SuppressWarnings("JdkObsolete") // what putAll looks for
   private static final class Sorted<K, V> extends AbstractMap<K, V> implements SortedMap<K, V> {
-    private final Comparator<? super K> order;
+    private final @Nullable Comparator<? super K> order;
     private final int size;
     private final Iterator<Map.Entry<K, V>> entries;
 
-    Sorted(Comparator<? super K> order, int size, Iterator<Map.Entry<K, V>> entries) {
+    Sorted(@Nullable Comparator<? super K> order, int size, Iterator<Map.Entry<K, V>> entries) {
       this.order = order;
       this.size = size;
       this.entries = entries;
@@ -275,7 +276,7 @@ final class FrozenMap<K extends Comparable<K>, V> {
     }
 
     @Override
-    public Comparator<? super K> comparator() {
+    public @Nullable Comparator<? super K> comparator() {
       return order; // the very one of the tree, which it looks for
     }
 

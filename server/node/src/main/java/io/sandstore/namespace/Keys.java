@@ -8,6 +8,10 @@ final class Keys {
   /** Name of the extended attribute that marks a cache. */
   static final String CACHE_MARK = "user.sandstore.cache";
 
+  /** The least difference between a high surrogate and a character that UTF-16 sorts after it. */
+  private static final int SURROGATE_DISTANCE =
+      Character.MAX_SURROGATE + 1 - Character.MAX_HIGH_SURROGATE;
+
   private Keys() {}
 
   /**
@@ -33,6 +37,10 @@ final class Keys {
    * is above all characters that need none.
    */
   private static int compareBytes(String a, String b) {
+    int order = a.compareTo(b); // An intrinsic, which returns the first difference.
+    if (Math.abs(order) < SURROGATE_DISTANCE) {
+      return order;
+    }
     int common = Math.min(a.length(), b.length());
     for (int i = 0; i < common; i++) {
       char one = a.charAt(i);
