@@ -10,7 +10,7 @@ import ch.qos.logback.core.rolling.LengthCounter;
 import ch.qos.logback.core.rolling.LengthCounterBase;
 import ch.qos.logback.core.rolling.RollingFileAppender;
 import ch.qos.logback.core.rolling.TriggeringPolicyBase;
-import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.node.Audit;
 import java.io.Closeable;
@@ -19,8 +19,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.List;
 import java.util.Objects;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
@@ -103,7 +102,11 @@ final class AuditFile implements Closeable {
   }
 
   private static final class Lines extends EncoderBase<ILoggingEvent> {
+    /** The start that all lines of one millisecond share. */
+    private record Prefix(long millis, String text) {}
+
     private final String node;
+    private volatile Prefix last = new Prefix(Long.MIN_VALUE, "");
 
     Lines(String node) {
       this.node = node;
@@ -116,16 +119,37 @@ final class AuditFile implements Closeable {
 
     @Override
     public byte[] encode(ILoggingEvent event) {
-      Map<String, Object> line = new LinkedHashMap<>();
-      line.put("time", Instant.ofEpochMilli(event.getTimeStamp()).toString());
-      line.put("node", node);
+      StringBuilder line = new StringBuilder(256).append(prefix(event.getTimeStamp()));
       for (KeyValuePair pair : event.getKeyValuePairs()) {
-        line.put(pair.key, pair.value);
+        append(line.append(",\"").append(pair.key).append("\":"), pair.value);
       }
-      try {
-        return (StatusJson.line(line) + "\n").getBytes(StandardCharsets.UTF_8);
-      } catch (JsonProcessingException e) {
-        throw new IllegalStateException(e); // strings and numbers alone
+      return line.append("}\n").toString().getBytes(StandardCharsets.UTF_8);
+    }
+
+    private String prefix(long millis) {
+      Prefix known = last;
+      if (known.millis != millis) {
+        StringBuilder text = new StringBuilder("{\"time\":\"");
+        append(text.append(Instant.ofEpochMilli(millis)).append("\",\"node\":"), node);
+        known = new Prefix(millis, text.toString());
+        last = known;
+      }
+      return known.text;
+    }
+
+    /** An object mapper would allocate its buffers again for each request's virtual thread. */
+    private static void append(StringBuilder line, Object value) {
+      if (value instanceof Number) {
+        line.append(value);
+      } else if (value instanceof List<?> values) {
+        line.append('[');
+        for (int i = 0; i < values.size(); i++) {
+          append(line.append(i == 0 ? "" : ","), values.get(i));
+        }
+        line.append(']');
+      } else {
+        JsonStringEncoder.getInstance().quoteAsString(value.toString(), line.append('"'));
+        line.append('"');
       }
     }
 
