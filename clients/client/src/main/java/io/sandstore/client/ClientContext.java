@@ -29,9 +29,11 @@ final class ClientContext {
   private final KeptFiles metadataCache;
   private volatile @Nullable CacheSession cache;
   private volatile @Nullable WriteBack writeBack;
+  private final CompoundSender batchSender = new CompoundSender(this);
   private final GroupCommit groupCommit = new GroupCommit(this);
   private final GroupPublish groupPublish = new GroupPublish(this);
   private final List<DoorSign> registrations = new CopyOnWriteArrayList<>();
+  private final ShardIndexes shardIndexes = new ShardIndexes(ShardIndexes.BYTES_MAX);
   private final PermissionKeeper permissionKeeper = new PermissionKeeper();
   private volatile boolean closed;
 
@@ -114,6 +116,14 @@ final class ClientContext {
 
   GroupCommit groupCommit() {
     return groupCommit;
+  }
+
+  ShardIndexes shardIndexes() {
+    return shardIndexes;
+  }
+
+  CompoundSender batchSender() {
+    return batchSender;
   }
 
   GroupPublish groupPublish() {

@@ -19,6 +19,7 @@ import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadBlockReply;
+import io.sandstore.wire.ReadRanges;
 import io.sandstore.wire.WriteBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.Closeable;
@@ -187,6 +188,28 @@ final class ClusterClient implements Closeable {
       throw new PosixException(Errno.EIO, "short read of block " + part.getBlock());
     }
     return answer;
+  }
+
+  /** Returns the replica whose turn it is, which is a healthy one if there is any. */
+  RpcClient replica(List<String> holders) {
+    routes.seek();
+    return holder(holders, Optional.empty());
+  }
+
+  /** Reads ranges from a node, or from another if that one fails. The caller closes the reply. */
+  Frame fetch(ReadRanges ranges, RpcClient node, Deadline deadline)
+      throws IOException, InterruptedException {
+    Header.Builder request = Header.newBuilder().setReadRanges(ranges);
+    return downloads.run(
+        requestedBytes(request),
+        deadline,
+        limit -> call(request, Frame.NO_PAYLOAD, limit, node, true));
+  }
+
+  private static int requestedBytes(Header.Builder request) {
+    return request.hasReadRanges()
+        ? request.getReadRanges().getRangesList().stream().mapToInt(ReadBlock::getLength).sum()
+        : request.getReadBlock().getLength();
   }
 
   /** Returns the CRC32C of a range. A node that returns the bytes instead is understood too. */
@@ -381,9 +404,8 @@ final class ClusterClient implements Closeable {
   private Frame transfer(
       RpcClient peer, Header.Builder request, ByteBuffer payload, Deadline deadline)
       throws IOException, InterruptedException {
-    Transfers transfers = request.hasReadBlock() ? downloads : uploads;
-    Duration patience =
-        transfers.patience(payload.remaining() + request.getReadBlock().getLength());
+    Transfers transfers = request.hasReadBlock() || request.hasReadRanges() ? downloads : uploads;
+    Duration patience = transfers.patience(payload.remaining() + requestedBytes(request));
     long begin = clock.nanos();
     try {
       Deadline limit = clock.deadline(deadline.leftAtMost(patience));

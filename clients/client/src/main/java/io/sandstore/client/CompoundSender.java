@@ -30,6 +30,9 @@ final class CompoundSender {
   /** Leaves room for inline data and credentials in a command of 256 KiB. */
   private static final int STEP_BYTES_MAX = 160 << 10;
 
+  /** Leaves room for credentials in a command of 256 KiB. */
+  static final int COMMAND_BYTES_MAX = 240 << 10;
+
   /** A step and whose it is. It has its data inline, however long that is. */
   record Item(MetadataClient caller, Compound.Step step) {
     ByteString data() {
@@ -104,7 +107,9 @@ final class CompoundSender {
       compound.addSteps(item.data().isEmpty() ? item.step : item.sharing(bytes).build());
       bytes += item.data().size();
     }
-    if (bytes <= context.config().inlineBytes()) {
+    if (bytes == 0
+        || (bytes <= context.config().inlineBytes()
+            && bytes + compound.build().getSerializedSize() <= COMMAND_BYTES_MAX)) {
       return compound.setData(ByteString.copyFrom(items.stream().map(Item::data).toList()));
     }
     if (!directBuffers.tryAcquire()) {

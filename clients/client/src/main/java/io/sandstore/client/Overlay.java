@@ -85,7 +85,7 @@ final class Overlay {
         yield !directory.getPath().isEmpty() || affects(directory.getBase());
       }
       case STAT_FS, GET_ACCOUNTS -> false;
-      case GET_LOCK, WATCH, OP_NOT_SET -> true;
+      case LOOKUP_RANGES, GET_LOCK, WATCH, OP_NOT_SET -> true;
     };
   }
 

@@ -342,8 +342,13 @@ public final class CommandCheck {
     }
   }
 
+  /** Returns how many steps a compound command may have. */
+  public static int stepsMax(Compound op) {
+    return op.getAtomic() ? Limits.ATOMIC_STEPS_MAX : STEPS_MAX;
+  }
+
   private static void check(Compound op) {
-    checkCount("steps", op.getStepsCount(), 1, STEPS_MAX);
+    checkCount("steps", op.getStepsCount(), 1, stepsMax(op));
     if (op.hasBlock()) {
       check(op.getBlock());
     }
@@ -353,6 +358,11 @@ public final class CommandCheck {
       if (step.hasPublish() != Steps.publishes(op) || step.getPublish().getInode() != 0) {
         throw new Refused(Errno.EINVAL, "either all steps or none must publish a new file");
       }
+      if (op.getAtomic() && (!step.hasPublish() || step.getPublish().getWhileLinked() != 0)) {
+        throw new Refused(
+            Errno.EINVAL, "an atomic step must publish a file and depend on no other");
+      }
+      checkCount("nanoseconds", step.getMtimeNs(), 0, 999_999);
       check(step, sharedBytes);
     }
   }

@@ -6,7 +6,13 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Publish;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.NullMarked;
 
@@ -44,6 +50,10 @@ final class CompoundCommands {
 
   Outcome apply(Command command) {
     Compound op = command.getCompound();
+    Optional<Outcome> refusal = op.getAtomic() ? firstRefusal(op) : Optional.empty();
+    if (refusal.isPresent()) {
+      return refusal.get();
+    }
     long block = addSharedBlock(op);
     Outcome outcome =
         Steps.publishes(op) ? applyEach(command, block) : applyInOrder(command, block);
@@ -51,6 +61,31 @@ final class CompoundCommands {
       state.blocks.release(block); // Each step has taken its own reference.
     }
     return outcome;
+  }
+
+  /**
+   * Checks all steps of an atomic command before any is applied. No step may replace a name that
+   * another one uses, so the checks still hold when the steps are applied.
+   */
+  private Optional<Outcome> firstRefusal(Compound op) {
+    Set<Keys.Dentry> used = new HashSet<>();
+    Set<Keys.Dentry> replaced = new HashSet<>();
+    for (int i = 0; i < op.getStepsCount(); i++) {
+      Publish step = op.getSteps(i).getPublish();
+      try {
+        Keys.Dentry target = names.placeToPublish(step).key();
+        List<Keys.Dentry> path = new ArrayList<>();
+        state.tree.resolve(step.getTo(), false, path::add);
+        if (used.contains(target) || !Collections.disjoint(replaced, path)) {
+          throw new Refused(Errno.EINVAL, "the path conflicts with an earlier one in the batch");
+        }
+        used.addAll(path);
+        replaced.add(target);
+      } catch (Refused refused) {
+        return Optional.of(Outcome.newBuilder().setValue(i).setStepFault(refused.fault()).build());
+      }
+    }
+    return Optional.empty();
   }
 
   private long addSharedBlock(Compound op) {
@@ -106,13 +141,13 @@ final class CompoundCommands {
     if (Steps.creates(step)) {
       return create(command.build(), compound.getSession(), step.getInode());
     }
-    if (step.getBlockLength() > 0) {
+    if (step.hasPublish() || step.getBlockLength() > 0) {
       if (state.caller instanceof Confined user) {
         user.check(command.build());
       }
       Keys.Run data = new Keys.Run(step.getBlockLength(), block, step.getBlockOffset());
       return step.hasPublish()
-          ? names.publish(step.getPublish(), made -> contents.begin(made, data))
+          ? names.publish(step.getPublish(), made -> fill(made, step, data))
           : contents.writeShared(step.getWrite(), data);
     }
     List<Location> changed = Steps.names(step);
@@ -120,6 +155,16 @@ final class CompoundCommands {
       requireUnchanged(changed.get(i), i == 0 ? step.getInode() : step.getReplaced());
     }
     return executor.apply(command.build());
+  }
+
+  private Inode fill(Inode empty, Compound.Step step, Keys.Run shared) {
+    Inode file =
+        shared.length() > 0
+            ? contents.begin(empty, shared)
+            : contents.begin(empty, step.getPublish().getData());
+    return step.hasMtimeMs()
+        ? file.withTimes(file.atimeMs(), 0, step.getMtimeMs(), step.getMtimeNs())
+        : file;
   }
 
   private Outcome create(Command command, long session, long inode) {

@@ -212,7 +212,7 @@ final class Confined implements Access {
       case GET_XATTR -> requireOpen(query.getGetXattr().getInode(), 0);
       case LIST_XATTRS -> requireOpen(query.getListXattrs().getInode(), 0);
       case GET_LOCK -> requireOpen(query.getGetLock().getInode(), 0);
-      case READ_DIRECTORY, WATCH, STAT_FS -> {}
+      case READ_DIRECTORY, LOOKUP_RANGES, WATCH, STAT_FS -> {}
       default -> throw notForUsers();
     }
   }

@@ -58,6 +58,10 @@ final class Consulted {
               query.getListXattrs().getLocation(),
               !query.getListXattrs().getNoFollow());
       case READ_DIRECTORY -> file(0, query.getReadDirectory().getLocation(), true);
+      case LOOKUP_RANGES ->
+          query.getLookupRanges().getRangesList().stream()
+              .limit(Limits.LOOKUP_RANGES_MAX)
+              .forEach(range -> file(0, range.getLocation(), true));
       case LAYOUT -> inode(query.getLayout().getInode());
       case STAT_FS, WATCH, GET_LOCK, GET_ACCOUNTS, OP_NOT_SET -> {}
     }

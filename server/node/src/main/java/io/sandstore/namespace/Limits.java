@@ -21,6 +21,12 @@ final class Limits {
   /** Maximum number of extents that one {@code CopyRange} command copies. */
   static final int COPIED_EXTENTS_MAX = 4096;
 
+  /** Maximum number of ranges in one {@code LookupRanges} query. */
+  static final int LOOKUP_RANGES_MAX = 256;
+
+  /** Maximum number of files that one command publishes atomically. */
+  static final int ATOMIC_STEPS_MAX = 1024;
+
   /** Maximum number of supplementary groups of a caller. */
   static final int GROUPS_MAX = 1024;
 

@@ -216,16 +216,7 @@ final class Names {
    * @param fill gives a new file its data
    */
   Outcome publish(Publish op, UnaryOperator<Inode> fill) {
-    requireLinked(op.getWhileLinked());
-    Tree.Place place = tree.resolve(op.getTo(), false, namespace.caller);
-    if (place.isBase() || place.slash() || place.inode().filter(Inode::isDirectory).isPresent()) {
-      throw new Refused(Errno.EISDIR, place.name() + " is a directory");
-    }
-    if (op.hasExpected()) {
-      requireExpected(op.getExpected(), place);
-    }
-    namespace.caller.requireAdd(place.directory());
-    place.inode().ifPresent(replaced -> requireRemove(place, replaced));
+    Tree.Place place = placeToPublish(op);
     Inode file = op.getInode() == 0 ? fill.apply(publishedNew(op, place)) : publishedOpen(op);
     long id = file.id();
     op.getXattrsList()
@@ -250,6 +241,21 @@ final class Names {
     link(place, named);
     tree.touch(place.directory().id(), 0, nowMs());
     return keeps ? ObjectRules.honored(named) : Outcomes.attributes(named);
+  }
+
+  /** Returns where a file would be published, after every check that applies to a new file. */
+  Tree.Place placeToPublish(Publish op) {
+    requireLinked(op.getWhileLinked());
+    Tree.Place place = tree.resolve(op.getTo(), false, namespace.caller);
+    if (place.isBase() || place.slash() || place.inode().filter(Inode::isDirectory).isPresent()) {
+      throw new Refused(Errno.EISDIR, place.name() + " is a directory");
+    }
+    if (op.hasExpected()) {
+      requireExpected(op.getExpected(), place);
+    }
+    namespace.caller.requireAdd(place.directory());
+    place.inode().ifPresent(replaced -> requireRemove(place, replaced));
+    return place;
   }
 
   private Inode withAnotherName(Inode file, Tree.Place place) {

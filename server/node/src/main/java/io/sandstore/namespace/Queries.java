@@ -11,6 +11,7 @@ import io.sandstore.wire.GetXattr;
 import io.sandstore.wire.Layout;
 import io.sandstore.wire.ListXattrs;
 import io.sandstore.wire.Lookup;
+import io.sandstore.wire.LookupRanges;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.ReadLink;
@@ -33,6 +34,9 @@ final class Queries {
   /** Of each entry of a directory whose contents are asked for. */
   private static final int ENTRY_EXTENTS_MAX = 100;
 
+  /** Of each range of a {@code LookupRanges} query. */
+  private static final int RANGE_EXTENTS_MAX = 8;
+
   private final NamespaceState namespace;
   private final LockCommands lockCommands;
 
@@ -50,6 +54,7 @@ final class Queries {
       }
       return switch (query.getOpCase()) {
         case LOOKUP -> withHoles(ask, lookup(ask, caller));
+        case LOOKUP_RANGES -> lookupRanges(query.getLookupRanges(), caller);
         case READ_DIRECTORY -> readDirectory(query.getReadDirectory(), caller);
         case LAYOUT -> withHoles(ask, layout(query.getLayout()));
         case READ_LINK -> readLink(query.getReadLink(), caller);
@@ -103,6 +108,38 @@ final class Queries {
         : answer.toBuilder()
             .addAllXattrs(namespace.xattrs.among(inode, wanted(op.getXattrsList()), caller))
             .build();
+  }
+
+  private Answer lookupRanges(LookupRanges op, Access caller) {
+    if (!namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      throw Refused.levelTooLow(namespace.level, FeatureLevel.RELEASE_0_3);
+    }
+    Limits.checkCount("ranges", op.getRangesCount(), 1, Limits.LOOKUP_RANGES_MAX);
+    Answer.Builder answer = Answer.newBuilder();
+    for (LookupRanges.Range range : op.getRangesList()) {
+      try {
+        answer.addFiles(lookupRange(range, caller));
+      } catch (Refused refused) {
+        answer.addFiles(Answer.newBuilder().setFault(refused.fault()));
+      }
+    }
+    return answer.build();
+  }
+
+  private Answer lookupRange(LookupRanges.Range range, Access caller) {
+    Tree.Place place = namespace.tree.look(range.getLocation(), true, caller);
+    Inode file = place.require();
+    caller.require(file, Access.READ, place.name());
+    if (!file.isRegular()) {
+      throw new Refused(
+          file.isDirectory() ? Errno.EISDIR : Errno.ENXIO, place.name() + " is not a regular file");
+    }
+    if (range.getOffset() < 0 || range.getLength() < 0) {
+      throw new Refused(Errno.EINVAL, "negative offset or length");
+    }
+    long offset = Math.min(range.getOffset(), file.size());
+    Answer found = extents(file, offset, range.getLength(), RANGE_EXTENTS_MAX);
+    return found.getMore() ? found.toBuilder().clearExtents().build() : found;
   }
 
   private static List<String> wanted(List<String> names) {
@@ -218,11 +255,15 @@ final class Queries {
   }
 
   Answer extents(Inode inode, long offset, long length) {
+    return extents(inode, offset, length, EXTENTS_MAX);
+  }
+
+  private Answer extents(Inode inode, long offset, long length, int limit) {
     long end = Math.min(inode.size(), offset + Math.min(length, inode.size()));
     Answer.Builder answer = Answer.newBuilder().setAttributes(inode.attributes());
     for (Map.Entry<Keys.Offset, Keys.Run> entry :
         namespace.extents.touching(inode.id(), offset, end).entrySet()) {
-      if (answer.getExtentsCount() == EXTENTS_MAX) {
+      if (answer.getExtentsCount() == limit) {
         return answer.setMore(true).build();
       }
       answer.addExtents(extent(entry.getKey().offset(), entry.getValue()));

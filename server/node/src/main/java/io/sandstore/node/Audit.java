@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.spi.LoggingEventBuilder;
@@ -36,6 +37,10 @@ public final class Audit {
   public static final String LOGGER = "audit";
 
   private static final Logger log = LoggerFactory.getLogger(LOGGER);
+
+  /** The fields of each operation that name a file. Reflection over all fields is slow. */
+  private static final Map<FieldDescriptor, List<FieldDescriptor>> FILE_FIELDS =
+      new ConcurrentHashMap<>();
 
   private Audit() {}
 
@@ -105,8 +110,13 @@ public final class Audit {
       return;
     }
     List<Compound.Step> steps = compound.getCompound().getStepsList();
-    long logged = applied.hasStepFault() ? applied.getValue() + 1 : CommandCheck.STEPS_MAX;
-    for (int i = 0; i < steps.size() && i < logged; i++) {
+    long logged =
+        applied.hasStepFault()
+            ? applied.getValue() + 1
+            : CommandCheck.stepsMax(compound.getCompound());
+    // A refused atomic command has applied none of the steps before the refused one.
+    boolean undone = applied.hasStepFault() && compound.getCompound().getAtomic();
+    for (int i = undone ? (int) applied.getValue() : 0; i < steps.size() && i < logged; i++) {
       Command step = Steps.command(steps.get(i)).build();
       String what = step.getOpCase().name().toLowerCase(Locale.ROOT);
       logRequest(caller, from, request, what, step, stepOutcome(applied, i, outcome));
@@ -179,17 +189,33 @@ public final class Audit {
   /** Paths, after the number of the directory where they begin if that is not the root; inodes. */
   private static List<String> files(Message asked) {
     List<String> files = new ArrayList<>();
-    for (Object op : asked.getAllFields().values()) {
-      if (op instanceof Message operation) {
-        for (Map.Entry<FieldDescriptor, Object> field : operation.getAllFields().entrySet()) {
-          if (field.getValue() instanceof Location at) {
-            files.add((at.getBase() == 0 ? "" : "#" + at.getBase() + "/") + at.getPath());
-          } else if (field.getKey().getName().equals("inode")) {
-            files.add("#" + field.getValue());
-          }
+    FieldDescriptor set =
+        asked.getOneofFieldDescriptor(asked.getDescriptorForType().getOneofs().getFirst());
+    if (set != null && asked.getField(set) instanceof Message op) {
+      for (FieldDescriptor field : FILE_FIELDS.computeIfAbsent(set, Audit::fileFields)) {
+        if (op.hasField(field)) {
+          files.add(file(op.getField(field)));
         }
       }
     }
     return files;
+  }
+
+  private static String file(Object locationOrInode) {
+    return locationOrInode instanceof Location at
+        ? (at.getBase() == 0 ? "" : "#" + at.getBase() + "/") + at.getPath()
+        : "#" + locationOrInode;
+  }
+
+  private static List<FieldDescriptor> fileFields(FieldDescriptor op) {
+    return op.getMessageType().getFields().stream()
+        .filter(field -> !field.isRepeated())
+        .filter(
+            field ->
+                field.getType() == FieldDescriptor.Type.MESSAGE
+                    ? field.getMessageType().equals(Location.getDescriptor())
+                    : field.getName().equals("inode"))
+        .sorted()
+        .toList();
   }
 }

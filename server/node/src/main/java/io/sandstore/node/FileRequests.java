@@ -11,6 +11,7 @@ import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
+import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
@@ -20,6 +21,7 @@ import io.sandstore.wire.GetLock;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.ReadRanges;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -44,6 +46,7 @@ final class FileRequests {
   private final Node node;
   private final Clock clock;
   private final ClusterSpace space;
+  private final RangeReads rangeReads = new RangeReads();
 
   FileRequests(Node node, Clock clock) {
     this.node = node;
@@ -114,10 +117,8 @@ final class FileRequests {
         ask.getForwarded()
             ? router.askHere(effective.build(), deadline)
             : router.askRouted(effective.build(), deadline);
-    if (answer.getAnswer().getExtentsCount() > 0) {
-      capabilities(principal)
-          .ifPresent(
-              issuer -> answer.getAnswerBuilder().getExtentsBuilderList().forEach(issuer::issue));
+    if (answer.getAnswer().getExtentsCount() + answer.getAnswer().getFilesCount() > 0) {
+      capabilities(principal).ifPresent(issuer -> issue(issuer, answer.getAnswerBuilder()));
     }
     if (ask.hasCredentials() && !effective.getCredentials().equals(ask.getCredentials())) {
       answer.getAnswerBuilder().setOtherIdentity(true);
@@ -126,6 +127,11 @@ final class FileRequests {
       space.describe(answer.getAnswerBuilder().getStatsBuilder(), deadline);
     }
     return answer;
+  }
+
+  private static void issue(Capabilities issuer, Answer.Builder answer) {
+    answer.getExtentsBuilderList().forEach(issuer::issue);
+    answer.getFilesBuilderList().forEach(file -> issue(issuer, file));
   }
 
   /**
@@ -160,6 +166,11 @@ final class FileRequests {
     return node.serving()
         .blocks()
         .read(needed.isPresent() ? needed.get().check(read) : read, deadline);
+  }
+
+  Reply readRanges(Principal principal, ReadRanges read, Deadline deadline)
+      throws IOException, InterruptedException {
+    return rangeReads.read(read, capabilities(principal), node.serving().blocks(), deadline);
   }
 
   Reply writeBlock(Principal principal, Header request, ByteBuffer payload, Deadline deadline)

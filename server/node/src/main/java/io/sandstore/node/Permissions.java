@@ -64,7 +64,7 @@ final class Permissions {
       case PING, STATUS_REQUEST -> EVERYBODY;
       case ASK -> request.getAsk().getForwarded() ? NODES : may(request.getAsk().getQuery());
       case READ_BLOCK -> request.getReadBlock().getLocal() ? NODES : WHO_READS;
-      case KEEP_LEASES, DOOR -> WHO_READS;
+      case READ_RANGES, KEEP_LEASES, DOOR -> WHO_READS;
       case MUTATE ->
           request.getMutate().getForwarded() ? NODES : may(request.getMutate().getCommand());
       case WRITE_BLOCK -> WHO_WRITES;
@@ -78,6 +78,7 @@ final class Permissions {
           ANSWER,
           WRITE_BLOCK_REPLY,
           READ_BLOCK_REPLY,
+          READ_RANGES_REPLY,
           NODE_STATUS,
           CLUSTER_STATUS,
           DONE,

@@ -37,6 +37,7 @@ final class RequestDispatcher {
       case ASK -> files.query(principal, request.getAsk(), deadline);
       case WRITE_BLOCK -> files.writeBlock(principal, request, payload, deadline);
       case READ_BLOCK -> files.readBlock(principal, request.getReadBlock(), deadline);
+      case READ_RANGES -> files.readRanges(principal, request.getReadRanges(), deadline);
       case STATUS_REQUEST -> admin.status(request.getStatusRequest(), deadline);
       case BLOCK_CALL ->
           Reply.of(
@@ -92,6 +93,7 @@ final class RequestDispatcher {
           ANSWER,
           WRITE_BLOCK_REPLY,
           READ_BLOCK_REPLY,
+          READ_RANGES_REPLY,
           NODE_STATUS,
           CLUSTER_STATUS,
           DONE,

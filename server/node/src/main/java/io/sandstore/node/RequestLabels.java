@@ -31,7 +31,7 @@ final class RequestLabels {
   static boolean isFromClient(Caller caller, Header request) {
     return !(caller instanceof Caller.Node)
         && switch (request.getBodyCase()) {
-          case MUTATE, ASK, READ_BLOCK, WRITE_BLOCK -> true;
+          case MUTATE, ASK, READ_BLOCK, READ_RANGES, WRITE_BLOCK -> true;
           default -> false;
         };
   }

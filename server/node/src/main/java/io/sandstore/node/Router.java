@@ -333,6 +333,9 @@ final class Router implements Cluster {
 
   private Answer answer(Ask ask) {
     Answer answer = leases.answer(ask);
+    for (Answer file : answer.getFilesList()) {
+      uses.read(file.getAttributes().getInode());
+    }
     return answer.getFault().getErrno() == Errno.EPROTO
         ? answer.toBuilder().setFault(outlook.explain(answer.getFault())).build()
         : answer;

@@ -11,6 +11,7 @@ import io.sandstore.wire.Batch;
 import io.sandstore.wire.CancelLock;
 import io.sandstore.wire.CloseSession;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.CopyTree;
@@ -51,6 +52,7 @@ import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -106,6 +108,9 @@ class NamespaceModelTest {
 
     /** A file gets its name whole; an empty value: without an attribute. */
     record Emit(String path, String data, String value, Wanted wanted) implements Op {}
+
+    /** Files are published atomically. */
+    record EmitAll(List<Emit> files) implements Op {}
 
     /** A file that is there gets one more name, whatever has that. */
     record More(String from, String to) implements Op {}
@@ -191,7 +196,12 @@ class NamespaceModelTest {
   private static Op generatePosix(Random r) {
     String path = PATHS[r.nextInt(PATHS.length)];
     Wanted wanted = Wanted.values()[r.nextInt(4)];
-    return switch (r.nextInt(10)) {
+    return switch (r.nextInt(12)) {
+      case 10, 11 ->
+          new Op.EmitAll(
+              List.of(
+                  new Op.Emit(PATHS[r.nextInt(4)], "z", "", Wanted.ANYTHING),
+                  new Op.Emit(path, "w".repeat(r.nextInt(5)), "v", wanted)));
       case 9 -> new Op.Freeze();
       case 6 -> new Op.Emit(path, "y".repeat(r.nextInt(5)), "v".repeat(r.nextInt(3)), wanted);
       case 7 -> new Op.More(path, PATHS[r.nextInt(PATHS.length)]);
@@ -519,6 +529,7 @@ class NamespaceModelTest {
                                 .setValue(ByteString.copyFromUtf8(o.value))
                                 .setRemove(o.value.isEmpty()))));
         case Op.Emit o -> emit(o);
+        case Op.EmitAll o -> emitAll(o);
         case Op.More o -> more(o);
         case Op.Shed o ->
             code(
@@ -618,7 +629,24 @@ class NamespaceModelTest {
       };
     }
 
+    private String emitAll(Op.EmitAll o) {
+      Compound.Builder op = Compound.newBuilder().setAtomic(true);
+      for (Op.Emit file : o.files) {
+        op.addStepsBuilder()
+            .setPublish(publish(file).clearData())
+            .setBlockOffset(op.getData().size())
+            .setBlockLength(file.data.length());
+        op.setData(op.getData().concat(ByteString.copyFromUtf8(file.data)));
+      }
+      Outcome outcome = apply(Command.newBuilder().setCompound(op));
+      return outcome.hasStepFault() ? outcome.getStepFault().getErrno().name() : code(outcome);
+    }
+
     private String emit(Op.Emit o) {
+      return code(apply(Command.newBuilder().setPublish(publish(o))));
+    }
+
+    private Publish.Builder publish(Op.Emit o) {
       Publish.Builder publish =
           Publish.newBuilder().setTo(at(o.path)).setData(ByteString.copyFromUtf8(o.data));
       if (!o.value.isEmpty()) {
@@ -626,7 +654,7 @@ class NamespaceModelTest {
             Xattr.newBuilder().setName("user.a").setValue(ByteString.copyFromUtf8(o.value)));
       }
       expected(o.path, o.wanted).ifPresent(publish::setExpected);
-      return code(apply(Command.newBuilder().setPublish(publish)));
+      return publish;
     }
 
     private String more(Op.More o) {
@@ -938,6 +966,7 @@ class NamespaceModelTest {
           case Op.Swap o -> swap(o);
           case Op.Tag o -> tag(o);
           case Op.Emit o -> emit(o);
+          case Op.EmitAll o -> emitAll(o);
           case Op.More o -> more(o);
           case Op.Shed o -> {
             requireWanted(find(o.path), o.wanted);
@@ -1133,6 +1162,23 @@ class NamespaceModelTest {
       if (found == null && (wanted == Wanted.SAME || wanted == Wanted.STALE)) {
         throw new Error(Errno.ENOENT);
       }
+    }
+
+    private String emitAll(Op.EmitAll o) {
+      o.files.forEach(file -> names(file.path));
+      Set<String> seen = new HashSet<>();
+      for (Op.Emit file : o.files) {
+        Node found = find(file.path);
+        if (found != null && found.isDirectory()) {
+          throw new Error(Errno.EISDIR);
+        }
+        requireWanted(found, file.wanted);
+        if (!seen.add(file.path)) {
+          throw new Error(Errno.EINVAL);
+        }
+      }
+      o.files.forEach(this::emit);
+      return "OK";
     }
 
     private String emit(Op.Emit o) {

@@ -56,11 +56,13 @@ class PermissionsTest {
       begin_anew                  -      -      x       -        -     -      -      -
       finalize_upgrade            -      -      x       -        -     -      -      -
       read_block                  x      x      x       -        -     x      x      -
+      read_ranges                 x      x      x       -        -     x      x      -
       write_block                 x      x      x       -        -     x      -      -
       keep_leases                 x      x      x       -        -     x      x      -
       door                        x      x      x       -        -     x      x      -
 
       ask.lookup                  x      x      x       -        -     x      x      -
+      ask.lookup_ranges           x      x      x       -        -     x      x      -
       ask.read_directory          x      x      x       -        -     x      x      -
       ask.layout                  x      x      x       -        -     x      x      -
       ask.read_link               x      x      x       -        -     x      x      -
@@ -125,6 +127,7 @@ class PermissionsTest {
       answer                      -      -      -       -        -     -      -      -
       write_block_reply           -      -      -       -        -     -      -      -
       read_block_reply            -      -      -       -        -     -      -      -
+      read_ranges_reply           -      -      -       -        -     -      -      -
       node_status                 -      -      -       -        -     -      -      -
       cluster_status              -      -      -       -        -     -      -      -
       done                        -      -      -       -        -     -      -      -

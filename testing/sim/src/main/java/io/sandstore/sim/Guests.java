@@ -12,7 +12,7 @@ import java.util.Random;
  * runs some that lock the same files, in a fifth one that changes things and one that watches it,
  * in half of those where clients have leases some that keep a file open, or list a directory, while
  * others change it, in a seventh one that copies the tree, in an eleventh some that cache as mounts
- * do, and in a thirteenth one that writes back.
+ * do, in a thirteenth one that writes back, and in a seventeenth one that uses batches.
  */
 final class Guests {
 
@@ -35,6 +35,9 @@ final class Guests {
    * Seeds that it divides have a client that writes back, where the primary answers all queries.
    */
   static final int WRITING_BACK = 13;
+
+  /** Seeds that it divides have a client that writes and reads batches. */
+  static final int BATCHING = 17;
 
   private static final int LOCKERS = 4;
   private static final int KEEPERS = 2;
@@ -90,6 +93,10 @@ final class Guests {
       loads.add(
           new TreeCopier(
               simulation, process, simulation.client(process), new Random(random.nextLong())));
+    }
+    if (seed % BATCHING == 0) {
+      SimProcess process = process(simulation, "batcher");
+      loads.add(new BatchLoad(simulation, process, new Random(random.nextLong())));
     }
     if (seed % CACHING == 0) {
       CachingClient.Registers registers = new CachingClient.Registers(simulation);

@@ -99,6 +99,36 @@ class LoginsTest {
         .replace("%", "%%");
   }
 
+  @Test
+  void batchReadNeedsACapabilityForEachRange() {
+    start("raft");
+    Host eve = machine(Role.USER, "eve");
+    cluster.inClient(
+        () -> {
+          book.addUser("eve", Account.User.newBuilder().setRole("user"));
+          String lookup =
+              "ask { query { lookup_ranges { ranges { location { path: '/all/anns' } length: 9 } } } }";
+          Extent extent = call(link(ann, "n-0", ""), lookup).getAnswer().getFiles(0).getExtents(0);
+          String read =
+              "read_ranges { ranges { block: %1$d length: 9 capability: '%2$s' } ranges { block: %1$d length: %3$d } }";
+          String capability = TextFormat.escapeBytes(extent.getCapability());
+          long block = extent.getBlock();
+          int rest = (1 << 20) - 9;
+          assertThat(
+                  call(link(ann, "n-0", ""), read, block, capability, 9)
+                      .getReadRangesReply()
+                      .getMissingList())
+              .containsExactly(1);
+          assertThat(
+                  call(link(eve, "n-0", ""), read, block, capability, rest)
+                      .getReadRangesReply()
+                      .getMissingList())
+              .containsExactly(0, 1);
+          assertThatThrownBy(() -> call(link(ann, "n-0", ""), read, block, capability, rest + 1))
+              .hasMessageContaining("the limits are");
+        });
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"raft", "flash", "chain", "read"})
   void aUserIsItselfWhateverItSaysAndBlocksAreForWhoMayOpenTheirFile(String profile) {

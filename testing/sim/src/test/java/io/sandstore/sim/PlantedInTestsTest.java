@@ -28,6 +28,20 @@ import org.junit.platform.launcher.core.LauncherFactory;
 class PlantedInTestsTest {
 
   enum Bug {
+    A_REFUSED_BATCH_CREATES_ITS_OTHER_FILES(
+        "sim.BatchWriteTest",
+        edit(
+            "node",
+            "namespace/CompoundCommands",
+            "op.getAtomic() ? firstRefusal(op) : Optional.empty()",
+            "Optional.empty()")),
+    A_BATCH_READS_WITHOUT_PERMISSION(
+        "sim.BatchReadTest",
+        edit(
+            "node",
+            "namespace/Queries",
+            "caller.require(file, Access.READ, place.name());",
+            "// unchecked")),
     A_USED_SEGMENT_IS_EMPTIED_UNDER_ITS_OLD_NAME(
         "raft.LogCrashTest",
         edit(

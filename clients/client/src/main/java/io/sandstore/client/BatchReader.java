@@ -1,0 +1,167 @@
+package io.sandstore.client;
+
+import io.sandstore.client.BatchLookup.Failed;
+import io.sandstore.client.BatchLookup.Plan;
+import io.sandstore.client.BatchWindow.Slot;
+import io.sandstore.host.Failures;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads many files, ranges or members of tar shards in order, with few requests. Each item succeeds
+ * or fails alone, and has the bytes of one version of its file. The batch is not a snapshot.
+ *
+ * <p>The reader consumes its items lazily and holds at most 4 MiB of their data, so a batch can
+ * have any size. It streams an item of more than 1 MiB as an ordinary read. Needs feature level 10.
+ * Not thread-safe.
+ */
+public final class BatchReader implements Closeable {
+
+  private static final int WINDOWS_AHEAD = 3;
+
+  private final SandstoreClient client;
+  private final Iterator<BatchItem> items;
+  private final BatchLookup lookup;
+
+  // An item passes through these queues in this order.
+  private final Deque<Plan> planned = new ArrayDeque<>();
+  private final Deque<CompletableFuture<List<Slot>>> fetching = new ArrayDeque<>();
+  private final Deque<Slot> fetched = new ArrayDeque<>();
+
+  private @Nullable PinnedFile streamed;
+  private boolean usable = true;
+
+  public BatchReader(SandstoreClient client, Iterable<BatchItem> items) {
+    this.client = client;
+    this.items = items.iterator();
+    this.lookup = new BatchLookup(client);
+  }
+
+  /** Returns whether an item remains. */
+  public boolean hasNext() {
+    return !fetched.isEmpty() || !fetching.isEmpty() || !planned.isEmpty() || items.hasNext();
+  }
+
+  /**
+   * Returns the next item's data or error.
+   *
+   * @throws IOException if the cluster is unavailable. The reader cannot be used afterwards
+   * @throws NoSuchElementException after the last item
+   */
+  public BatchEntry next() throws IOException {
+    if (!usable) {
+      throw new PosixException(Errno.EBADF, "the batch reader is closed or has failed");
+    }
+    usable = false; // After a failure, a later call must not skip items.
+    closeStreamed();
+    if (fetched.isEmpty()) {
+      fetchAhead();
+      fetched.addAll(await(fetching.removeFirst()));
+    }
+    BatchEntry entry = entry(fetched.removeFirst());
+    usable = true;
+    return entry;
+  }
+
+  private void fetchAhead() throws IOException {
+    while (fetching.size() < WINDOWS_AHEAD && (!planned.isEmpty() || items.hasNext())) {
+      if (planned.isEmpty()) {
+        List<BatchItem> page = new ArrayList<>();
+        while (page.size() < BatchLookup.ITEMS_MAX && items.hasNext()) {
+          page.add(items.next());
+        }
+        planned.addAll(lookup.plan(page));
+      }
+      List<Plan> window = new ArrayList<>();
+      int free = BatchWindow.BYTES_MAX;
+      while (!planned.isEmpty() && planned.getFirst().length() <= free) {
+        free -= planned.getFirst().length();
+        window.add(planned.removeFirst());
+      }
+      fetching.add(start(window));
+    }
+  }
+
+  private CompletableFuture<List<Slot>> start(List<Plan> window) {
+    CompletableFuture<List<Slot>> result = new CompletableFuture<>();
+    Runnable fetch =
+        () -> {
+          try {
+            result.complete(BatchWindow.fetch(client.context(), window));
+          } catch (IOException | InterruptedException | RuntimeException | Error e) {
+            result.completeExceptionally(e);
+          }
+        };
+    client.context().host().threads().start("batch read", fetch);
+    return result;
+  }
+
+  private List<Slot> await(CompletableFuture<List<Slot>> window) throws IOException {
+    ClientContext context = client.context();
+    try {
+      return context.clusterClient().downloads().await(window, context.config().timeout());
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof IOException failure
+          ? failure
+          : new IOException("cannot read a batch: " + Failures.describe(e), e);
+    } catch (TimeoutException e) {
+      throw new PosixException(Errno.ETIMEDOUT, "timed out reading a batch");
+    } catch (InterruptedException e) {
+      throw ClientContext.interrupted(e);
+    }
+  }
+
+  private BatchEntry entry(Slot slot) throws IOException {
+    BatchItem item = slot.plan.item();
+    if (slot.plan instanceof Failed failed) {
+      return BatchEntry.failed(item, failed.error());
+    }
+    if (slot.data.isPresent()) {
+      byte[] data = slot.data.get();
+      return BatchEntry.of(
+          item, data.length, (into, at) -> into.put(data, (int) at, into.remaining()));
+    }
+    try {
+      return stream(item);
+    } catch (PosixException e) {
+      return BatchEntry.failed(item, BatchLookup.itemError(e));
+    }
+  }
+
+  private BatchEntry stream(BatchItem item) throws IOException {
+    PinnedFile file = PinnedFile.open(client, item.path());
+    streamed = file;
+    BatchItem range =
+        item.member().isEmpty()
+            ? item.within(0, file.version().size())
+            : ShardIndex.of(client, file).locate(item);
+    file.file().willRead(range.offset(), range.offset() + range.length());
+    return BatchEntry.of(item, range.length(), (into, at) -> file.read(into, range.offset() + at));
+  }
+
+  private void closeStreamed() throws IOException {
+    PinnedFile file = streamed;
+    streamed = null;
+    if (file != null) {
+      file.close();
+    }
+  }
+
+  /** Requests in flight finish in the background. */
+  @Override
+  public void close() throws IOException {
+    usable = false;
+    closeStreamed();
+  }
+}

@@ -1,0 +1,78 @@
+package io.sandstore.node;
+
+import io.sandstore.host.BufferPool;
+import io.sandstore.host.Deadline;
+import io.sandstore.replication.BlockPlane;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.Reply;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.ReadRanges;
+import io.sandstore.wire.ReadRangesReply;
+import java.io.IOException;
+import java.util.Optional;
+
+/** Returns many small ranges of this node's replicas in one response. Thread-safe. */
+final class RangeReads {
+
+  static final int RANGES_MAX = 2048;
+  static final int BYTES_MAX = 1 << 20;
+
+  /** Not the host's pool, from which reading a range may take a second buffer. */
+  private final BufferPool responses = new BufferPool(6, BYTES_MAX);
+
+  /**
+   * @param capabilities checks each range; empty if the caller may read any block
+   * @throws PosixException EINVAL beyond {@link #RANGES_MAX} or {@link #BYTES_MAX}
+   */
+  Reply read(
+      ReadRanges request, Optional<Capabilities> capabilities, BlockPlane blocks, Deadline deadline)
+      throws PosixException, InterruptedException {
+    BufferPool.Lease response = responses.take(checkedBytes(request));
+    try {
+      ReadRangesReply.Builder reply = ReadRangesReply.newBuilder();
+      for (int i = 0; i < request.getRangesCount(); i++) {
+        ReadBlock range =
+            request.getRanges(i).toBuilder()
+                .clearUnchecked()
+                .clearChecksumOnly()
+                .setLocal(true)
+                .build();
+        if (deadline.passed()) {
+          reply.addMissing(i);
+          continue;
+        }
+        try (Reply data =
+            blocks.read(
+                capabilities.isPresent() ? capabilities.get().check(range) : range, deadline)) {
+          response.buffer().put(data.payload());
+        } catch (IOException e) {
+          reply.addMissing(i); // The client reads that file alone, which recovers or reports why.
+        }
+      }
+      return new Reply(
+          Header.newBuilder().setReadRangesReply(reply),
+          response.buffer().flip(),
+          null,
+          response.release());
+    } catch (InterruptedException | RuntimeException | Error e) {
+      response.close();
+      throw e;
+    }
+  }
+
+  private static int checkedBytes(ReadRanges request) throws PosixException {
+    long bytes =
+        request.getRangesList().stream()
+            .mapToLong(range -> Integer.toUnsignedLong(range.getLength()))
+            .sum();
+    if (request.getRangesCount() > RANGES_MAX || bytes > BYTES_MAX) {
+      throw new PosixException(
+          Errno.EINVAL,
+          "cannot read %d ranges with %d bytes: the limits are %d and %d"
+              .formatted(request.getRangesCount(), bytes, RANGES_MAX, BYTES_MAX));
+    }
+    return (int) bytes;
+  }
+}
