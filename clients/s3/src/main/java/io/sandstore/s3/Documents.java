@@ -53,10 +53,16 @@ final class Documents {
     }
   }
 
+  /** Reserves memory for a request that is not XML, and waits as {@link #read} does. */
+  Room reserve(int count) throws S3Exception {
+    take(count);
+    return () -> bytes.release(count);
+  }
+
   private void take(int count) throws S3Exception {
     try {
       if (count > 0 && !bytes.tryAcquire(count, patience.toMillis(), TimeUnit.MILLISECONDS)) {
-        throw S3Error.SLOW_DOWN.with("too many large XML requests are in flight: retry later");
+        throw S3Error.SLOW_DOWN.with("too many large requests are in flight: retry later");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -102,7 +102,7 @@ final class ObjectStore {
     return root + "/" + bucket;
   }
 
-  private String path(String bucket, List<String> names) {
+  String path(String bucket, List<String> names) {
     return path(bucket) + "/" + String.join("/", names);
   }
 

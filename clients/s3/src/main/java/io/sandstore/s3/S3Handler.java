@@ -34,6 +34,7 @@ final class S3Handler extends Handler.Abstract {
   private final Cors cors;
   private final Dispatcher dispatcher;
   private final FormUploads forms;
+  private final Batches batches;
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
@@ -43,6 +44,7 @@ final class S3Handler extends Handler.Abstract {
     this.cors = new Cors(settings);
     this.dispatcher = new Dispatcher(store, settings, bucketMode);
     this.forms = new FormUploads(signatures, dispatcher);
+    this.batches = new Batches(store);
     this.signatures = signatures;
     this.options = options;
   }
@@ -151,6 +153,9 @@ final class S3Handler extends Handler.Abstract {
       }
       boolean presigned = Signatures.isPresigned(parameters);
       if (!presigned && message.header("authorization").isEmpty()) {
+        if (Batches.isAddressed(target)) {
+          throw PublicReads.denied();
+        }
         if (!PublicReads.isRead(message, target)) {
           boolean mayCreate = message.method().equals("PUT") && target.key().isEmpty();
           throw mayCreate ? PublicReads.denied() : dispatcher.anonymousRejection(target.bucket());
@@ -162,6 +167,15 @@ final class S3Handler extends Handler.Abstract {
       Seal seal = signatures.verify(message, parameters, target.hosted() ? target.bucket() : "");
       if (presigned) {
         message = RequestHeaders.withQuery(message, parameters);
+      }
+      if (Batches.isAddressed(target)) {
+        Batches.Route route = Batches.Route.of(message.method(), target);
+        title = route.action().title;
+        batches.answer(
+            route.action(),
+            exchange(message, route.target(), parameters, Body.of(message, seal, in)),
+            seal.user());
+        return;
       }
       target.requireValidBucket(message.method());
       Exchange exchange = exchange(message, target, parameters, Body.of(message, seal, in));
