@@ -30,6 +30,7 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
@@ -51,7 +52,7 @@ public final class TreeCopy {
   private static final int MODE_BITS = 07777;
 
   /** Who may do what; and that in a sticky directory everybody removes only their own. */
-  private static final int PERMISSIONS = 01777;
+  static final int PERMISSIONS = 01777;
 
   /** What becomes of a file that exists. */
   public enum Way {
@@ -199,21 +200,26 @@ public final class TreeCopy {
   /** Copies what {@link #plan} found below {@code root} to {@code target} in the cluster. */
   public void put(Plan plan, Path root, String target, ProgressBar bar)
       throws IOException, InterruptedException {
-    makeDirectories(plan, target);
-    Parallel.forEach(
-        parallel, plan.files, item -> putFile(item, root, join(target, item.path), bar));
+    Set<String> created = makeDirectories(plan, target);
+    List<Item> rest =
+        keep
+            ? plan.files
+            : new PackedUpload(client, root, target, created, bar).upload(plan.files, parallel);
+    Parallel.forEach(parallel, rest, item -> putFile(item, root, join(target, item.path), bar));
     Parallel.forEach(
         parallel,
         plan.directories, // whose times the files in them have changed
         item -> client.setattr(join(target, item.path), attributes(item)));
   }
 
-  /** Open to their owner until they are filled. */
-  private void makeDirectories(Plan plan, String target) throws IOException {
+  /** Open to their owner until they are filled. Returns the relative paths of the new ones. */
+  private Set<String> makeDirectories(Plan plan, String target) throws IOException {
+    Set<String> created = new HashSet<>();
     for (Item directory : plan.directories) {
       String path = join(target, directory.path);
       try {
         client.mkdir(path, (directory.mode & 0777) | 0700);
+        created.add(directory.path);
       } catch (PosixException e) {
         if (e.errno() != Errno.EEXIST) {
           throw e;
@@ -224,6 +230,7 @@ public final class TreeCopy {
         }
       }
     }
+    return created;
   }
 
   /** What a copy of it gets. */
