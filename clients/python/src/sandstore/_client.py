@@ -1,0 +1,267 @@
+"""Batches, and the few S3 operations that datasets and checkpoints need."""
+
+import json
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple, TypeVar
+from urllib.parse import unquote_plus
+from xml.etree import ElementTree
+
+from . import _tar
+from ._errors import SandstoreError
+from ._signing import Credentials
+from ._transport import Backoff, Request, Transient, Transport
+
+# The gateway's limits for one request.
+_READ_ITEMS = 10_000
+_READ_JSON_BYTES = (2 << 20) - 64
+_WRITE_OBJECTS = 1024
+_WRITE_BYTES = 4 << 20
+
+_T = TypeVar("_T")
+_Objects = Mapping[str, bytes] | Iterable[tuple[str, bytes]]
+
+
+class Item(NamedTuple):
+    """An object, a member of a tar shard, or a range of either. Without a length, it reads to the end."""
+
+    key: str
+    member: str | None = None
+    start: int = 0
+    length: int | None = None
+    bucket: str | None = None
+
+
+class Member(NamedTuple):
+    """A regular file in a tar shard, and the position of its data."""
+
+    name: str
+    offset: int
+    size: int
+
+
+class Client:
+    """A client of one or more gateways. It can be shared by threads, inherited by fork and pickled.
+
+    Args:
+        endpoints: URLs, as a list or separated by commas. Default: ``SANDSTORE_ENDPOINTS``,
+            ``AWS_ENDPOINT_URL_S3`` or ``AWS_ENDPOINT_URL``.
+        access_key: Default: ``AWS_ACCESS_KEY_ID``.
+        secret_key: Default: ``AWS_SECRET_ACCESS_KEY``.
+        ca_bundle: A PEM file of trusted CAs. Default: ``AWS_CA_BUNDLE``, or else the system's.
+        timeout: Retries stop after this many seconds without progress. One gateway gets a third of it.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        access_key: str | None = None,
+        secret_key: str | None = None,
+        ca_bundle: str | os.PathLike[str] | None = None,
+        timeout: float = 60,
+    ) -> None:
+        if not timeout > 0:
+            raise ValueError(f"timeout must be positive, not {timeout}")
+        endpoints = endpoints or _setting(
+            "endpoints", "SANDSTORE_ENDPOINTS", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"
+        )
+        self._transport = Transport(
+            endpoints.strip(", ").split(",") if isinstance(endpoints, str) else endpoints,
+            Credentials(
+                access_key or _setting("access_key", "AWS_ACCESS_KEY_ID"),
+                secret_key or _setting("secret_key", "AWS_SECRET_ACCESS_KEY"),
+            ),
+            os.fspath(ca_bundle or os.environ.get("AWS_CA_BUNDLE", "")) or None,
+            timeout,
+        )
+
+    def get_batch(self, bucket: str, items: Iterable[str | Item]) -> list[bytes]:
+        """Returns the data of all items in order, or raises the error of the first that fails."""
+        batch = []
+        for result in self.iter_batch(bucket, items):
+            if isinstance(result, SandstoreError):
+                raise result
+            batch.append(result)
+        return batch
+
+    def iter_batch(self, bucket: str, items: Iterable[str | Item]) -> Iterator[bytes | SandstoreError]:
+        """Yields each item's data or error in order, and holds one item's data at a time.
+
+        If a gateway fails, the next one is asked for the remaining items.
+        """
+        if isinstance(items, str | Item):
+            raise TypeError("items must be a list of keys or Items, not a single one")
+        for group in _groups(map(_encode, items), _READ_ITEMS, _READ_JSON_BYTES, lambda item: len(item) + 1):
+            yield from self._read(bucket, group)
+
+    def _read(self, bucket: str, items: list[str]) -> Iterator[bytes | SandstoreError]:
+        done = 0
+        backoff = Backoff(self._transport.timeout)
+        while done < len(items):
+            body = '{"strm":true,"coer":true,"in":[' + ",".join(items[done:]) + "]}"
+            request = Request("POST", "/v1/ml/moss" + _bucket_path(bucket), body.encode())
+            try:
+                with self._transport.attempt(request) as response:
+                    while done < len(items):
+                        yield _tar.read_member(response)
+                        done += 1
+                        backoff.reset()
+                    response.read()
+            except Transient as failure:
+                backoff.wait(failure)
+
+    def put_batch(self, bucket: str, objects: _Objects) -> None:
+        """Stores up to 1,024 objects of 4 MiB in total atomically: all appear at once, or none does."""
+        batch = list(_pairs(objects))
+        size = sum(len(data) for _, data in batch)
+        if len(batch) > _WRITE_OBJECTS or size > _WRITE_BYTES:
+            raise ValueError(
+                f"the batch has {len(batch)} objects and {size} bytes, but the limits are "
+                f"{_WRITE_OBJECTS} and {_WRITE_BYTES}: use put_many"
+            )
+        self._transport.call(Request("PUT", "/v1/ml/batch" + _bucket_path(bucket), _tar.pack(batch)))
+
+    def put_many(self, bucket: str, objects: _Objects) -> None:
+        """Stores any number of objects of any size, in successive batches."""
+        for group in _groups(_pairs(objects), _WRITE_OBJECTS, _WRITE_BYTES, lambda pair: len(pair[1])):
+            self._put_group(bucket, list(dict(group).items()))
+
+    def _put_group(self, bucket: str, group: list[tuple[str, bytes]]) -> None:
+        if len(group) == 1:
+            self.put(bucket, *group[0])
+            return
+        try:
+            self.put_batch(bucket, group)
+        except SandstoreError as e:
+            if e.code != "EntityTooLarge":  # Long keys exceed the limit on metadata.
+                raise
+            self._put_group(bucket, group[: len(group) // 2])
+            self._put_group(bucket, group[len(group) // 2 :])
+
+    def members(self, bucket: str, shard: str) -> list[Member]:
+        """Lists the regular files in an uncompressed tar object, sorted by name."""
+        body, _ = self._transport.call(Request("GET", "/v1/ml/members" + _object_path(bucket, shard)))
+        return [Member(each["name"], each["offset"], each["size"]) for each in json.loads(body)]
+
+    def create_bucket(self, bucket: str) -> None:
+        """Creates a bucket, unless it exists."""
+        try:
+            self._transport.call(Request("GET", _bucket_path(bucket), query={"location": ""}))
+        except FileNotFoundError:  # Creating it again would reset its ACL.
+            self._transport.call(Request("PUT", _bucket_path(bucket)))
+
+    def get(self, bucket: str, key: str) -> bytes:
+        return self.get_with_etag(bucket, key)[0]
+
+    def get_with_etag(self, bucket: str, key: str) -> tuple[bytes, str]:
+        return self._transport.call(Request("GET", _object_path(bucket, key)))
+
+    def put(
+        self, bucket: str, key: str, data: bytes, *, if_match: str | None = None, if_absent: bool = False
+    ) -> str:
+        """Stores an object and returns its ETag.
+
+        A conditional write that is retried after a lost response can fail on its own first attempt.
+        """
+        headers = {} if if_match is None else {"if-match": if_match}
+        if if_absent:
+            headers["if-none-match"] = "*"
+        return self._transport.call(Request("PUT", _object_path(bucket, key), _bytes(data), headers=headers))[
+            1
+        ]
+
+    def delete(self, bucket: str, key: str) -> None:
+        """Deletes an object if it exists."""
+        self._transport.call(Request("DELETE", _object_path(bucket, key)))
+
+    def keys(self, bucket: str, prefix: str = "") -> Iterator[str]:
+        """Yields the keys with a prefix in sorted order."""
+        query = {"list-type": "2", "encoding-type": "url", "prefix": prefix}
+        while True:
+            body, _ = self._transport.call(Request("GET", _bucket_path(bucket), query=query))
+            page = ElementTree.fromstring(body)
+            for key in page.iterfind("{*}Contents/{*}Key"):
+                yield unquote_plus(key.text or "")
+            token = page.findtext("{*}NextContinuationToken")
+            if not token:
+                return
+            query["continuation-token"] = token
+
+    def storage_options(self) -> dict[str, Any]:
+        """Returns the options with which s3fs reaches a gateway that is healthy now."""
+        transport = self._transport
+        return {
+            "endpoint_url": transport.healthy_endpoint(),
+            "key": transport.credentials.access_key,
+            "secret": transport.credentials.secret_key,
+            "client_kwargs": {"region_name": "us-east-1", "verify": transport.ca_bundle},
+        }
+
+    def close(self) -> None:
+        """Closes the idle connections. The client stays usable."""
+        self._transport.reconnect()
+
+
+def _setting(argument: str, *variables: str) -> str:
+    for variable in variables:
+        if value := os.environ.get(variable, "").strip():
+            return value
+    raise ValueError(f"pass {argument}, or set {' or '.join(variables)}")
+
+
+def _bucket_path(bucket: str) -> str:
+    if not bucket or "/" in bucket:
+        raise ValueError(f"invalid bucket {bucket!r}: expected a name, not a URL or a path")
+    return "/" + bucket
+
+
+def _object_path(bucket: str, key: str) -> str:
+    return f"{_bucket_path(bucket)}/{_key(key)}"
+
+
+def _key(key: str) -> str:
+    if not key or "\0" in key:
+        raise ValueError(f"invalid key {key!r}: it must not be empty or contain NUL")
+    return key
+
+
+def _bytes(data: bytes) -> bytes:
+    """Also accepts arrays, whose length is not their size in bytes."""
+    return data if isinstance(data, bytes) else memoryview(data).tobytes()
+
+
+def _pairs(objects: _Objects) -> Iterator[tuple[str, bytes]]:
+    for key, data in objects.items() if isinstance(objects, Mapping) else objects:
+        yield _key(key), _bytes(data)
+
+
+def _encode(item: str | Item) -> str:
+    if isinstance(item, str):
+        return '{"objname":' + json.dumps(item) + "}"
+    if item.start < 0 or (item.length is not None and item.length < 1):
+        raise ValueError(f"invalid range in {item}: start must be at least 0 and length at least 1")
+    fields = {
+        "objname": item.key,
+        "archpath": item.member,
+        "start": int(item.start),
+        "length": int(item.length or -1),
+        "bucket": item.bucket,
+    }
+    return json.dumps({name: value for name, value in fields.items() if value}, separators=(",", ":"))
+
+
+def _groups(
+    values: Iterable[_T], count_max: int, size_max: int, size: Callable[[_T], int]
+) -> Iterator[list[_T]]:
+    """Splits values into consecutive groups. One that exceeds the size forms a group alone."""
+    group: list[_T] = []
+    total = 0
+    for value in values:
+        if group and (len(group) == count_max or total + size(value) > size_max):
+            yield group
+            group, total = [], 0
+        group.append(value)
+        total += size(value)
+    if group:
+        yield group

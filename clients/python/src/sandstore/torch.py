@@ -1,0 +1,97 @@
+"""Saves and loads `Checkpoints` with PyTorch's distributed checkpoint. Needs torch and s3fs.
+
+With ``torch.distributed``, all ranks must call these functions together.
+"""
+
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+import torch.distributed as dist
+import torch.distributed.checkpoint as dcp
+from torch.distributed.checkpoint._fsspec_filesystem import FsspecReader, FsspecWriter
+
+from ._checkpoints import Checkpoint, Checkpoints
+from ._errors import error_for
+
+__all__ = ["load", "save"]
+
+# s3fs knows one gateway, so failing over means starting again.
+_ATTEMPTS = 4
+
+_T = TypeVar("_T")
+
+
+def save(checkpoints: Checkpoints, step: int, state: dict[str, Any]) -> None:
+    """Stores a state dict durably and makes it the latest checkpoint."""
+
+    def write() -> Checkpoint:
+        checkpoint = _on_first_rank(lambda: checkpoints.begin(step))
+        writer = FsspecWriter(_url(checkpoints, checkpoint), sync_files=False, **_options(checkpoints))
+        dcp.save(state, storage_writer=writer, no_dist=not _is_distributed())
+        return checkpoint
+
+    written = _retrying(write)
+    _on_first_rank(lambda: checkpoints.commit(written))
+
+
+def load(checkpoints: Checkpoints, state: dict[str, Any], step: int | None = None) -> int | None:
+    """Loads a step, by default the latest, into a state dict in place.
+
+    Returns the step, or None if the run has no checkpoint. If the checkpoint is deleted meanwhile, it
+    starts again with the latest one. After an exception, the state may be partly loaded.
+    """
+
+    def read() -> int | None:
+        committed = _on_first_rank(checkpoints.committed)
+        matching = [each for each in committed if step in (None, each.step)]
+        if not matching and step is not None:
+            raise error_for("NoSuchKey", f"step {step} is not among {[each.step for each in committed]}")
+        if not matching:
+            return None
+        reader = FsspecReader(_url(checkpoints, matching[-1]), **_options(checkpoints))
+        dcp.load(state, storage_reader=reader, no_dist=not _is_distributed())
+        return matching[-1].step
+
+    return _retrying(read)
+
+
+def _retrying(action: Callable[[], _T]) -> _T:
+    for _ in range(_ATTEMPTS - 1):
+        try:
+            return action()
+        except dcp.CheckpointException:  # PyTorch raises it on every rank.
+            continue
+    return action()
+
+
+def _is_distributed() -> bool:
+    return bool(dist.is_available() and dist.is_initialized())
+
+
+def _on_first_rank(action: Callable[[], _T]) -> _T:
+    """Runs an action once, and returns its result or raises its exception on every rank."""
+    if not _is_distributed():
+        return action()
+    outcome: list[Any] = [None, None]
+    if dist.get_rank() == 0:
+        try:
+            outcome[0] = action()
+        except Exception as e:
+            outcome[1] = e
+    dist.broadcast_object_list(outcome, src=0)
+    if outcome[1] is not None:
+        raise outcome[1]
+    result: _T = outcome[0]
+    return result
+
+
+def _url(checkpoints: Checkpoints, checkpoint: Checkpoint) -> str:
+    return f"s3://{checkpoints.bucket}/{checkpoint.prefix.rstrip('/')}"
+
+
+def _options(checkpoints: Checkpoints) -> dict[str, Any]:
+    return {
+        **checkpoints.client.storage_options(),
+        "use_listings_cache": False,
+        "config_kwargs": {"retries": {"total_max_attempts": 1}},  # s3fs retries too.
+    }
