@@ -1,9 +1,14 @@
 package io.sandstore.client;
 
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Fault;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 
@@ -11,6 +16,8 @@ import java.util.stream.Stream;
 final class ShardIndexes {
 
   static final long BYTES_MAX = Runtime.getRuntime().maxMemory() / 4;
+
+  private static final int INVALID_MAX = 1024;
 
   interface Scan {
     ShardIndex run() throws IOException;
@@ -20,6 +27,9 @@ final class ShardIndexes {
   private final LinkedHashMap<PinnedFile.Version, ShardIndex> indexes =
       new LinkedHashMap<>(16, 0.75f, true);
   private long bytes;
+
+  /** Why shards cannot be indexed, so that each of their items does not scan them again. */
+  private final Map<PinnedFile.Version, Fault> invalid = new ConcurrentHashMap<>();
 
   /** Bounds the concurrent scans, and lets the readers of one shard share a scan. */
   private final List<ReentrantLock> scanLocks =
@@ -42,9 +52,27 @@ final class ShardIndexes {
     lock.lock();
     try {
       cached = find(version);
-      return cached.isPresent() ? cached.get() : add(version, scan.run());
+      return cached.isPresent() ? cached.get() : add(version, unlessInvalid(version, scan));
     } finally {
       lock.unlock();
+    }
+  }
+
+  private ShardIndex unlessInvalid(PinnedFile.Version version, Scan scan) throws IOException {
+    Fault known = invalid.get(version);
+    if (known != null) {
+      throw PosixException.of(known);
+    }
+    try {
+      return scan.run();
+    } catch (PosixException e) {
+      if (invalid.size() >= INVALID_MAX) {
+        invalid.clear();
+      }
+      if (e.errno() == Errno.EINVAL) {
+        invalid.put(version, e.fault());
+      }
+      throw e;
     }
   }
 

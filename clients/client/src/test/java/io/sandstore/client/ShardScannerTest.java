@@ -95,6 +95,16 @@ class ShardScannerTest {
   }
 
   @Test
+  void invalidShardIsScannedOnce() {
+    ShardIndexes cache = new ShardIndexes(1 << 20);
+    PinnedFile.Version version = new PinnedFile.Version(1, 0, 0);
+    assertThatThrownBy(() -> cache.get(version, () -> scan(new byte[1])))
+        .hasMessageContaining("invalid tar");
+    assertThatThrownBy(() -> cache.get(version, () -> scan(tar(List.of()))))
+        .hasMessageContaining("invalid tar");
+  }
+
+  @Test
   void cacheEvictsTheLeastRecentlyUsedIndex() throws IOException {
     ShardIndex index = scan(tar(List.of("a")));
     ShardIndexes cache = new ShardIndexes(2 * index.heapBytes());

@@ -7,6 +7,7 @@ import io.sandstore.namespace.CommandCheck;
 import io.sandstore.namespace.Steps;
 import io.sandstore.rpc.Caller;
 import io.sandstore.wire.Account;
+import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
@@ -14,8 +15,10 @@ import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Query;
 import io.sandstore.wire.SetAccount;
 import java.util.ArrayList;
 import java.util.List;
@@ -120,6 +123,17 @@ public final class Audit {
       Command step = Steps.command(steps.get(i)).build();
       String what = step.getOpCase().name().toLowerCase(Locale.ROOT);
       logRequest(caller, from, request, what, step, stepOutcome(applied, i, outcome));
+    }
+  }
+
+  /** Logs each denied item of a batch read like the lookup of that file. */
+  static void deniedRanges(Caller caller, String from, Header request, List<Answer> files) {
+    for (int i = 0; i < files.size() && log.isInfoEnabled(); i++) {
+      if (files.get(i).getFault().getErrno() == Errno.EACCES) {
+        Location file = request.getAsk().getQuery().getLookupRanges().getRanges(i).getLocation();
+        Query lookup = Query.newBuilder().setLookup(Lookup.newBuilder().setLocation(file)).build();
+        logRequest(caller, from, request, "lookup", lookup, Errno.EACCES.name());
+      }
     }
   }
 

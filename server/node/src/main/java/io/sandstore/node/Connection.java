@@ -8,11 +8,13 @@ import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.rpc.RpcServer;
+import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -78,6 +80,7 @@ final class Connection implements RpcServer.Requests {
     long begin = host.clock().nanos();
     String outcome = "error";
     Outcome applied = Outcome.getDefaultInstance();
+    List<Answer> files = List.of();
     Caller as = caller;
     try {
       Principal principal = authenticate(deadline);
@@ -92,6 +95,7 @@ final class Connection implements RpcServer.Requests {
       Reply answer = dispatcher.dispatch(principal, request, payload, deadline);
       outcome = RequestLabels.outcome(answer.header());
       applied = answer.header().getOutcome();
+      files = answer.header().getAnswer().getFilesList();
       return answer;
     } catch (PosixException e) {
       outcome = (revoked ? Errno.EACCES : e.errno()).name();
@@ -106,6 +110,7 @@ final class Connection implements RpcServer.Requests {
       if (!(caller instanceof Caller.Node)) { // A forwarding node has audited it already.
         Audit.answered(as, from, request, outcome);
         Audit.steps(as, from, request, outcome, applied);
+        Audit.deniedRanges(as, from, request, files);
       }
     }
   }

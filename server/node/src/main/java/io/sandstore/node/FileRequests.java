@@ -46,11 +46,12 @@ final class FileRequests {
   private final Node node;
   private final Clock clock;
   private final ClusterSpace space;
-  private final RangeReads rangeReads = new RangeReads();
+  private final RangeReads rangeReads;
 
   FileRequests(Node node, Clock clock) {
     this.node = node;
     this.clock = clock;
+    this.rangeReads = new RangeReads(clock);
     this.space = new ClusterSpace(node, clock);
   }
 

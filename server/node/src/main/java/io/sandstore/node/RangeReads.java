@@ -1,6 +1,7 @@
 package io.sandstore.node;
 
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.rpc.PosixException;
@@ -11,6 +12,7 @@ import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadRanges;
 import io.sandstore.wire.ReadRangesReply;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 
 /** Returns many small ranges of this node's replicas in one response. Thread-safe. */
@@ -19,8 +21,17 @@ final class RangeReads {
   static final int RANGES_MAX = 2048;
   static final int BYTES_MAX = 1 << 20;
 
+  private static final Duration BUFFER_WAIT = Duration.ofMillis(250);
+  private static final Duration BUFFER_POLL = Duration.ofMillis(2);
+
   /** Not the host's pool, from which reading a range may take a second buffer. */
   private final BufferPool responses = new BufferPool(6, BYTES_MAX);
+
+  private final Clock clock;
+
+  RangeReads(Clock clock) {
+    this.clock = clock;
+  }
 
   /**
    * @param capabilities checks each range; empty if the caller may read any block
@@ -29,7 +40,8 @@ final class RangeReads {
   Reply read(
       ReadRanges request, Optional<Capabilities> capabilities, BlockPlane blocks, Deadline deadline)
       throws PosixException, InterruptedException {
-    BufferPool.Lease response = responses.take(checkedBytes(request));
+    checkLimits(request);
+    BufferPool.Lease response = awaitBuffer();
     try {
       ReadRangesReply.Builder reply = ReadRangesReply.newBuilder();
       for (int i = 0; i < request.getRangesCount(); i++) {
@@ -62,7 +74,18 @@ final class RangeReads {
     }
   }
 
-  private static int checkedBytes(ReadRanges request) throws PosixException {
+  /** Stalled clients may hold all buffers. EAGAIN then sends the caller to another node. */
+  private BufferPool.Lease awaitBuffer() throws PosixException, InterruptedException {
+    for (Deadline limit = clock.deadline(BUFFER_WAIT); !limit.passed(); clock.sleep(BUFFER_POLL)) {
+      Optional<BufferPool.Lease> free = responses.tryTake();
+      if (free.isPresent()) {
+        return free.get();
+      }
+    }
+    throw new PosixException(Errno.EAGAIN, "all buffers for batch reads are in use");
+  }
+
+  private static void checkLimits(ReadRanges request) throws PosixException {
     long bytes =
         request.getRangesList().stream()
             .mapToLong(range -> Integer.toUnsignedLong(range.getLength()))
@@ -73,6 +96,5 @@ final class RangeReads {
           "cannot read %d ranges with %d bytes: the limits are %d and %d"
               .formatted(request.getRangesCount(), bytes, RANGES_MAX, BYTES_MAX));
     }
-    return (int) bytes;
   }
 }
