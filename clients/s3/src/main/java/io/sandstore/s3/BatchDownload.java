@@ -12,8 +12,10 @@ import io.sandstore.s3.BatchRequest.Item;
 import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Answers a batch read with one tar member per item. Clients match them by position, so an error
@@ -22,12 +24,21 @@ import java.util.List;
 final class BatchDownload {
 
   private static final String FAILED_PREFIX = "__404__/";
+  private static final int LOADS_AHEAD = 32;
   private static final JsonFactory JSON = new JsonFactory();
+
+  /** After this, a batch gives its memory back and gets SlowDown, while the fetch continues. */
+  private static final Duration FETCH_WAIT = Duration.ofSeconds(18);
 
   private final ObjectStore store;
   private final ObjectBuffers buffers;
+  private final AttachedBuckets attached;
 
-  BatchDownload(ObjectStore store, ObjectBuffers buffers) {
+  /** The index of the first item that has not been requested from its origin. */
+  private int loadedUpTo;
+
+  BatchDownload(ObjectStore store, ObjectBuffers buffers, AttachedBuckets attached) {
+    this.attached = attached;
     this.store = store;
     this.buffers = buffers;
   }
@@ -46,20 +57,66 @@ final class BatchDownload {
     try (BatchReader batch = new BatchReader(store.client(), files);
         BufferPool.Lease buffer = buffers.forResponse(ObjectBuffers.LARGE_BYTES)) {
       TarResponse tar = new TarResponse(exchange.response(), buffer.buffer());
-      for (Item item : request.items()) {
+      for (int i = 0; i < files.size(); i++) {
         BatchEntry entry = batch.next();
-        if (!isMissing(entry)) {
-          add(tar, request, item, entry);
-          continue;
-        }
-        // An object has a second path, for when a directory takes its name.
-        BatchItem beside = item.at(store.path(item.bucket(), ObjectName.of(item.key()).beside()));
-        try (BatchReader other = new BatchReader(store.client(), List.of(beside))) {
-          add(tar, request, item, other.next());
+        if (isMissing(entry)) {
+          addMissing(tar, request, i);
+        } else {
+          add(tar, request, request.items().get(i), entry);
         }
       }
       tar.finish();
     }
+  }
+
+  /** The object may be at its origin, or at its second path because a directory has its name. */
+  private void addMissing(TarResponse tar, BatchRequest request, int index) throws IOException {
+    Item item = request.items().get(index);
+    Optional<StoredObject> loaded = Optional.empty();
+    if (attached.contains(item.bucket())) {
+      tar.flush(); // The client must see progress while the origin is slow.
+      try {
+        OriginCache cache = attached.open(store, item.bucket());
+        prefetch(cache, request.items(), index);
+        loaded = cache.load(item.key(), FETCH_WAIT);
+      } catch (S3Exception | PosixException e) {
+        addError(
+            tar,
+            request,
+            item,
+            e instanceof PosixException posix ? S3Exception.of(posix) : (S3Exception) e);
+        return;
+      }
+    }
+    // If only the member is missing, the second path may have an older version of the shard.
+    Optional<StoredObject> current =
+        loaded.isPresent() || item.member().isEmpty()
+            ? loaded
+            : store.find(item.bucket(), item.key());
+    String path =
+        current.isPresent()
+            ? current.get().path()
+            : store.path(item.bucket(), ObjectName.of(item.key()).beside());
+    try (BatchReader again = new BatchReader(store.client(), List.of(item.at(path)))) {
+      BatchEntry entry = again.next();
+      if (loaded.isPresent()
+          && isMissing(entry)
+          && (item.member().isEmpty() || store.find(item.bucket(), item.key()).isEmpty())) {
+        throw AttachedBuckets.evicted(item.key());
+      }
+      add(tar, request, item, entry);
+    }
+  }
+
+  /** Starts fetching an item and the next ones of its bucket. */
+  private void prefetch(OriginCache cache, List<Item> items, int index) throws S3Exception {
+    int end = Math.min(items.size(), index + LOADS_AHEAD);
+    for (Item next : items.subList(Math.max(index, loadedUpTo), end)) {
+      if (next.bucket().equals(items.get(index).bucket())) {
+        var _ = cache.start(next.key());
+      }
+    }
+    loadedUpTo = end;
   }
 
   private static boolean isMissing(BatchEntry entry) {
@@ -77,11 +134,15 @@ final class BatchDownload {
       tar.add(name, entry);
       return;
     }
-    S3Exception error = error(name, entry.error().get());
-    if (!request.continueOnError()) {
+    addError(tar, request, item, error(name, entry.error().get()));
+  }
+
+  private static void addError(TarResponse tar, BatchRequest request, Item item, S3Exception error)
+      throws IOException {
+    if (!request.continueOnError() || error.error().status >= 500) {
       throw error;
     }
-    tar.addEmpty(FAILED_PREFIX + name, error.error().code + ": " + error.message());
+    tar.addEmpty(FAILED_PREFIX + request.name(item), error.error().code + ": " + error.message());
   }
 
   private static S3Exception error(String name, PosixException e) {
@@ -100,6 +161,9 @@ final class BatchDownload {
   /** Sends the name, offset and size of each member of a shard. */
   void listMembers(Exchange exchange) throws IOException {
     exchange.body().discard();
+    if (attached.contains(exchange.bucket())) {
+      attached.open(store, exchange.bucket()).load(exchange.key(), FETCH_WAIT);
+    }
     ShardIndex index;
     try {
       index =

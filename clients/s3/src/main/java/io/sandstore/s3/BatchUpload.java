@@ -77,6 +77,7 @@ final class BatchUpload {
   private void parse(byte[] body) throws IOException {
     TarReader tar =
         new TarReader((into, at) -> into.put(body, (int) at, into.remaining()), body.length);
+    int keyBytes = 0;
     for (Optional<TarReader.Entry> next; (next = tar.next()).isPresent(); ) {
       TarReader.Entry entry = next.get();
       if (entry.type() == TarReader.Type.DIRECTORY) {
@@ -86,6 +87,11 @@ final class BatchUpload {
       if (entry.type() != TarReader.Type.FILE || key.isEmpty() || uploads.containsKey(key)) {
         throw S3Error.INVALID_ARGUMENT.with(
             "the member '" + key + "' must be a regular file with a unique name");
+      }
+      keyBytes += KeyNames.bytes(key);
+      if (keyBytes > BatchWriter.METADATA_BYTES_MAX) { // Parsed keys take many times their size.
+        throw S3Error.ENTITY_TOO_LARGE.with(
+            "the keys exceed a batch's limit of " + BatchWriter.METADATA_BYTES_MAX + " bytes");
       }
       uploads.put(key, new Upload(key, body, (int) entry.offset(), (int) entry.size()));
     }

@@ -49,10 +49,12 @@ final class Batches {
 
   private final ObjectStore store;
   private final UserStores users;
+  private final AttachedBuckets attached;
   private final ObjectBuffers buffers = new ObjectBuffers();
   private final Documents memory = new Documents(MEMORY_BYTES, Duration.ofSeconds(10));
 
-  Batches(ObjectStore store) {
+  Batches(ObjectStore store, AttachedBuckets attached) {
+    this.attached = attached;
     this.store = store;
     this.users = new UserStores(store);
   }
@@ -76,9 +78,12 @@ final class Batches {
     ObjectStore view = user.isEmpty() ? store : users.of(user);
     try (var _ = memory.reserve(action.memoryBytes)) {
       switch (action) {
-        case GET -> new BatchDownload(view, buffers).send(exchange);
-        case PUT -> new BatchUpload(view, exchange.bucket()).receive(exchange);
-        case MEMBERS -> new BatchDownload(view, buffers).listMembers(exchange);
+        case GET -> new BatchDownload(view, buffers, attached).send(exchange);
+        case PUT -> {
+          attached.requireWritable(exchange.bucket());
+          new BatchUpload(view, exchange.bucket()).receive(exchange);
+        }
+        case MEMBERS -> new BatchDownload(view, buffers, attached).listMembers(exchange);
       }
     } catch (PosixException e) {
       if (e.errno() != Errno.EPROTO) {

@@ -169,6 +169,14 @@ final class BucketClient {
     }
   }
 
+  URI endpoint() {
+    return endpoint;
+  }
+
+  S3Client sdk() {
+    return s3;
+  }
+
   /** Returns the size of each object whose key starts with a prefix. */
   Map<String, Long> list(String prefix) throws IOException {
     Map<String, Long> sizes = new HashMap<>();
@@ -242,10 +250,15 @@ final class BucketClient {
           "%s: the backup store returned HTTP %d %s".formatted(what, service.statusCode(), code),
           e);
     }
+    return new IOException(describe(e), e);
+  }
+
+  /** Describes a request that got no response. */
+  String describe(SdkException e) {
     String remedy =
         e.getCause() instanceof SSLHandshakeException
             ? "; to trust a private CA, set AWS_CA_BUNDLE to its PEM file"
             : "";
-    return new IOException(endpoint + ": " + e.getMessage() + remedy, e);
+    return endpoint + ": " + e.getMessage() + remedy;
   }
 }

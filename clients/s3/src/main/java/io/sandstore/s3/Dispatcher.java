@@ -28,15 +28,17 @@ final class Dispatcher {
   private final BucketDocuments configuration;
   private final PublicReads publicReads;
   private final Acls acls;
+  private final AttachedBuckets attached;
   private final Lifecycles lifecycles;
   private final RandomGenerator random = new SecureRandom();
   private final Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
 
-  Dispatcher(ObjectStore store, BucketSettings settings, int bucketMode) {
+  Dispatcher(ObjectStore store, BucketSettings settings, int bucketMode, AttachedBuckets attached) {
     PublicAccess publicAccess = new PublicAccess(settings);
     this.store = store;
     this.settings = settings;
     this.bucketMode = bucketMode;
+    this.attached = attached;
     this.lifecycles = new Lifecycles(settings);
     this.own = new Objects(store, lifecycles.header()::set);
     this.users = new UserStores(store);
@@ -71,7 +73,8 @@ final class Dispatcher {
     acls.requireSupported(operation, exchange);
     verifyUnusedBody(operation, exchange);
     try {
-      run(operation, exchange, user);
+      ObjectStore view = view(user, operation);
+      attached.answer(operation, exchange, view, () -> run(operation, exchange, user, view));
     } catch (PosixException e) {
       if (e.errno() != Errno.EACCES
           || exchange.response().isCommitted()
@@ -85,6 +88,7 @@ final class Dispatcher {
   StoredObject upload(Exchange exchange, String user) throws IOException {
     UnsupportedFeatures.reject(exchange);
     acls.requireSupported(Operation.PUT_OBJECT, exchange);
+    attached.requireWritable(exchange.bucket());
     return own.of(view(user, Operation.PUT_OBJECT)).write(exchange);
   }
 
@@ -127,8 +131,8 @@ final class Dispatcher {
     return (bucketMode & OTHERS_SEARCH) == 0;
   }
 
-  private void run(Operation operation, Exchange exchange, String user) throws IOException {
-    ObjectStore view = view(user, operation);
+  private void run(Operation operation, Exchange exchange, String user, ObjectStore view)
+      throws IOException {
     Buckets buckets = new Buckets(view);
     Objects objects = own.of(view);
     Uploads uploads = new Uploads(view, random);

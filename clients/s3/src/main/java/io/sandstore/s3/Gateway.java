@@ -9,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.net.URI;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executors;
 import org.eclipse.jetty.http.UriCompliance;
@@ -93,6 +94,18 @@ public final class Gateway implements Closeable {
       Optional<ServerCertificate> certificate,
       int bucketMode)
       throws IOException {
+    return start(client, keys, options, certificate, bucketMode, List.of());
+  }
+
+  /** Likewise, with buckets that cache other stores. */
+  public static Gateway start(
+      SandstoreClient client,
+      AccessKeys keys,
+      Options options,
+      Optional<ServerCertificate> certificate,
+      int bucketMode,
+      List<Attachment> attachments)
+      throws IOException {
     URI address = URI.create("http://" + options.listen());
     if (address.getHost() == null || address.getPort() < 0) {
       throw new IOException(
@@ -100,6 +113,7 @@ public final class Gateway implements Closeable {
     }
     client.mkdirs(options.root());
     ObjectStore store = new ObjectStore(client, options.root());
+    AttachedBuckets attached = new AttachedBuckets(store, attachments, bucketMode);
     Signatures signatures = new Signatures(keys.with(new AccountBook(client)), Instant::now);
 
     QueuedThreadPool threads = new QueuedThreadPool(THREADS);
@@ -118,7 +132,7 @@ public final class Gateway implements Closeable {
     connector.setAcceptQueueSize(CONNECTIONS_MAX);
     server.addConnector(connector);
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
-    S3Handler requests = new S3Handler(store, signatures, options, bucketMode);
+    S3Handler requests = new S3Handler(store, signatures, options, bucketMode, attached);
     DrainingHandler handler = new DrainingHandler(requests);
     server.setHandler(handler);
     Sweeper sweeper = new Sweeper(store, requests.lifecycles(), options.uploadsKept());

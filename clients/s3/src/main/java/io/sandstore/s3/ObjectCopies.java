@@ -23,7 +23,7 @@ final class ObjectCopies {
 
   private static final int READ_BYTES = 256 << 10;
 
-  private record Name(String bucket, String key) {}
+  record Name(String bucket, String key) {}
 
   /**
    * An object to copy.
@@ -55,7 +55,7 @@ final class ObjectCopies {
     this.store = store;
   }
 
-  private static Name sourceName(Exchange exchange) throws S3Exception {
+  static Name sourceName(Exchange exchange) throws S3Exception {
     String source = exchange.header("x-amz-copy-source").replaceFirst("^/", "");
     int version = source.indexOf("?versionId=");
     if (version >= 0 && !source.endsWith("?versionId=null")) {

@@ -2,6 +2,7 @@ package io.sandstore.s3;
 
 import io.sandstore.client.WholeFiles;
 import java.io.IOException;
+import java.util.Optional;
 import java.util.function.UnaryOperator;
 
 /**
@@ -11,7 +12,12 @@ final class ObjectLists {
 
   private static final int KEYS_MAX = 1000;
 
-  private final ObjectStore store;
+  private interface Source {
+    ObjectPage list(String bucket, Listing.Query query, String marker, Optional<String> next)
+        throws IOException;
+  }
+
+  private final Source source;
   private final boolean links;
 
   /**
@@ -19,7 +25,18 @@ final class ObjectLists {
    */
   ObjectLists(ObjectStore store, boolean links) {
     this.links = links;
-    this.store = store;
+    this.source =
+        (bucket, query, marker, next) -> {
+          Listing.Query rest =
+              next.map(query::from).orElse(marker.isEmpty() ? query : query.behind(marker));
+          return ObjectPage.of(
+              Listing.of(store, bucket, rest, WholeFiles.SUMS, WholeFiles.OVERWRITES));
+        };
+  }
+
+  ObjectLists(Origin origin) {
+    this.links = false;
+    this.source = (_, query, marker, next) -> origin.list(query, marker, next.orElse(""));
   }
 
   void list(Exchange exchange) throws IOException {
@@ -31,16 +48,14 @@ final class ObjectLists {
     Listing.Query query = new Listing.Query(prefix, "", delimiter, most, links);
     String token = exchange.parameter("continuation-token");
     String marker = exchange.parameter(versions ? "key-marker" : second ? "start-after" : "marker");
-    if (second && exchange.has("continuation-token")) {
-      query = query.from(Buckets.decoded(token));
-    } else if (!marker.isEmpty()) {
-      query = query.behind(marker);
-    }
+    Optional<String> start =
+        second && exchange.has("continuation-token")
+            ? Optional.of(Buckets.decoded(token))
+            : Optional.empty();
     if (exchange.has("encoding-type") && !exchange.parameter("encoding-type").equals("url")) {
       throw S3Error.INVALID_ARGUMENT.with("encoding-type must be url");
     }
-    Listing found =
-        Listing.of(store, exchange.bucket(), query, WholeFiles.SUMS, WholeFiles.OVERWRITES);
+    ObjectPage found = source.list(exchange.bucket(), query, marker, start);
     boolean encodes = exchange.parameter("encoding-type").equals("url");
     UnaryOperator<String> text = encodes ? key -> Uris.encode(key, true) : key -> key;
     Xml xml = Xml.document(versions ? "ListVersionsResult" : "ListBucketResult");
@@ -79,16 +94,15 @@ final class ObjectLists {
       }
     }
     boolean owners = !second || exchange.parameter("fetch-owner").equals("true");
-    for (KeyStream.Found object : found.objects()) {
-      Attributes attributes = Attributes.of(object.file().xattrs());
+    for (ObjectPage.Entry object : found.objects()) {
       xml.open(versions ? "Version" : "Contents");
-      xml.element("Key", text.apply(object.from()));
+      xml.element("Key", text.apply(object.key()));
       if (versions) {
         xml.element("VersionId", "null").element("IsLatest", "true");
       }
-      xml.element("LastModified", Buckets.iso(object.file().stat().mtime()));
-      xml.element("ETag", '"' + attributes.etag(object.file().stat()) + '"');
-      xml.element("Size", object.file().stat().size());
+      xml.element("LastModified", Buckets.iso(object.modified()));
+      xml.element("ETag", '"' + object.etag() + '"');
+      xml.element("Size", object.size());
       if (owners) {
         Buckets.owner(xml, "Owner");
       }

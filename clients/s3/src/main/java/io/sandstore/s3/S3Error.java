@@ -40,6 +40,8 @@ enum S3Error {
   NO_SUCH_UPLOAD("NoSuchUpload", 404),
   NOT_IMPLEMENTED("NotImplemented", 501),
   NOT_MODIFIED("NotModified", 304),
+  ORIGIN_REJECTED("OriginRejected", 424),
+  ORIGIN_UNAVAILABLE("OriginUnavailable", 503),
   PRECONDITION_FAILED("PreconditionFailed", 412),
   REQUEST_TIMEOUT("RequestTimeout", 400),
   REQUEST_EXPIRED("AccessDenied", 403),

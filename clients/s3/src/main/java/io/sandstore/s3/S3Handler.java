@@ -38,13 +38,18 @@ final class S3Handler extends Handler.Abstract {
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
-  S3Handler(ObjectStore store, Signatures signatures, Gateway.Options options, int bucketMode) {
+  S3Handler(
+      ObjectStore store,
+      Signatures signatures,
+      Gateway.Options options,
+      int bucketMode,
+      AttachedBuckets attached) {
     BucketSettings settings = new BucketSettings(store);
     this.store = store;
     this.cors = new Cors(settings);
-    this.dispatcher = new Dispatcher(store, settings, bucketMode);
+    this.dispatcher = new Dispatcher(store, settings, bucketMode, attached);
     this.forms = new FormUploads(signatures, dispatcher);
-    this.batches = new Batches(store);
+    this.batches = new Batches(store, attached);
     this.signatures = signatures;
     this.options = options;
   }

@@ -14,7 +14,7 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.server.Response;
 
-/** Streams a tar archive as the body of a response. Nothing is sent until the buffer is full. */
+/** Streams a tar archive as the body of a response. */
 final class TarResponse {
 
   private static final int BLOCK_BYTES = 512;
@@ -87,9 +87,17 @@ final class TarResponse {
 
   private void sendIfFull() throws IOException {
     if (!buffer.hasRemaining()) {
+      flush();
+    }
+  }
+
+  void flush() throws IOException {
+    int count = buffer.position();
+    if (count > 0) {
       long begin = System.nanoTime();
       Content.Sink.write(response, false, buffer.flip());
-      pace.add(System.nanoTime() - begin, buffer.clear().capacity());
+      buffer.clear();
+      pace.add(System.nanoTime() - begin, count);
     }
   }
 }

@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** Options and output that the backup and restore commands share. */
+/** Options and output that the backup, restore and import commands share. */
 abstract class BackupPlaces extends FileCommand {
 
   private static final int PARALLEL_MAX = 256;
@@ -31,11 +31,15 @@ abstract class BackupPlaces extends FileCommand {
   @Option(names = "--json", description = "print the summary as JSON")
   boolean json;
 
-  BackupPlace place(String text) {
+  void checkParallel() {
     if (parallel < 1 || parallel > PARALLEL_MAX) {
       throw new IllegalArgumentException(
           "--parallel must be from 1 to " + PARALLEL_MAX + ", not " + parallel);
     }
+  }
+
+  BackupPlace place(String text) {
+    checkParallel();
     if (text.isEmpty()) {
       throw new IllegalArgumentException(
           "PLACE is empty: give a local directory or s3://BUCKET/PREFIX");

@@ -177,6 +177,14 @@ final class Commands {
                       "Restore a backup into a cluster.",
                       "sandstore restore /mnt/disk/backups /back"),
                   new Entry(
+                      "import",
+                      "Copy a bucket from another S3 store.",
+                      "sandstore import s3://datasets/imagenet /imagenet"),
+                  new Entry(
+                      "prefetch",
+                      "Fill an attached bucket from its origin.",
+                      "sandstore prefetch /imagenet --prefix train/"),
+                  new Entry(
                       "recover",
                       "Inspect stopped nodes, or recover from a lost quorum.",
                       "sandstore recover .cluster/sandstore-*/data"))),
@@ -257,6 +265,8 @@ final class Commands {
       case "sync" -> new SyncCommand();
       case "backup" -> new BackupCommand();
       case "restore" -> new RestoreCommand();
+      case "import" -> new ImportCommands.Import();
+      case "prefetch" -> new ImportCommands.Prefetch();
       case "cp" -> new CopyCommands.Cp();
       case "mv" -> new FileCommands.Mv();
       case "rm" -> new FileCommands.Rm();

@@ -48,7 +48,10 @@ final class ProgressBar implements AutoCloseable {
   }
 
   double share() {
-    return totalBytes == 0 ? 1 : Math.min(1, (double) bytes.get() / totalBytes);
+    if (totalBytes == 0) {
+      return totalFiles == 0 ? 1 : Math.min(1, (double) files.get() / totalFiles);
+    }
+    return Math.min(1, (double) bytes.get() / totalBytes);
   }
 
   double seconds() {

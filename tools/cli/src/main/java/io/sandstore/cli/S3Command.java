@@ -4,11 +4,15 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.s3.AccessKeys;
+import io.sandstore.s3.Attachment;
 import io.sandstore.s3.Gateway;
+import io.sandstore.s3.Origin;
 import io.sandstore.text.Units;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -73,6 +77,22 @@ final class S3Command implements Callable<Integer> {
   String bucketMode = "755";
 
   @Option(
+      names = "--attach",
+      paramLabel = "NAME=ORIGIN",
+      description =
+          "serve the bucket NAME as a read-only cache of s3://BUCKET/PREFIX in the store "
+              + "that the AWS_ variables select; can be repeated")
+  List<String> attach = new ArrayList<>();
+
+  @Option(
+      names = "--attach-ttl",
+      paramLabel = "SECONDS",
+      description =
+          "delete cached objects after this long; 0 keeps them until they are evicted "
+              + "(default: unchanged, at first 0)")
+  Optional<String> attachTtl = Optional.empty();
+
+  @Option(
       names = "--domain",
       paramLabel = "NAME",
       description = "also accept virtual-hosted-style requests to BUCKET.NAME")
@@ -96,6 +116,7 @@ final class S3Command implements Callable<Integer> {
   public Integer call() throws IOException, InterruptedException {
     Duration accepting = Duration.ofSeconds(Units.SECONDS.parse("--drain", drain, 0, 300));
     int mode = bucketMode();
+    List<Attachment> attachments = attachments();
     Optional<ServerCertificate> certificate = certificate();
     AccessKeys known = keys.read();
     Gateway.Options options =
@@ -103,7 +124,7 @@ final class S3Command implements Callable<Integer> {
     try (SandstoreClient client =
             new SandstoreClient(
                 seeds.host(32), ClientConfig.of(seeds.text()).withInlineBytes(INLINE_BYTES));
-        Gateway gateway = Gateway.start(client, known, options, certificate, mode)) {
+        Gateway gateway = Gateway.start(client, known, options, certificate, mode, attachments)) {
       Runtime.getRuntime().addShutdownHook(new Thread(() -> drain(gateway, accepting)));
       System.out.println(
           "S3 for %s on port %d%s, with %s"
@@ -113,6 +134,27 @@ final class S3Command implements Callable<Integer> {
       gateway.awaitEnd();
     }
     return 0;
+  }
+
+  private List<Attachment> attachments() {
+    if (attachTtl.isPresent() && attach.isEmpty()) {
+      throw new IllegalArgumentException("--attach-ttl needs --attach");
+    }
+    Optional<Duration> ttl =
+        attachTtl.map(
+            text ->
+                Duration.ofSeconds(
+                    Units.SECONDS.parse("--attach-ttl", text, 0, Integer.MAX_VALUE)));
+    List<Attachment> attachments = new ArrayList<>();
+    for (String text : attach) {
+      String[] parts = text.split("=", 2);
+      if (parts.length < 2) {
+        throw new IllegalArgumentException(
+            "--attach is '" + text + "': expected NAME=s3://BUCKET/PREFIX");
+      }
+      attachments.add(new Attachment(parts[0], Origin.of(System.getenv(), parts[1]), ttl));
+    }
+    return attachments;
   }
 
   private int bucketMode() {

@@ -202,7 +202,7 @@ public final class TreeCopy {
       throws IOException, InterruptedException {
     Set<String> created = makeDirectories(plan, target);
     List<Item> rest =
-        keep
+        keep || way == Way.RESUME
             ? plan.files
             : new PackedUpload(client, root, target, created, bar).upload(plan.files, parallel);
     Parallel.forEach(parallel, rest, item -> putFile(item, root, join(target, item.path), bar));

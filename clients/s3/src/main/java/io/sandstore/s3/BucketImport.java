@@ -1,0 +1,144 @@
+package io.sandstore.s3;
+
+import io.sandstore.backup.Parallel;
+import io.sandstore.backup.Progress;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+
+/**
+ * Copies objects from an origin into a directory, as the gateway would store them. It skips current
+ * copies, so running it again resumes it. One instance serves one run.
+ */
+public final class BucketImport {
+
+  /** The run ends after this many failures in a row, since the origin is probably down. */
+  private static final int FAILURES_MAX = 20;
+
+  private static final int PAGE_KEYS = 1000;
+
+  /** Numbers of objects, and the bytes that were copied. */
+  public record Report(long copied, long bytes, long current, long failed) {}
+
+  private interface PageAction {
+    void run(List<ObjectPage.Entry> objects) throws IOException, InterruptedException;
+  }
+
+  private final Origin origin;
+  private final ObjectStore store;
+  private final String bucket;
+  private final int parallel;
+  private final Progress progress;
+  private final Consumer<String> failures;
+  private final LongAdder copied = new LongAdder();
+  private final LongAdder bytes = new LongAdder();
+  private final LongAdder current = new LongAdder();
+  private final LongAdder failed = new LongAdder();
+  private final AtomicInteger failedInARow = new AtomicInteger();
+
+  /**
+   * @param directory an absolute path other than the root; it is created if it is missing
+   * @param failures receives a message for each object that cannot be copied, on any thread
+   */
+  public BucketImport(
+      SandstoreClient client,
+      Origin origin,
+      String directory,
+      int parallel,
+      Progress progress,
+      Consumer<String> failures) {
+    int slash = directory.lastIndexOf('/');
+    if (slash < 0 || directory.endsWith("/")) {
+      throw new IllegalArgumentException(
+          "cannot import into '" + directory + "': name a directory such as /data");
+    }
+    this.origin = origin;
+    this.store = new ObjectStore(client, directory.substring(0, slash), directory);
+    this.bucket = directory.substring(slash + 1);
+    this.parallel = parallel;
+    this.progress = progress;
+    this.failures = failures;
+  }
+
+  /** Copies the objects with a prefix. It lists them twice, first to know the total. */
+  public Report copyPrefix(String prefix) throws IOException, InterruptedException {
+    LongSummaryStatistics sizes = new LongSummaryStatistics();
+    forEachPage(prefix, objects -> objects.forEach(object -> sizes.accept(object.size())));
+    if (sizes.getCount() == 0) {
+      throw new PosixException(Errno.ENOENT, "no key starts with " + origin.url() + prefix);
+    }
+    begin(sizes.getSum(), sizes.getCount());
+    forEachPage(
+        prefix,
+        objects ->
+            Parallel.forEach(
+                parallel, objects, object -> copy(object.key(), Optional.of(object.etag()))));
+    return report();
+  }
+
+  public Report copyKeys(List<String> keys) throws IOException, InterruptedException {
+    begin(0, keys.size());
+    for (int from = 0; from < keys.size(); from += PAGE_KEYS) {
+      Parallel.forEach(
+          parallel,
+          keys.subList(from, Math.min(from + PAGE_KEYS, keys.size())),
+          key -> copy(key, Optional.empty()));
+    }
+    return report();
+  }
+
+  private void begin(long totalBytes, long objects) throws IOException {
+    Attachment.requireEndpoint(store.client(), store.path(bucket), origin);
+    store.client().mkdirs(store.path(bucket));
+    progress.begins(totalBytes, objects);
+  }
+
+  private Report report() {
+    return new Report(copied.sum(), bytes.sum(), current.sum(), failed.sum());
+  }
+
+  private void forEachPage(String prefix, PageAction action)
+      throws IOException, InterruptedException {
+    for (Optional<String> token = Optional.of(""); token.isPresent(); ) {
+      ObjectPage page = origin.list(new Listing.Query(prefix, "", "", PAGE_KEYS), "", token.get());
+      action.run(page.objects());
+      token = page.next();
+    }
+  }
+
+  private void copy(String key, Optional<String> listedEtag) throws IOException {
+    if (failedInARow.get() >= FAILURES_MAX) {
+      throw new IOException(
+          "stopped after %d failures in a row; to resume, run the same command again"
+              .formatted(FAILURES_MAX));
+    }
+    try {
+      Optional<StoredObject> old = store.find(bucket, key);
+      if (old.isPresent()
+          && OriginDownload.isCopy(
+              old.get(),
+              listedEtag.isPresent() ? listedEtag.get() : Origin.etag(origin.head(key)))) {
+        progress.bytes(old.get().file().size());
+        current.increment();
+      } else {
+        bytes.add(OriginDownload.copy(origin, key, store, bucket, progress::bytes).file().size());
+        copied.increment();
+      }
+      progress.file();
+      failedInARow.set(0);
+    } catch (S3Exception | PosixException e) {
+      failures.accept(key + ": " + e.getMessage());
+      failed.increment();
+      if (!(e instanceof S3Exception s3) || s3.error() == S3Error.ORIGIN_UNAVAILABLE) {
+        failedInARow.incrementAndGet();
+      }
+    }
+  }
+}

@@ -1,0 +1,31 @@
+package io.sandstore.s3;
+
+import io.sandstore.client.FileStat;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A page of a listing as the client sees it, from the cluster or from an origin.
+ *
+ * @param next where the next page starts, if there is one
+ * @param last the last key or prefix of this page
+ */
+record ObjectPage(List<Entry> objects, List<String> prefixes, Optional<String> next, String last) {
+
+  record Entry(String key, Instant modified, String etag, long size) {}
+
+  static ObjectPage of(Listing listing) {
+    return new ObjectPage(
+        listing.objects().stream().map(ObjectPage::entry).toList(),
+        listing.prefixes(),
+        listing.next(),
+        listing.last());
+  }
+
+  private static Entry entry(KeyStream.Found object) {
+    FileStat file = object.file().stat();
+    return new Entry(
+        object.from(), file.mtime(), Attributes.of(object.file().xattrs()).etag(file), file.size());
+  }
+}
