@@ -97,6 +97,10 @@ test: | jdk tools linted ## lint and the tests of the gate, or some tests: MODUL
 	@bin/test-names '$(MODULE)' '$(TEST)'
 	testing/gate.sh $(if $(MODULE),-pl :sandstore-$(MODULE) -am) $(if $(TEST),$(NAMED_TESTS))
 
+.PHONY: test-python
+test-python: build ## lint, type-check and test the Python package; needs micromamba or PYTHON=..., and the ports of 'make up'
+	@testing/python.sh
+
 .PHONY: test-long
 test-long: | jdk tools ## the long suites: all, SUITE=mutation,soak for some, SUITE=list for their names
 	@testing/long.sh $(SUITE)

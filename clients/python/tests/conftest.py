@@ -1,0 +1,40 @@
+import os
+import uuid
+
+import pytest
+
+from cluster import Cluster
+
+for name in list(os.environ):
+    if name.startswith(("AWS_", "SANDSTORE_")) or name in ("RANK", "WORLD_SIZE"):
+        del os.environ[name]
+os.environ.update(
+    AWS_EC2_METADATA_DISABLED="true",
+    HF_HUB_OFFLINE="1",
+    HF_HUB_DISABLE_TELEMETRY="1",
+    HF_UPDATE_DOWNLOAD_COUNTS="0",
+    no_proxy="*",
+)
+
+
+@pytest.fixture(scope="session")
+def cluster(tmp_path_factory):
+    cluster = Cluster(tmp_path_factory.mktemp("cluster"))
+    try:
+        cluster.start()
+        cluster.start_plain()
+        yield cluster
+    finally:
+        cluster.stop()
+
+
+@pytest.fixture
+def client(cluster):
+    return cluster.client()
+
+
+@pytest.fixture
+def bucket(client):
+    name = uuid.uuid4().hex
+    client.create_bucket(name)
+    return name

@@ -1,0 +1,9 @@
+#!/usr/bin/env bash
+# python.sh [PYTEST_ARGUMENT...]: lints and type-checks the Python code, and runs its tests that need no PyTorch.
+set -euo pipefail
+cd "$(dirname "$0")/../clients/python"
+python=$(../../.ci/python-env gate)
+"$python" -m ruff format --config pyproject.toml --check . ../../examples
+"$python" -m ruff check --config pyproject.toml . ../../examples
+"$python" -m mypy
+"$python" -m pytest --ignore tests/pytorch "$@"

@@ -1,0 +1,10 @@
+#!/usr/bin/env bash
+# The Python package with PyTorch and other data libraries, its guides, and checkpoints under random kills (KILLS=100)
+# Needs: micromamba curl
+. testing/suites/lib.sh
+
+python=$(.ci/python-env pytorch)
+make --no-print-directory build
+PATH=$(dirname "$python"):$PATH PYTHONPATH=$PWD/clients/python/src \
+  .ci/documented-commands docs/guides/{python,training,checkpoints,remote-buckets}.md
+"$python" -m pytest -rP clients/python/tests/pytorch
