@@ -3,14 +3,14 @@ import uuid
 
 import pytest
 
-from cluster import Cluster
+from cluster import HTTPS, Cluster
 
 for name in list(os.environ):
     if name.startswith(("AWS_", "SANDSTORE_")) or name in ("RANK", "WORLD_SIZE"):
         del os.environ[name]
 os.environ.update(
     AWS_EC2_METADATA_DISABLED="true",
-    HF_HUB_OFFLINE="1",
+    HF_ENDPOINT=HTTPS,  # Offline mode would block S3 too.
     HF_HUB_DISABLE_TELEMETRY="1",
     HF_UPDATE_DOWNLOAD_COUNTS="0",
     no_proxy="*",
