@@ -16,6 +16,7 @@ import io.sandstore.wire.ListXattrs;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.LogPosition;
 import io.sandstore.wire.Lookup;
+import io.sandstore.wire.LookupRanges;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadDirectory;
@@ -62,11 +63,13 @@ class QueryCheckTest {
 
   /** A good one of each kind, against {@link #prepared}. */
   private static List<Query> examples() {
+    var range = LookupRanges.Range.newBuilder().setLocation(at("/f")).setOffset(2).setLength(5);
     return List.of(
         Query.newBuilder()
             .setLookup(Lookup.newBuilder().setLocation(at("/f")).setMask(4).setNoFollow(true))
             .build(),
         Query.newBuilder().setLookup(Lookup.newBuilder().setInode(FILE)).build(),
+        Query.newBuilder().setLookupRanges(LookupRanges.newBuilder().addRanges(range)).build(),
         Query.newBuilder()
             .setReadDirectory(
                 ReadDirectory.newBuilder().setLocation(at("/")).setAfter("d").setLimit(2))
