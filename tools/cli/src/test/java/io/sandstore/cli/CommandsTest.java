@@ -111,6 +111,8 @@ class CommandsTest {
           Map.entry("sync", List.of("sand:/a", "nowhere")),
           Map.entry("backup", List.of("/a", "nowhere")),
           Map.entry("restore", List.of("nowhere", "/a")),
+          Map.entry("import", List.of("s3://origin", "/a")),
+          Map.entry("prefetch", List.of("/a")),
           Map.entry("cp", List.of("/a", "/b")),
           Map.entry("mv", List.of("/a", "/b")),
           Map.entry("rm", List.of("/a")),
