@@ -1,5 +1,7 @@
 package io.sandstore.cli;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -39,6 +41,7 @@ final class JsonFields {
   static SortedSet<String> of(SampleCluster cluster) throws IOException {
     JsonFields json = new JsonFields(cluster);
     json.sampleFiles();
+    json.sampleImports();
     json.sampleAccounts();
     json.sampleOperations();
     for (CommandSpec command : CommandTree.all()) {
@@ -71,6 +74,15 @@ final class JsonFields {
     add("watch", cluster.run("watch", "--json", "-n", "1", "--after", position, "/data"));
     add("backup", cluster.run("backup", "--json", "/data", backups));
     add("restore", cluster.run("restore", "--json", backups, "/restored"));
+  }
+
+  private void sampleImports() throws IOException {
+    try (SandstoreClient client = cluster.client()) {
+      client.mkdir("/cached", 0755);
+      client.xattrs("/cached").set("user.s3.origin", "s3://synced/".getBytes(UTF_8));
+    }
+    add("import", cluster.runWithOrigin("import", "--json", "s3://synced", "/imported"));
+    add("prefetch", cluster.runWithOrigin("prefetch", "--json", "/cached"));
   }
 
   private void sampleAccounts() throws IOException {

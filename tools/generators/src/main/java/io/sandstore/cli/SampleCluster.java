@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 /**
@@ -155,6 +156,29 @@ public final class SampleCluster implements AutoCloseable {
     return runLocally(all.toArray(String[]::new));
   }
 
+  /** Runs a command in its own JVM, with this cluster's gateway as the other S3 store. */
+  Result runWithOrigin(String... words) throws IOException {
+    String[] key = accessKey.split(" ");
+    Map<String, String> origin =
+        Map.of(
+            "AWS_ENDPOINT_URL_S3",
+            gateway().toString(),
+            "AWS_ACCESS_KEY_ID",
+            key[0],
+            "AWS_SECRET_ACCESS_KEY",
+            key[1],
+            "AWS_SESSION_TOKEN",
+            "");
+    Process process =
+        builder(origin, words)
+            .redirectOutput(file("out").toFile())
+            .redirectError(file("err").toFile())
+            .start();
+    processes.add(process);
+    int code = process.onExit().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join().exitValue();
+    return new Result(code, Files.readString(file("out")), Files.readString(file("err")));
+  }
+
   /** Runs a command that needs no cluster. */
   static Result runLocally(String... words) {
     PrintStream realOut = System.out;
@@ -177,18 +201,23 @@ public final class SampleCluster implements AutoCloseable {
    * its environment, to which {@code variables} are added.
    */
   Process spawn(Map<String, String> variables, String... words) throws IOException {
+    processes.add(
+        builder(variables, words)
+            .redirectErrorStream(true)
+            .redirectOutput(ProcessBuilder.Redirect.appendTo(file("log").toFile()))
+            .start());
+    return processes.getLast();
+  }
+
+  private ProcessBuilder builder(Map<String, String> variables, String... words) {
     List<String> command = new ArrayList<>(LocalCluster.command("-XX:TieredStopAtLevel=1"));
     command.removeLast(); // "node"
     command.addAll(List.of(words));
-    ProcessBuilder builder =
-        new ProcessBuilder(command)
-            .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.appendTo(file("log").toFile()));
+    ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().keySet().removeIf(name -> name.startsWith("SANDSTORE_"));
     builder.environment().putAll(clientEnvironment());
     builder.environment().putAll(variables);
-    processes.add(builder.start());
-    return processes.getLast();
+    return builder;
   }
 
   /** Kills the processes and deletes their files. */
