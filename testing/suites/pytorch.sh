@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # The Python package with PyTorch and other data libraries, its guides, and checkpoints under random kills (KILLS=100)
-# Needs: micromamba curl
+# Needs: root micromamba curl etcd
 . testing/suites/lib.sh
 
 python=$(.ci/python-env pytorch)
 make --no-print-directory build
 PATH=$(dirname "$python"):$PATH PYTHONPATH=$PWD/clients/python/src \
-  .ci/documented-commands docs/guides/{python,training,checkpoints,remote-buckets}.md
+  .ci/documented-commands docs/guides/{python,training,checkpoints,remote-buckets,models,kv-cache}.md
 "$python" -m pytest -rP clients/python/tests/pytorch

@@ -9,7 +9,7 @@ app: sandstore, sandstore.io/instance: helm
   "laptop" (dict "nodeMb" 640 "cacheMb" 256 "cpus" 2 "claimGb" 20)
   "edge" (dict "nodeMb" 256 "cacheMb" 64 "cpus" 1 "claimGb" 4)
   "cloud" (dict "nodeMb" 2048 "cacheMb" 2048 "cpus" 4 "claimGb" 100)) .Values.environment }}
-{{- $inMemory := or (has .Values.profile (list "chain" "relay")) (and .Values.cacheMb (not (has .Values.profile (list "raft" "flash" "read")))) }}
+{{- $inMemory := or (has .Values.profile (list "chain" "relay" "kvcache")) (and .Values.cacheMb (not (has .Values.profile (list "raft" "flash" "read" "training")))) }}
 nodeMb: {{ .Values.nodeMb | default $defaults.nodeMb | int }}
 cacheMb: {{ if $inMemory }}{{ .Values.cacheMb | default $defaults.cacheMb | int }}{{ else }}0{{ end }}
 cpus: {{ .Values.cpus | default $defaults.cpus | int }}

@@ -130,6 +130,11 @@ public interface BlockPlane extends Closeable {
 
   Health health();
 
+  /** Returns true if a file refers to this block and it can never be read again. */
+  default boolean isLost(long block) {
+    return false;
+  }
+
   /** True if this member has a block, whatever is in it. */
   boolean has(long block);
 

@@ -34,6 +34,15 @@ public interface BlockStore extends BlockSink {
   /** Tells what to do with garbage, and after the namespace came from a snapshot. */
   void listen(Consumer<List<Long>> release, Runnable restored);
 
+  /** Deletes garbage on demand. */
+  interface Reclaimer {
+    /** Returns false if there was none. */
+    boolean deleteSome() throws IOException;
+  }
+
+  /** Sets what a store may call before it rejects a block for lack of space. */
+  default void whenFull(Reclaimer reclaimer) {}
+
   /** Blocks that are here. */
   long count();
 

@@ -57,6 +57,7 @@ public final class BlockWriter {
   private final Catalog catalog;
   private final BlockStore store;
   private final BlockIds ids;
+  private final Placement placement;
   private final boolean onAll;
   private final Optional<CopyChain> chain;
   private final Map<String, Long> leftOutUntil = new ConcurrentHashMap<>();
@@ -70,8 +71,10 @@ public final class BlockWriter {
       Cluster cluster,
       Catalog catalog,
       BlockStore store,
+      Placement placement,
       boolean onAll,
       Optional<CopyChain> chain) {
+    this.placement = placement;
     this.onAll = onAll;
     this.chain = chain;
     this.host = host;
@@ -112,7 +115,7 @@ public final class BlockWriter {
     long id = ids.next(deadline);
     long named = clock.nanos();
     ChunkSums sums = store.sums(given, data);
-    List<Member> holders = Placement.of(id, catalog.configuration());
+    List<Member> holders = placement.of(id, catalog.configuration());
     List<Copy> copies = new ArrayList<>();
     for (Member member : holders) {
       // A member that was just too full for file data may still take a compacted block.
@@ -137,7 +140,7 @@ public final class BlockWriter {
       for (Copy copy : copies) {
         host.threads().start("copy to " + copy.member.getName(), () -> store(block, copy, limit));
       }
-      long stored = collect(copies, holders, deadline);
+      long stored = collect(id, copies, holders, deadline);
       host.telemetry().blockWritten(named - begin, clock.nanos() - named);
       return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).build();
     } finally {
@@ -155,13 +158,13 @@ public final class BlockWriter {
       return List.of();
     }
     Configuration members = catalog.configuration();
-    HolderMask mask = new HolderMask();
+    HolderMask mask = new HolderMask(placement);
     long left = mask.among(where, members);
     boolean tooLate = left == 0 || id < catalog.blockFloor() || catalog.blockLength(id) > 0;
     if (tooLate || mask.isComplete(left, members)) {
       return List.of();
     }
-    return Placement.of(id, members).stream()
+    return placement.of(id, members).stream()
         .filter(member -> !HolderMask.has(left, member))
         .filter(member -> !member.getLearner() || !isSuspect(member))
         .toList();
@@ -216,10 +219,36 @@ public final class BlockWriter {
           .filter(member -> member.getName().equals(first))
           .forEach(member -> leaveOut(member, failure));
       if (!isEnough(having, holders)) {
+        discard(id, having, failure);
         throw refusal(failure, having.size(), holders.size());
       }
     }
     return where(having);
+  }
+
+  /**
+   * Deletes the replicas of a block that a full member rejected. Its id was never returned. A cache
+   * rejects blocks all the time, and they would otherwise displace files until the floor passes
+   * them.
+   */
+  private void discard(long id, List<Member> having, @Nullable Throwable failure)
+      throws InterruptedException {
+    if (!onAll || !(failure instanceof PosixException full && full.errno() == Errno.ENOSPC)) {
+      return;
+    }
+    StoreBlock call = StoreBlock.newBuilder().setBlock(id).setDiscard(true).build();
+    for (Member member : having) {
+      try {
+        if (member.getName().equals(cluster.self())) {
+          store.delete(id);
+        } else {
+          Header.Builder request = Header.newBuilder().setBlockCall(call.toByteString());
+          cluster.peer(member.getName()).call(request, clock.deadline(STRAGGLER_LIMIT)).close();
+        }
+      } catch (IOException e) {
+        log.debug("cannot discard block {} on {}: {}", id, member.getName(), e.toString());
+      }
+    }
   }
 
   private static long where(List<Member> having) {
@@ -262,7 +291,7 @@ public final class BlockWriter {
   }
 
   /** Waits for all copies, but for those beyond a majority not longer than a slow disk explains. */
-  private long collect(List<Copy> copies, List<Member> holders, Deadline deadline)
+  private long collect(long id, List<Copy> copies, List<Member> holders, Deadline deadline)
       throws IOException, InterruptedException {
     long begin = clock.nanos();
     Deadline usual = clock.deadline(STRAGGLER_LIMIT);
@@ -281,6 +310,7 @@ public final class BlockWriter {
       }
     }
     if (!isEnough(having, holders)) {
+      discard(id, having, failure);
       throw refusal(failure, having.size(), holders.size());
     }
     return where(having);

@@ -8,6 +8,16 @@ import java.util.List;
 /** Where a block is: a bit for each member's slot. */
 public final class HolderMask implements Whereabouts {
 
+  private final Placement placement;
+
+  public HolderMask() {
+    this(Placement.DEFAULT);
+  }
+
+  HolderMask(Placement placement) {
+    this.placement = placement;
+  }
+
   @Override
   public long everywhere(Configuration members) {
     long mask = 0;
@@ -29,7 +39,7 @@ public final class HolderMask implements Whereabouts {
 
   @Override
   public boolean isComplete(long where, Configuration members) {
-    return Long.bitCount(where) >= Math.min(Placement.REPLICAS, members.getMembersCount());
+    return Long.bitCount(where) >= Math.min(placement.replicas(), members.getMembersCount());
   }
 
   @Override

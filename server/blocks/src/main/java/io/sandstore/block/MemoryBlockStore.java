@@ -53,6 +53,7 @@ public final class MemoryBlockStore extends CommonBlockStore {
   private final long capacityBytes;
   private final int reservePages;
   private long count;
+  private volatile Reclaimer reclaimer = () -> false;
 
   /** Blocks in each shard. Listing an empty shard needs no scan of the buckets. */
   private final int[] shardCounts = new int[256];
@@ -200,23 +201,32 @@ public final class MemoryBlockStore extends CommonBlockStore {
   // --- Writing ---
 
   @Override
-  void store(long id, ByteBuffer data, ChunkSums sums) throws NoRoomException {
+  public void whenFull(Reclaimer garbage) {
+    reclaimer = garbage;
+  }
+
+  @Override
+  void store(long id, ByteBuffer data, ChunkSums sums) throws IOException {
     store(id, data, sums, reservePages);
   }
 
   @Override
-  void storeCopy(long id, ByteBuffer data, ChunkSums sums) throws NoRoomException {
+  void storeCopy(long id, ByteBuffer data, ChunkSums sums) throws IOException {
     store(id, data, sums, 0);
   }
 
   @Override
-  void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws NoRoomException {
+  void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
     store(id, data, sums, reservePages / 2);
   }
 
-  private void store(long id, ByteBuffer data, ChunkSums sums, int spare) throws NoRoomException {
-    if (!keep(id, data, sums, spare)) {
-      throw new NoRoomException("no memory left for blocks");
+  private void store(long id, ByteBuffer data, ChunkSums sums, int spare) throws IOException {
+    for (boolean reclaimed = true;
+        !keep(id, data, sums, spare);
+        reclaimed = reclaimer.deleteSome()) {
+      if (!reclaimed) {
+        throw new NoRoomException("no memory left for blocks");
+      }
     }
     owed.remove(id);
   }

@@ -2,34 +2,66 @@ package io.sandstore.block;
 
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Member;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
- * Which members hold a block: those with the highest weight for it (rendezvous hashing, Thaler and
- * Ravishankar 1998). A change of members moves only what it must.
+ * Chooses the members that hold a block. Three replicas use rendezvous hashing (Thaler and
+ * Ravishankar 1998), so a change of members moves only what it must. Fewer replicas are striped: a
+ * cache evicts when its fullest member is full, and hashing fills members unevenly.
  */
-final class Placement {
+record Placement(int replicas) {
 
   static final int REPLICAS = 3;
+  static final Placement DEFAULT = new Placement(REPLICAS);
 
-  private Placement() {}
+  Placement {
+    if (replicas < 1 || replicas > REPLICAS) {
+      throw new IllegalArgumentException("replicas must be 1, 2 or 3, not " + replicas);
+    }
+  }
 
-  static List<Member> of(long block, Configuration members) {
-    return members.getMembersList().stream()
-        .sorted(Comparator.comparingLong((Member m) -> weight(block, m.getId())).reversed())
-        .limit(REPLICAS)
-        .toList();
+  /** Returns true if losing blocks is expected, so that nothing may wait for their repair. */
+  boolean isLossy() {
+    return replicas < REPLICAS;
+  }
+
+  List<Member> of(long block, Configuration members) {
+    return ranked(block, members).limit(replicas).toList();
   }
 
   /** The members that should come to hold a block that has too few holders. */
-  static List<Member> candidates(long block, long where, Configuration members) {
-    int missing = Math.min(REPLICAS, members.getMembersCount()) - Long.bitCount(where);
-    return members.getMembersList().stream()
+  List<Member> candidates(long block, long where, Configuration members) {
+    if (where == 0 && isLossy()) {
+      return List.of();
+    }
+    int missing = Math.min(replicas, members.getMembersCount()) - Long.bitCount(where);
+    return ranked(block, members)
         .filter(m -> !HolderMask.has(where, m))
-        .sorted(Comparator.comparingLong((Member m) -> weight(block, m.getId())).reversed())
         .limit(Math.max(0, missing))
         .toList();
+  }
+
+  private Stream<Member> ranked(long block, Configuration members) {
+    return isLossy()
+        ? striped(block, members)
+        : members.getMembersList().stream()
+            .sorted(Comparator.comparingLong((Member m) -> weight(block, m.getId())).reversed());
+  }
+
+  /**
+   * Each stripe starts at a pseudorandom member, so a repeating pattern of block sizes spreads
+   * evenly too. Learners come last, because a write does not wait for them.
+   */
+  private static Stream<Member> striped(long block, Configuration members) {
+    List<Member> order = new ArrayList<>(members.getMembersList());
+    order.sort(Comparator.comparing(Member::getName));
+    int width = Math.max(1, order.size());
+    Collections.rotate(order, Math.floorMod(block + weight(block / width, 0), width));
+    return order.stream().sorted(Comparator.comparing(Member::getLearner));
   }
 
   /** splitmix64's finaliser over both ids. */

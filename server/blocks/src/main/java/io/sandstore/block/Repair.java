@@ -1,6 +1,7 @@
 package io.sandstore.block;
 
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Failures;
@@ -20,7 +21,6 @@ import io.sandstore.wire.Member;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -49,13 +49,9 @@ public final class Repair {
   private static final int SHARDS = 256;
   private static final int PARALLEL = 16;
   private static final Duration ANNOUNCE_LIMIT = Duration.ofSeconds(10);
-  private static final int RELEASED_MAX = 1 << 16;
 
   /** No command is longer, so no block that came with one. */
   private static final int SMALL_BYTES_MAX = 256 << 10;
-
-  /** How long garbage stays for those who read a file by the layout that it had before. */
-  private static final Duration READERS_GRACE = Duration.ofSeconds(5);
 
   /**
    * How often what is done.
@@ -87,7 +83,8 @@ public final class Repair {
   private final Pace pace;
   private final boolean lostItsLog;
   private final Mailbox<Long> damaged;
-  private final Mailbox<Released> released;
+  private final ReleasedBlocks released;
+  private final Placement placement;
   private final AtomicLong found = new AtomicLong();
   private final AtomicLong repaired = new AtomicLong();
   private volatile boolean running = true;
@@ -120,7 +117,8 @@ public final class Repair {
       BlockStore store,
       Pace pace,
       boolean lostItsLog) {
-    this(host, cluster, self, catalog, store, pace, lostItsLog, Optional.empty());
+    this(
+        host, cluster, self, catalog, store, pace, lostItsLog, Optional.empty(), Placement.DEFAULT);
   }
 
   /**
@@ -134,7 +132,9 @@ public final class Repair {
       BlockStore store,
       Pace pace,
       boolean lostItsLog,
-      Optional<Disk> disk) {
+      Optional<Disk> disk,
+      Placement placement) {
+    this.placement = placement;
     this.lostItsLog = lostItsLog;
     this.host = host;
     this.clock = host.clock();
@@ -144,7 +144,7 @@ public final class Repair {
     this.store = store;
     this.pace = pace;
     this.damaged = new Mailbox<>(clock, PAGE);
-    this.released = new Mailbox<>(clock, RELEASED_MAX);
+    this.released = new ReleasedBlocks(clock, catalog, store);
     this.reader =
         new BlockReader(host, cluster, self, catalog, store, this::damaged, this::isInDoubt);
     this.scrubber = new Scrubber(clock, catalog, disk, reader::isHolder, this::replace);
@@ -152,8 +152,9 @@ public final class Repair {
     this.failures = new FetchFailures(clock);
     host.telemetry().queue("damaged blocks", damaged::size);
     host.telemetry().queue("released blocks", released::size);
+    store.whenFull(released::deleteOldest);
     store.listen(
-        this::released,
+        released::add,
         () -> {
           refilled = false;
           checkPresence = true;
@@ -214,15 +215,6 @@ public final class Repair {
 
   private void damaged(long block) {
     damaged.offer(block);
-  }
-
-  /** Garbage, and since when. */
-  private record Released(long block, long atNanos) {}
-
-  private void released(List<Long> blocks) {
-    // What does not fit is found by the collector's rounds.
-    long now = clock.nanos();
-    blocks.forEach(block -> released.offer(new Released(block, now)));
   }
 
   /** One of several things to do. */
@@ -436,7 +428,7 @@ public final class Repair {
   private boolean shouldHold(long block, Configuration members) {
     OptionalLong where = catalog.where(block);
     return where.isPresent()
-        && Placement.candidates(block, where.getAsLong(), members).stream()
+        && placement.candidates(block, where.getAsLong(), members).stream()
             .anyMatch(candidate -> candidate.getId() == self);
   }
 
@@ -467,7 +459,8 @@ public final class Repair {
     if (!backoff.mayFetch()) {
       return false;
     }
-    if (!store.hasRoomForCopy(length)) {
+    // The other members of a full cache cannot absorb a lost one. They keep their reserve.
+    if (!(placement.isLossy() ? store.hasRoom(length) : store.hasRoomForCopy(length))) {
       backoff.noSpace();
       return false;
     }
@@ -481,7 +474,12 @@ public final class Repair {
   private void keep(long block, Frame whole) throws IOException {
     ByteBuffer data = whole.payload();
     try {
-      store.copy(block, data, store.sums(Payloads.sums(whole.header()), data));
+      ChunkSums sums = store.sums(Payloads.sums(whole.header()), data);
+      if (placement.isLossy()) {
+        store.put(block, data, sums);
+      } else {
+        store.copy(block, data, sums);
+      }
     } catch (IOException e) {
       // EAGAIN: a writer is storing the same block.
       if (!(e instanceof PosixException posix && posix.errno() == Errno.EAGAIN)) {
@@ -566,11 +564,11 @@ public final class Repair {
   private void collectLoop() {
     long shardNanos = pace.collect.toNanos() / SHARDS;
     long nextShard = clock.nanos() + pace.collect.toNanos();
-    ArrayDeque<Released> waiting = new ArrayDeque<>();
+
     try {
       while (running) {
-        waiting.addAll(released.take(Duration.ofSeconds(1)));
-        isDone(() -> deleteDue(waiting));
+        released.awaitMore(Duration.ofSeconds(1));
+        isDone(released::deleteDue);
         while (running && clock.nanos() >= nextShard) { // several at a time: each look wakes once
           isDone(this::collectShard);
           // After a pause of the machine, one search and no more.
@@ -581,22 +579,6 @@ public final class Repair {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-  }
-
-  private void deleteDue(ArrayDeque<Released> waiting) throws IOException {
-    while (!waiting.isEmpty() && isDue(waiting)) {
-      long block = waiting.removeFirst().block;
-      if (catalog.blockLength(block) == 0) {
-        store.delete(block);
-      }
-    }
-  }
-
-  /** Readers have their time, unless the room is needed. */
-  private boolean isDue(ArrayDeque<Released> waiting) throws IOException {
-    return clock.nanos() - waiting.getFirst().atNanos >= READERS_GRACE.toNanos()
-        || waiting.size() > RELEASED_MAX
-        || !store.hasRoom(Frame.PAYLOAD_BYTES_MAX);
   }
 
   private void collectShard() throws IOException {
@@ -623,6 +605,6 @@ public final class Repair {
         && member.isPresent()
         && where.isPresent()
         && !HolderMask.has(where.getAsLong(), member.get())
-        && Placement.candidates(block, where.getAsLong(), members).isEmpty();
+        && placement.candidates(block, where.getAsLong(), members).isEmpty();
   }
 }

@@ -33,7 +33,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** Blocks in the stores of this member and others, three copies each. */
+/** Blocks in the stores of this member and others, with three replicas by default. */
 public final class ReplicatedBlocks implements BlockPlane {
 
   /** Disk that file data may not use, so that the log can go on when it is full. */
@@ -85,6 +85,7 @@ public final class ReplicatedBlocks implements BlockPlane {
   /** The disk of the blocks; empty if they are in memory. */
   private final Optional<Disk> disk;
 
+  private final Placement placement;
   private final boolean onAll;
   private final boolean chained;
   private final boolean lostItsLog;
@@ -100,7 +101,7 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   /** Over a store of this node's: a majority of the holders is enough for a block to be there. */
   public ReplicatedBlocks(Site site, BlockStore store) {
-    this(site, store, false, false);
+    this(site, store, Placement.DEFAULT, false, false);
   }
 
   /**
@@ -109,10 +110,18 @@ public final class ReplicatedBlocks implements BlockPlane {
    * @param chained copies go down a chain, else to all at once
    */
   public static ReplicatedBlocks inMemory(Site site, BlockStore store, boolean chained) {
-    return new ReplicatedBlocks(site, store, true, chained);
+    return inMemory(site, store, chained, COPIES);
   }
 
-  private ReplicatedBlocks(Site site, BlockStore store, boolean onAll, boolean chained) {
+  /** As {@link #inMemory(Site, BlockStore, boolean)}, with one to three replicas. */
+  public static ReplicatedBlocks inMemory(
+      Site site, BlockStore store, boolean chained, int replicas) {
+    return new ReplicatedBlocks(site, store, new Placement(replicas), true, chained);
+  }
+
+  private ReplicatedBlocks(
+      Site site, BlockStore store, Placement placement, boolean onAll, boolean chained) {
+    this.placement = placement;
     this.onAll = onAll;
     this.chained = chained;
     this.host = site.host();
@@ -130,7 +139,7 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public Whereabouts whereabouts() {
-    return new HolderMask();
+    return new HolderMask(placement);
   }
 
   @Override
@@ -148,9 +157,10 @@ public final class ReplicatedBlocks implements BlockPlane {
                 cluster,
                 catalog,
                 store,
+                placement,
                 onAll,
                 chained ? Optional.of(chain) : Optional.empty()),
-            new Repair(host, cluster, self, catalog, store, pace, lostItsLog, disk));
+            new Repair(host, cluster, self, catalog, store, pace, lostItsLog, disk, placement));
   }
 
   private Parts parts() {
@@ -204,13 +214,27 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public Reply read(ReadBlock request, Deadline deadline) throws IOException, InterruptedException {
+    if (isLost(request.getBlock())) {
+      throw new PosixException(
+          Errno.EIO,
+          "block %d was lost: every node that held it has stopped".formatted(request.getBlock()));
+    }
     return parts().repair.reader().read(request, deadline);
+  }
+
+  @Override
+  public boolean isLost(long block) {
+    return placement.isLossy() && parts().catalog.where(block).orElse(-1) == 0;
   }
 
   @Override
   public ByteString handle(ByteString request, ByteBuffer payload, Optional<ChunkSums> sums)
       throws IOException, InterruptedException {
     StoreBlock block = parse(request);
+    if (block.getDiscard() && parts().catalog.blockLength(block.getBlock()) == 0) {
+      store.delete(block.getBlock());
+      return ByteString.EMPTY;
+    }
     if (block.getBlock() <= 0 || !payload.hasRemaining()) {
       throw new PosixException(
           Errno.EINVAL,
@@ -261,7 +285,7 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public int replicas(int members) {
-    return Math.min(COPIES, members);
+    return Math.min(placement.replicas(), members);
   }
 
   @Override
@@ -277,7 +301,8 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public Health health() {
     Repair repair = parts().repair;
-    boolean complete = repair.complete() && !(onAll && repair.lacksSome());
+    boolean fullCache = placement.isLossy() && !repair.degraded().isEmpty();
+    boolean complete = fullCache || (repair.complete() && !(onAll && repair.lacksSome()));
     return new Health(store.count(), repair.corruptFound(), repair.corruptRepaired(), complete);
   }
 

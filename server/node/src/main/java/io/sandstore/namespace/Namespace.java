@@ -369,6 +369,16 @@ public final class Namespace implements StateMachine, Catalog {
     return reading(n -> cache.page(after, look));
   }
 
+  /** Returns one of a file's blocks that no member holds, if it has any. */
+  public OptionalLong blockWithoutReplica(long inode) {
+    return reading(
+        n ->
+            n.extents.touching(inode, 0, Long.MAX_VALUE).values().stream()
+                .mapToLong(Keys.Run::block)
+                .filter(block -> n.blocks.require(block).where() == 0)
+                .findFirst());
+  }
+
   /** Returns the wall-clock time of the last command. */
   public long dateMs() {
     return reading(n -> n.time.dateMs());

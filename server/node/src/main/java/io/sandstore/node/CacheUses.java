@@ -5,7 +5,7 @@ import io.sandstore.wire.CacheUse;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicIntegerArray;
+import java.util.concurrent.atomic.AtomicLongArray;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +25,7 @@ final class CacheUses {
   private static final int SLOTS = 1 << 17;
 
   /** Clients say every 10 s which files they have open. */
-  private static final int OPEN_SECONDS = 30;
+  private static final int OPEN_MS = 30_000;
 
   private final Clock clock;
   private final long began;
@@ -45,21 +45,21 @@ final class CacheUses {
     }
   }
 
-  /** Seconds from the start on, counted from 1; 0: never. */
-  private int now() {
-    return (int) ((clock.nanos() - began) / 1_000_000_000L) + 1;
+  /** Milliseconds from the start on, counted from 1; 0: never. */
+  private long now() {
+    return (clock.nanos() - began) / 1_000_000 + 1;
   }
 
   private static final class Table {
-    private final AtomicIntegerArray slots = new AtomicIntegerArray(SLOTS);
+    private final AtomicLongArray slots = new AtomicLongArray(SLOTS);
     private Set<Long> untold = new HashSet<>();
 
-    void note(long inode, int now) {
+    void note(long inode, long now) {
       slots.set(first(inode), now);
       slots.set(second(inode), now);
     }
 
-    int last(long inode) {
+    long last(long inode) {
       return Math.min(slots.get(first(inode)), slots.get(second(inode)));
     }
 
@@ -134,14 +134,14 @@ final class CacheUses {
 
   boolean isOpen(long inode) {
     Tables all = tables;
-    int last = all == null ? 0 : all.opens.last(inode);
-    return last > 0 && now() - last < OPEN_SECONDS;
+    long last = all == null ? 0 : all.opens.last(inode);
+    return last > 0 && now() - last < OPEN_MS;
   }
 
   /** How long ago a file was read; as long as it can be, if nobody said so here. */
   long idleMs(long inode) {
     Tables all = tables;
-    int last = all == null ? 0 : all.reads.last(inode);
-    return last == 0 ? Long.MAX_VALUE : (now() - last) * 1000L;
+    long last = all == null ? 0 : all.reads.last(inode);
+    return last == 0 ? Long.MAX_VALUE : now() - last;
   }
 }

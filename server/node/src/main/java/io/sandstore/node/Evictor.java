@@ -39,8 +39,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Takes files that are marked as a cache out of it, on the one member that coordinates: those whose
  * time is over, and, where more is used than should be or a writer found no room, those that were
- * not used for longest, down to 5 % below the mark. Each goes by a command that says what was
- * chosen, and that the state machine checks.
+ * not used for longest, down to one step below the mark. So do files that have lost a block. Each
+ * goes by a command that says what was chosen, and that the state machine checks.
  *
  * <p>What was used when is known approximately ({@link CacheUses}); nodes tell each other of it, so
  * that the next primary knows, too. Files that are open go last. How much is used is this member's
@@ -63,10 +63,13 @@ final class Evictor {
   /** So long it takes until all members have deleted it where there is no room. */
   private static final Duration DELETION = Duration.ofMillis(250);
 
+  /** Memory is reusable as soon as a member has applied the eviction. */
+  private static final Duration DELETION_IN_MEMORY = Duration.ofMillis(50);
+
   /** For a writer that finds no room, before it tries again. */
   private static final Duration ROOM_PAUSE = Duration.ofMillis(20);
 
-  private static final int LOW_PERCENT_LESS = 5;
+  private static final int STEP_PERCENT_MAX = 5;
   private static final int PAGE = 2048;
   private static final int CHOSEN_MAX = 4096;
 
@@ -95,7 +98,7 @@ final class Evictor {
   private final AtomicLong expired = new AtomicLong();
   private final AtomicLong evicted = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
-  private final AtomicLong rounds = new AtomicLong();
+  private final boolean inMemory;
   private final ExpiryClock date;
   private volatile boolean running = true;
 
@@ -106,7 +109,9 @@ final class Evictor {
       Namespace namespace,
       BlockPlane blocks,
       CacheUses uses,
-      NodeConfig.Cache config) {
+      NodeConfig.Cache config,
+      boolean inMemory) {
+    this.inMemory = inMemory;
     this.host = host;
     this.clock = host.clock();
     this.retries = new Retries("eviction", clock);
@@ -202,10 +207,13 @@ final class Evictor {
   <T> T whereRoomIsMade(Deadline deadline, Attempt<T> attempt)
       throws IOException, InterruptedException {
     while (true) {
+      long begin = clock.nanos();
       try {
         return attempt.run();
       } catch (PosixException e) {
-        if (e.errno() != Errno.ENOSPC || !config.evict() || !askForRoom(deadline)) {
+        if (e.errno() != Errno.ENOSPC
+            || !config.evict()
+            || !askForRoom(Duration.ofNanos(clock.nanos() - begin), deadline)) {
           throw e;
         }
       }
@@ -213,18 +221,19 @@ final class Evictor {
   }
 
   /** False if nothing was taken. */
-  private boolean askForRoom(Deadline deadline) throws InterruptedException {
+  private boolean askForRoom(Duration attempt, Deadline deadline) throws InterruptedException {
     if (deadline.left().compareTo(ROOM_PAUSE) <= 0) {
       return false;
     }
     try {
       switch (commands.commands()) {
-        case Route.Here() -> makeRoom();
+        case Route.Here() -> makeRoom(attempt);
         case Route.At(String name) ->
             cluster
                 .peer(name)
                 .call(
-                    Header.newBuilder().setMakeRoom(MakeRoom.getDefaultInstance()),
+                    Header.newBuilder()
+                        .setMakeRoom(MakeRoom.newBuilder().setAttemptMs((int) attempt.toMillis())),
                     clock.deadline(deadline.left()))
                 .close();
         case Route.Nobody(String why) -> log.debug("no primary to evict files: {}", why);
@@ -243,15 +252,17 @@ final class Evictor {
   /**
    * Takes something out of the cache, where that is done; returns when it is on its way.
    *
+   * @param attempt how long ago the rejected write began
    * @throws PosixException ENOSPC if there is nothing to take
    */
-  void makeRoom() throws IOException, InterruptedException {
-    long before = rounds.get();
+  void makeRoom(Duration attempt) throws IOException, InterruptedException {
+    long begin = clock.nanos() - attempt.toNanos();
+    Duration deletion = inMemory ? DELETION_IN_MEMORY : DELETION;
     turn.acquire();
     try {
-      boolean another = rounds.get() > before + 1; // made room since this one asked
-      boolean made = another || roomWasJustMade() || round(true) > 0;
-      if (!made) {
+      boolean evictedMeanwhile =
+          !gone.isEmpty() && begin - gone.getLast().atNanos < deletion.toNanos();
+      if (!evictedMeanwhile && round(true) == 0) {
         throw new PosixException(Errno.ENOSPC, "no space left, and no cache file to evict");
       }
     } finally {
@@ -282,35 +293,30 @@ final class Evictor {
     }
     long wanted = wanted(full);
     List<CacheFile> over = new ArrayList<>();
-    List<Candidate> chosen = walk(over, wanted > 0);
+    List<Evict.Entry> lost = new ArrayList<>();
+    List<Candidate> chosen = walk(over, lost, wanted > 0);
     long files = evict(over.stream().map(file -> file.entry(isOpen(file))).toList(), true);
     expired.addAndGet(files);
-    if (wanted > 0) {
-      long room = evict(enough(chosen, wanted), false);
-      evicted.addAndGet(room);
-      files += room;
-    }
-    rounds.incrementAndGet();
-    return files;
+    // Lost files free space too. If that is too little, the next round takes more.
+    long room = evict(lost.isEmpty() ? enough(chosen, wanted) : lost, false);
+    evicted.addAndGet(room);
+    return files + room;
   }
 
-  /** Bytes that should be free and are not. */
+  /** Returns the total size of the files to evict. */
   private long wanted(boolean full) throws IOException {
     BlockPlane.Capacity capacity = blocks.capacity();
-    long total = capacity.totalBytes();
-    long used = total - capacity.freeBytes();
+    int members = Math.max(1, namespace.configuration().getMembersCount());
+    int replicas = blocks.replicas(members);
+    long total = capacity.totalBytes() * members / replicas;
+    long used = total - capacity.freeBytes() * members / replicas;
     long high = total / 100 * config.highPercent();
-    long step = total / 100 * LOW_PERCENT_LESS;
+    long step = total / 100 * Math.min(STEP_PERCENT_MAX, 100 - config.highPercent());
     if (full) {
-      return roomWasJustMade() ? 0 : Math.max(used - high + step, step);
+      return Math.max(used - high + step, step);
     }
     long left = used - onTheWay();
     return left > high ? left - high + step : 0;
-  }
-
-  /** Then its blocks are being deleted: at once, where there is no room. */
-  private boolean roomWasJustMade() {
-    return !gone.isEmpty() && clock.nanos() - gone.getLast().atNanos < DELETION.toNanos();
   }
 
   private long onTheWay() {
@@ -321,12 +327,17 @@ final class Evictor {
     return gone.stream().mapToLong(Gone::bytes).sum();
   }
 
+  private boolean isLost(CacheFile file) {
+    return namespace.blockWithoutReplica(file.inode()).stream().anyMatch(blocks::isLost);
+  }
+
   private boolean isOpen(CacheFile file) {
     return uses.isOpen(file.inode());
   }
 
   /** Looks at all names; those to take first, in no order, if any are wanted. */
-  private List<Candidate> walk(List<CacheFile> over, boolean wanted) {
+  private List<Candidate> walk(List<CacheFile> over, List<Evict.Entry> lost, boolean wanted) {
+    boolean mayBeLost = inMemory && namespace.underReplicatedCount() > 0;
     PriorityQueue<Candidate> first = new PriorityQueue<>(Candidate.ORDER.reversed());
     date.observe();
     long now = date.nowMs();
@@ -339,6 +350,8 @@ final class Evictor {
           if (over.size() < CHOSEN_MAX) {
             over.add(file);
           }
+        } else if (mayBeLost && lost.size() < CHOSEN_MAX && isLost(file)) {
+          lost.add(file.entry(false));
         } else if (wanted) {
           long idle = Math.min(now - file.changedMs(), uses.idleMs(file.inode()));
           first.add(new Candidate(file, isOpen(file), idle));
@@ -369,6 +382,7 @@ final class Evictor {
   private long evict(List<Evict.Entry> entries, boolean over)
       throws IOException, InterruptedException {
     long files = 0;
+    long freed = 0;
     for (int from = 0; from < entries.size(); from += CommandCheck.EVICTED_MAX) {
       int to = Math.min(entries.size(), from + CommandCheck.EVICTED_MAX);
       Evict.Builder op =
@@ -376,15 +390,14 @@ final class Evictor {
       Outcome outcome = propose(Command.newBuilder().setEvict(op));
       files += outcome.getValue();
       bytes.addAndGet(outcome.getEvictedBytes());
-      if (outcome.getValue() > 0) {
-        gone.addLast(new Gone(clock.nanos(), outcome.getEvictedBytes()));
-      }
+      freed += outcome.getEvictedBytes();
     }
     if (files > 0) {
       log.debug("evicted {} files from the cache", files);
       while (namespace.anyOrphanUnusedSince(1)) { // those that nobody has open
         propose(Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(1)));
       }
+      gone.addLast(new Gone(clock.nanos(), freed));
     }
     return files;
   }

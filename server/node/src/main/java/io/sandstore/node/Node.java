@@ -175,7 +175,16 @@ public final class Node implements Closeable {
     LevelRaise level = new LevelRaise(clock(), router, namespace, build, outlook);
     Housekeeping chores =
         new Housekeeping(clock(), router, commands, namespace, holds, level, config);
-    Evictor evictor = new Evictor(host, router, commands, namespace, blocks, uses, config.cache());
+    Evictor evictor =
+        new Evictor(
+            host,
+            router,
+            commands,
+            namespace,
+            blocks,
+            uses,
+            config.cache(),
+            !profile.survivesRestart());
     Merger merger = new Merger(host, router, namespace, blocks, commands::coordinates);
     parts =
         Optional.of(

@@ -10,6 +10,7 @@ import io.sandstore.wire.Done;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 
 /** Routes each authorized request to the code that executes it. Thread-safe. */
 final class RequestDispatcher {
@@ -73,7 +74,7 @@ final class RequestDispatcher {
         yield done();
       }
       case MAKE_ROOM -> {
-        node.serving().evictor().makeRoom();
+        node.serving().evictor().makeRoom(Duration.ofMillis(request.getMakeRoom().getAttemptMs()));
         yield done();
       }
       case KEEP_LEASES ->

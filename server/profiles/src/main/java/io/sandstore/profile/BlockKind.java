@@ -1,10 +1,12 @@
 package io.sandstore.profile;
 
+import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /** A way to keep the bytes of files: what {@code blocks = NAME} in a profile chooses. */
@@ -28,6 +30,16 @@ public interface BlockKind {
    */
   default int mayLose(int members) {
     return members;
+  }
+
+  /** Returns the number of members that store each block. */
+  default int replicas() {
+    return ReplicatedBlocks.COPIES;
+  }
+
+  /** Returns this kind with so many replicas, or empty if it does not support that number. */
+  default Optional<BlockKind> withReplicas(int count) {
+    return count == replicas() ? Optional.of(this) : Optional.empty();
   }
 
   /** How it can make a block's copies. */

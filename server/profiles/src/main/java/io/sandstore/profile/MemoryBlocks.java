@@ -6,10 +6,20 @@ import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /** {@code blocks = memory}: each block in the memory of each of its holders, under one cap. */
-final class MemoryBlocks implements BlockKind {
+record MemoryBlocks(int replicas) implements BlockKind {
+
+  MemoryBlocks() {
+    this(ReplicatedBlocks.COPIES);
+  }
+
+  @Override
+  public Optional<BlockKind> withReplicas(int count) {
+    return Optional.of(new MemoryBlocks(count));
+  }
 
   @Override
   public String name() {
@@ -18,14 +28,26 @@ final class MemoryBlocks implements BlockKind {
 
   @Override
   public String form() {
-    return "blocks in memory, three copies by members' slots";
+    return replicas == ReplicatedBlocks.COPIES
+        ? "blocks in memory, three copies by members' slots"
+        : "blocks in memory, striped, replicas: " + replicas;
   }
 
   @Override
   public String promise() {
-    return "data acknowledged by fsync or close is in the memory of three members"
-        + " (all, if there are fewer), with checksums: it survives the loss of all"
-        + " but one of them; no member exceeds its memory limit for blocks";
+    String holders =
+        switch (replicas) {
+          case 1 -> "one member, with checksums: it is lost when that member stops";
+          case 2 ->
+              "two members (all, if there are fewer), with checksums: it survives the loss of"
+                  + " one of them";
+          default ->
+              "three members (all, if there are fewer), with checksums: it survives the loss"
+                  + " of all but one of them";
+        };
+    return "data acknowledged by fsync or close is in the memory of "
+        + holders
+        + "; no member exceeds its memory limit for blocks";
   }
 
   @Override
@@ -36,7 +58,7 @@ final class MemoryBlocks implements BlockKind {
   /** One of the holders is enough. */
   @Override
   public int mayLose(int members) {
-    return Math.min(ReplicatedBlocks.COPIES, members) - 1;
+    return Math.min(replicas, members) - 1;
   }
 
   @Override
@@ -58,6 +80,6 @@ final class MemoryBlocks implements BlockKind {
   public BlockPlane blocks(Site site, Parts.Copies copies) {
     long bytes = site.settings().bytes(ReplicatedBlocks.MEMORY);
     return ReplicatedBlocks.inMemory(
-        site, new MemoryBlockStore(site.host(), bytes), copies == Parts.Copies.CHAIN);
+        site, new MemoryBlockStore(site.host(), bytes), copies == Parts.Copies.CHAIN, replicas);
   }
 }

@@ -1,11 +1,14 @@
 package io.sandstore.profile;
 
+import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.replication.Profile;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 
 /**
@@ -56,7 +59,7 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
   }
 
   /** The keys by which a profile chooses, in the order in which they are shown. */
-  static final List<String> KEYS = List.of("log", "store", "blocks", "copies", "reads");
+  static final List<String> KEYS = List.of("log", "store", "blocks", "replicas", "copies", "reads");
 
   /**
    * @throws IllegalArgumentException with the reason why these do not go together
@@ -121,9 +124,21 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
     return new Parts(
         log,
         words.containsKey("store") ? chosen(words, "store", stores) : log.store(),
-        blocks,
+        words.containsKey("replicas") ? withReplicas(blocks, words) : blocks,
         words.containsKey("copies") ? chosen(words, "copies", copies) : Copies.STAR,
         words.containsKey("reads") ? chosen(words, "reads", reads) : Reads.PRIMARY);
+  }
+
+  private static BlockKind withReplicas(BlockKind blocks, Map<String, String> words) {
+    int count = chosen(words, "replicas", named(List.of(1, 2, 3), String::valueOf));
+    Optional<BlockKind> kind = blocks.withReplicas(count);
+    require(
+        kind.isPresent(),
+        "replicas",
+        "is incompatible with blocks = %s, which always has %d"
+            .formatted(blocks.name(), blocks.replicas()),
+        Integer.toString(count));
+    return kind.orElseThrow();
   }
 
   private static <T> T chosen(Map<String, String> words, String key, Map<String, T> choices) {
@@ -156,12 +171,21 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
 
   /** What was chosen, in the order of {@link #KEYS}. */
   List<Profile.Part> list() {
-    return List.of(
-        new Profile.Part("log", log.name(), log.promise()),
-        new Profile.Part("store", word(store), store.meaning),
-        new Profile.Part("blocks", blocks.name(), blocks.promise()),
-        new Profile.Part("copies", word(copies), copies.meaning),
-        new Profile.Part("reads", word(reads), reads.meaning));
+    List<Profile.Part> parts = new ArrayList<>();
+    parts.add(new Profile.Part("log", log.name(), log.promise()));
+    parts.add(new Profile.Part("store", word(store), store.meaning));
+    parts.add(new Profile.Part("blocks", blocks.name(), blocks.promise()));
+    // Deployments store this list, and earlier releases reject the key.
+    if (blocks.replicas() != ReplicatedBlocks.COPIES) {
+      parts.add(
+          new Profile.Part(
+              "replicas",
+              Integer.toString(blocks.replicas()),
+              "fewer than the default of three, for data that can be recomputed"));
+    }
+    parts.add(new Profile.Part("copies", word(copies), copies.meaning));
+    parts.add(new Profile.Part("reads", word(reads), reads.meaning));
+    return List.copyOf(parts);
   }
 
   /**

@@ -334,7 +334,9 @@ class BlockPlaneContractTest {
             for (int[] range :
                 new int[][] {{-1, 10}, {0, 1001}, {1000, 1}, {0, 0}, {0, -1}, {1, 0x7FFFFFFF}}) {
               refused(Errno.EINVAL, () -> read(member, part(block, range[0], range[1])));
-              refused(Errno.EINVAL, () -> member.blocks().peek(block, range[0], range[1]));
+              refused(
+                  isHolder(member, block) ? Errno.EINVAL : Errno.ENOENT,
+                  () -> member.blocks().peek(block, range[0], range[1]));
             }
           }
         });
@@ -474,7 +476,8 @@ class BlockPlaneContractTest {
           assertThat(before.freeBytes()).isLessThanOrEqualTo(before.totalBytes());
           assertThat(first().lacks()).isEmpty();
           List<Long> blocks = new ArrayList<>();
-          long most = before.availableBytes() / MEGABYTE + 2;
+          int spread = cluster.members().size() / first().replicas(cluster.members().size());
+          long most = before.availableBytes() / MEGABYTE * spread + 2;
           refused(
               Errno.ENOSPC,
               () -> {
@@ -482,8 +485,8 @@ class BlockPlaneContractTest {
                   blocks.add(keep(data(MEGABYTE)));
                 }
               });
-          assertThat(blocks.size()).isBetween((int) most - 4, (int) most - 1);
-          assertThat(first().capacity().availableBytes()).isLessThan(MEGABYTE);
+          assertThat(blocks.size()).isBetween((int) most - 4 * spread, (int) most - 1);
+          assertThat(first().capacity().availableBytes()).isLessThan((long) MEGABYTE * spread);
           assertThat(read(cluster.members().getFirst(), part(blocks.getFirst(), 0, 9))).hasSize(9);
           names.blocks.clear();
           names.floor = names.nextId;
@@ -501,6 +504,7 @@ class BlockPlaneContractTest {
   @Test
   void tooFewMembersAreSaidToBeTooFewInTime() throws Exception {
     assumeTrue(cluster.members().size() > 1, "there are others");
+    assumeTrue(profile.parts().isEmpty() || profile.mayLose(3) > 0, "a write needs them");
     cluster.run(
         () -> {
           cluster.members().stream().skip(1).forEach(Member::kill);

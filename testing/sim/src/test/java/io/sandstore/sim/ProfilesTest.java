@@ -26,11 +26,21 @@ class ProfilesTest {
   @Test
   void profilesAreFoundByName() {
     assertThat(Profile.all())
-        .containsOnlyKeys("chain", "flash", "memory", "other", "raft", "read", "relay", "toy");
+        .containsOnlyKeys(
+            "chain",
+            "flash",
+            "kvcache",
+            "memory",
+            "other",
+            "raft",
+            "read",
+            "relay",
+            "toy",
+            "training");
     assertThatThrownBy(() -> Profile.named("rafd"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage(
-            "unknown profile 'rafd'; available profiles: [chain, flash, memory, other, raft, read, relay, toy]");
+            "unknown profile 'rafd'; available profiles: [chain, flash, kvcache, memory, other, raft, read, relay, toy, training]");
   }
 
   /** Other words would keep every disk that there is out of its own cluster. */

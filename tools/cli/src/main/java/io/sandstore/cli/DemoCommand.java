@@ -4,6 +4,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.LocalCluster;
@@ -58,6 +59,12 @@ final class DemoCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws Exception {
+    Profile chosen = Profile.named(profile);
+    if (!chosen.parts().isEmpty() && chosen.mayLose(3) == 0) {
+      throw new IllegalArgumentException(
+          "the demo kills a node, which loses data in profile %s: use another profile"
+              .formatted(chosen.name()));
+    }
     // Two copies, and the blocks that the kill leaves without a file.
     long megabytes = Math.min(MEMORY_MB_MAX, 3 * (TreeCopy.plan(tree).bytes() >> 20));
     Map<String, String> environment = LocalNodes.environment(profile, megabytes);

@@ -199,7 +199,7 @@ final class ProfileCommand {
     Map<String, Profile.Part> ofB = parts(b);
     TreeSet<String> keys = new TreeSet<>(ofA.keySet());
     keys.addAll(ofB.keySet());
-    Profile.Part none = new Profile.Part("", NOTHING, "has no such component");
+    Profile.Part none = new Profile.Part("", NOTHING, "does not set it");
     for (String key : keys) {
       Profile.Part left = ofA.getOrDefault(key, none);
       Profile.Part right = ofB.getOrDefault(key, none);

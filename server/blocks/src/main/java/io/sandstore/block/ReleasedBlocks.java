@@ -1,0 +1,77 @@
+package io.sandstore.block;
+
+import io.sandstore.host.Clock;
+import io.sandstore.host.Frame;
+import io.sandstore.host.Mailbox;
+import io.sandstore.replication.Catalog;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.LinkedBlockingQueue;
+
+/**
+ * Blocks that no file refers to any more. They stay for a few seconds, for readers that use an
+ * earlier layout, unless their space is needed. Thread-safe.
+ */
+final class ReleasedBlocks {
+
+  /** More than these are deleted early. Beyond twice as many, the periodic scan finds the rest. */
+  private static final int WAITING_MAX = 1 << 16;
+
+  private static final Duration READERS_GRACE = Duration.ofSeconds(5);
+
+  private record Released(long block, long atNanos) {}
+
+  private final Clock clock;
+  private final Catalog catalog;
+  private final BlockStore store;
+  private final Queue<Released> waiting = new LinkedBlockingQueue<>(2 * WAITING_MAX);
+  private final Mailbox<Boolean> added;
+
+  ReleasedBlocks(Clock clock, Catalog catalog, BlockStore store) {
+    this.clock = clock;
+    this.catalog = catalog;
+    this.store = store;
+    this.added = new Mailbox<>(clock, 1);
+  }
+
+  int size() {
+    return waiting.size();
+  }
+
+  void add(List<Long> blocks) {
+    long now = clock.nanos();
+    blocks.forEach(block -> waiting.offer(new Released(block, now)));
+    if (!blocks.isEmpty()) {
+      added.offer(true);
+    }
+  }
+
+  void awaitMore(Duration limit) throws InterruptedException {
+    added.take(limit);
+  }
+
+  void deleteDue() throws IOException {
+    while (isDue()) {
+      deleteOldest();
+    }
+  }
+
+  private boolean isDue() throws IOException {
+    Released oldest = waiting.peek();
+    return oldest != null
+        && (clock.nanos() - oldest.atNanos >= READERS_GRACE.toNanos()
+            || waiting.size() > WAITING_MAX
+            || !store.hasRoom(Frame.PAYLOAD_BYTES_MAX));
+  }
+
+  /** Returns false if no block was waiting. */
+  boolean deleteOldest() throws IOException {
+    Released oldest = waiting.poll();
+    if (oldest != null && catalog.blockLength(oldest.block) == 0) {
+      store.delete(oldest.block);
+    }
+    return oldest != null;
+  }
+}
