@@ -206,16 +206,26 @@ def test_member_of_a_replaced_shard_is_gone(client, bucket):
     assert outcomes(client, bucket, [Item("s.tar", "old"), Item("s.tar", "new")]) == ["NoSuchKey", b"2"]
 
 
-def test_sandstore_put_packs_small_files_and_keeps_their_attributes(cluster, client, bucket, tmp_path):
+@pytest.mark.parametrize("command", ["put", "sync", "restore"])
+def test_command_packs_small_files_and_keeps_their_attributes(cluster, bucket, tmp_path, command):
     source = tmp_path / "source"
     source.mkdir()
     for i in range(300):
-        (source / str(i)).write_bytes(os.urandom(i))
+        (source / str(i)).write_bytes(os.urandom(300 * i))
     (source / "7").chmod(0o771)
+    target = f"/{bucket}/tree"
+    if command == "restore":
+        cluster.run("put", source, f"/{bucket}/original")
+        cluster.run("backup", f"/{bucket}/original", tmp_path / "backup")
+    arguments = {
+        "put": (source, target),
+        "sync": (source, "sand:" + target),
+        "restore": (tmp_path / "backup", target),
+    }
     blocks = set(cluster.directory.glob("sandstore-0/data/blocks/*/*"))
-    cluster.run("put", source, f"/{bucket}/tree")
+    cluster.run(command, *arguments[command])
     assert len(set(cluster.directory.glob("sandstore-0/data/blocks/*/*")) - blocks) in range(1, 10)
-    cluster.run("get", f"/{bucket}/tree", tmp_path / "copy")
+    cluster.run("get", target, tmp_path / "copy")
 
     def contents(directory):
         return {f.name: (f.read_bytes(), f.stat().st_mode, f.stat().st_mtime_ns) for f in directory.iterdir()}

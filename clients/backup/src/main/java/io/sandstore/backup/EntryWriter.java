@@ -2,6 +2,7 @@ package io.sandstore.backup;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.NewFile;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandInode;
@@ -86,18 +87,38 @@ final class EntryWriter {
   /** Returns the file at a location if an earlier run completed it. Its times are set last. */
   @Nullable FileStat findRestored(Location at, DirectoryEntry entry) throws IOException {
     FileStat old = resumedSinceMs == Long.MAX_VALUE ? null : existing(at);
-    Attributes wanted = entry.getAttributes();
-    boolean restored =
-        old != null
-            && old.type() == type(wanted)
-            && old.ctimeMs() >= resumedSinceMs
-            && old.mtime().equals(mtime(wanted))
-            && old.atime().equals(atime(wanted))
-            && old.size() == wanted.getSize()
-            && old.mode() == wanted.getMode()
-            && old.uid() == wanted.getUid()
-            && old.gid() == wanted.getGid();
-    return restored ? old : null;
+    return old != null && isRestored(old, entry.getAttributes()) ? old : null;
+  }
+
+  private boolean isRestored(FileStat old, Attributes wanted) throws PosixException {
+    return old.type() == type(wanted)
+        && old.ctimeMs() >= resumedSinceMs
+        && old.mtime().equals(mtime(wanted))
+        && old.atime().equals(atime(wanted))
+        && old.size() == wanted.getSize()
+        && old.mode() == wanted.getMode()
+        && old.uid() == wanted.getUid()
+        && old.gid() == wanted.getGid();
+  }
+
+  /**
+   * Reads a small file for a batch, which creates it without its attributes. Returns null if the
+   * entry is already restored or needs {@link #create}.
+   */
+  @Nullable NewFile readForBatch(Location at, DirectoryEntry entry, FileData data)
+      throws IOException {
+    // With keepExisting, the next run would report each file of an interrupted batch as a conflict.
+    if (keepExisting
+        || entry.getAttributes().getType() != FileType.REGULAR
+        || !data.isSmall(entry, RestoreBatches.FILE_BYTES_MAX)) {
+      return null;
+    }
+    FileStat old = existing(at);
+    if (old != null && (old.isDirectory() || isRestored(old, entry.getAttributes()))) {
+      return null;
+    }
+    NewFile file = NewFile.in(at.directory, at.name, data.read(entry)).withMode(0600);
+    return emptyTarget ? file.exclusive() : file;
   }
 
   /** Creates anything but a directory, without its attributes. */

@@ -15,7 +15,6 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -206,20 +205,36 @@ final class FileData implements Closeable {
         : range.getValue().offset + extent.getBlockOffset() - range.getValue().start;
   }
 
+  /** Returns whether a file has at most so many bytes, no holes and no shared range. */
+  boolean isSmall(DirectoryEntry file, int bytesMax) {
+    long size = file.getAttributes().getSize();
+    return size <= bytesMax
+        && bytes(file) == size
+        && file.getExtentsList().stream().allMatch(extent -> stagedOffset(extent) < 0);
+  }
+
+  /** Returns the contents of a file that {@link #isSmall}, without reporting progress. */
+  byte[] read(DirectoryEntry file) throws IOException {
+    byte[] contents = new byte[(int) file.getAttributes().getSize()];
+    for (Extent extent : file.getExtentsList()) {
+      System.arraycopy(
+          readBlock(extent.getBlock()),
+          extent.getBlockOffset(),
+          contents,
+          (int) extent.getOffset(),
+          extent.getLength());
+    }
+    return contents;
+  }
+
   /** Returns a file's contents if it is unshared and fits in one command, and null otherwise. */
   byte @Nullable [] readIfSmall(DirectoryEntry file) throws IOException {
-    long size = file.getAttributes().getSize();
-    if (file.getExtentsCount() != 1
-        || bytes(file) != size
-        || size > WholeFiles.PUBLISHED_BYTES_MAX
-        || stagedOffset(file.getExtents(0)) >= 0) {
+    if (!isSmall(file, WholeFiles.PUBLISHED_BYTES_MAX)) {
       return null;
     }
-    Extent extent = file.getExtents(0);
-    byte[] block = readBlock(extent.getBlock());
-    progress.bytes(size);
-    return Arrays.copyOfRange(
-        block, extent.getBlockOffset(), extent.getBlockOffset() + extent.getLength());
+    byte[] contents = read(file);
+    progress.bytes(contents.length);
+    return contents;
   }
 
   /** Writes a file's contents to an empty file. */

@@ -10,6 +10,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Does something for each of many, several at a time; one at a time: on the caller's thread. */
 public final class Parallel {
@@ -30,6 +31,25 @@ public final class Parallel {
   private record Running<T, R>(T item, Future<R> result) {}
 
   private Parallel() {}
+
+  /** Skips the remaining items after an error, so that each does not wait for its own timeout. */
+  static <T> void untilFailure(int atATime, List<T> items, Job<T> job)
+      throws IOException, InterruptedException {
+    AtomicBoolean failed = new AtomicBoolean();
+    forEach(
+        atATime,
+        items,
+        item -> {
+          try {
+            if (!failed.get()) {
+              job.run(item);
+            }
+          } catch (IOException | RuntimeException e) {
+            failed.set(true);
+            throw e;
+          }
+        });
+  }
 
   /** In any order. What fails is said at the end. */
   public static <T> void forEach(int atATime, Iterable<T> items, Job<T> job)

@@ -31,10 +31,14 @@ final class RestoreLog {
   private final List<Restore.Failure> failures = new ArrayList<>();
   private final List<String> warnings = new ArrayList<>();
 
+  static boolean affectsOneEntry(IOException error) {
+    return error instanceof DamagedBackupException
+        || (error instanceof PosixException posix && OF_ONE_ENTRY.contains(posix.errno()));
+  }
+
   /** Records an error if the restore can continue with other entries, and throws it otherwise. */
   synchronized void failOrThrow(String what, IOException error) throws IOException {
-    if (!(error instanceof DamagedBackupException)
-        && !(error instanceof PosixException posix && OF_ONE_ENTRY.contains(posix.errno()))) {
+    if (!affectsOneEntry(error)) {
       throw error;
     }
     failures.add(new Restore.Failure(what, error));

@@ -1,6 +1,7 @@
 package io.sandstore.backup;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.client.NewFile;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.wire.BackupEntry;
@@ -11,8 +12,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** Restores the entries of a backup in order: directories, files, then directory attributes. */
 final class TreeRestore {
@@ -63,11 +64,16 @@ final class TreeRestore {
           inodes.stream().map(List::getFirst).toList(),
           entry -> writer.findRestored(location(entry), entry.getEntry()),
           parallel);
-      forEach(inodes, names -> restoreInode(names, data));
+      RestoreBatches batches = new RestoreBatches(client, parallel);
+      Parallel.untilFailure(parallel, inodes, names -> batchOrRestore(names, data, batches));
+      batches.flush();
     } finally {
       suspects.markFound(log::warn);
     }
-    forEach(created.reversed(), entry -> setAttributes(Manifest.inode(entry), entry.getEntry()));
+    Parallel.untilFailure(
+        parallel,
+        created.reversed(),
+        entry -> setAttributes(Manifest.inode(entry), entry.getEntry()));
     setAttributes(manifest.root(), manifest.tree().getRoot());
   }
 
@@ -123,8 +129,34 @@ final class TreeRestore {
     return inodes;
   }
 
-  /** Creates a file under the first name that works, and links the others to it. */
-  private void restoreInode(List<BackupEntry> names, FileData data) throws IOException {
+  private void batchOrRestore(List<BackupEntry> names, FileData data, RestoreBatches batches)
+      throws IOException {
+    NewFile small = batches.isSupported() ? readForBatch(names.getFirst(), data) : null;
+    if (small == null) {
+      restoreInode(names, data, null);
+    } else {
+      batches.add(small, created -> restoreInode(names, data, created));
+    }
+  }
+
+  private @Nullable NewFile readForBatch(BackupEntry name, FileData data) throws IOException {
+    try {
+      return writer.readForBatch(location(name), name.getEntry(), data);
+    } catch (IOException e) {
+      if (!RestoreLog.affectsOneEntry(e)) {
+        throw e;
+      }
+      return null; // The error recurs in restoreInode, which reports it for each name.
+    }
+  }
+
+  /**
+   * Creates a file under the first name that works, and links the others to it.
+   *
+   * @param batched the file, if a batch has already created it under the first name
+   */
+  private void restoreInode(List<BackupEntry> names, FileData data, @Nullable FileStat batched)
+      throws IOException {
     FileStat file = null;
     DamagedBackupException damage = null;
     for (BackupEntry name : names) {
@@ -136,6 +168,11 @@ final class TreeRestore {
         }
         if (file != null) {
           writer.link(file.inode(), location);
+        } else if (batched != null) {
+          file = batched;
+          progress.bytes(FileData.bytes(entry));
+          writer.setAttributes(file.inode(), entry);
+          bytes.addAndGet(FileData.bytes(entry));
         } else {
           file = writer.findRestored(location, entry);
           if (file != null) {
@@ -163,25 +200,6 @@ final class TreeRestore {
     } catch (IOException e) {
       log.failOrThrow(Manifest.below(target, manifest.path(directory)), e);
     }
-  }
-
-  /** Skips the remaining items after an error, so that each does not wait for its own timeout. */
-  private <T> void forEach(List<T> items, Parallel.Job<T> job)
-      throws IOException, InterruptedException {
-    AtomicBoolean failed = new AtomicBoolean();
-    Parallel.forEach(
-        parallel,
-        items,
-        item -> {
-          try {
-            if (!failed.get()) {
-              job.run(item);
-            }
-          } catch (IOException | RuntimeException e) {
-            failed.set(true);
-            throw e;
-          }
-        });
   }
 
   private EntryWriter.Location location(BackupEntry entry) {

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Expected;
 import io.sandstore.wire.KeepPermissions;
+import io.sandstore.wire.Location;
 import io.sandstore.wire.Publish;
 import io.sandstore.wire.Xattr;
 import java.nio.ByteBuffer;
@@ -28,11 +29,20 @@ public final class NewFile {
 
   /** Likewise, with the remaining bytes of a buffer, whose position does not change. */
   public static NewFile of(String path, ByteBuffer bytes) {
+    return at(MetadataClient.location(path), bytes);
+  }
+
+  /** Like {@link #of(String, byte[])}, with a path that is relative to a directory. */
+  public static NewFile in(SandDirectory directory, String path, byte[] bytes) {
+    return at(directory.location(path), ByteBuffer.wrap(bytes));
+  }
+
+  private static NewFile at(Location location, ByteBuffer bytes) {
     return new NewFile(
         Compound.Step.newBuilder()
             .setPublish(
                 Publish.newBuilder()
-                    .setTo(MetadataClient.location(path))
+                    .setTo(location)
                     .setMode(0644)
                     .setData(ByteString.copyFrom(bytes.duplicate()))),
         false);
