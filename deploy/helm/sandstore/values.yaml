@@ -40,6 +40,22 @@ s3:
   nodePort: 30900
   # A Secret whose key "keys" has lines of an access key and its secret. Default: a random key in sandstore-s3.
   keysSecret: ""
+  # The octal mode of new buckets, such as "700". Default: 755.
+  bucketMode: null
+  # Read-only caches of buckets in another store, as NAME: s3://BUCKET/PREFIX. See docs/guides/remote-buckets.md.
+  attach: {}
+  # Seconds until a cached object is deleted; 0 keeps it until it is evicted. Default: unchanged, at first 0.
+  attachTtl: null
+  # The store that has the attached buckets.
+  origin:
+    # Default: Amazon S3.
+    endpoint: ""
+    # Default: us-east-1.
+    region: ""
+    # Required: a Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN.
+    secret: ""
+    # A Secret with ca.crt, if a private CA issued the endpoint's certificate.
+    caSecret: ""
 
 # HTTPS instead of HTTP. "secret" names a Secret of yours with tls.crt and tls.key. Without one, the certificate comes
 # from the cluster's CA, or from tls.certManager.issuer.

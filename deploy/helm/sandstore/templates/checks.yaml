@@ -17,6 +17,21 @@
 {{- if and .Values.s3.enabled (eq (toString .Values.s3.nodePort) $sizes.nodePort) }}
   {{- fail "s3.nodePort and nodePort must differ" }}
 {{- end }}
+{{- $origin := default dict .Values.s3.origin }}
+{{- with .Values.s3 }}
+  {{- if and (or .attach .bucketMode) (not .enabled) }}
+    {{- fail "s3.attach and s3.bucketMode have no effect: set s3.enabled=true" }}
+  {{- end }}
+  {{- if not (or (kindIs "invalid" .bucketMode) (regexMatch "^0?7[0-7]{2}$" (toString .bucketMode))) }}
+    {{- fail (printf "s3.bucketMode is '%v': expected an octal mode from 700 to 777, in quotes" .bucketMode) }}
+  {{- end }}
+  {{- if and .attach (not $origin.secret) }}
+    {{- fail "s3.attach needs s3.origin.secret: a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }}
+  {{- end }}
+  {{- if and (not .attach) (or (compact (values $origin)) (not (kindIs "invalid" .attachTtl))) }}
+    {{- fail "s3.origin and s3.attachTtl have no effect: set s3.attach" }}
+  {{- end }}
+{{- end }}
 {{- $https := default dict .Values.https }}
 {{- $ownHttps := list }}
 {{- range $part := list "s3" "nodes" }}
@@ -58,7 +73,7 @@
 
 {{/* The rest needs a cluster: 'helm template' finds nothing. */}}
 {{- if or (lookup "v1" "ServiceAccount" .Release.Namespace "default") (lookup "v1" "Namespace" "" "kube-system") }}
-  {{- $needed := concat .Values.imagePullSecrets (compact $ownHttps) (compact (list (ternary .Values.s3.keysSecret "" .Values.s3.enabled))) }}
+  {{- $needed := concat .Values.imagePullSecrets (compact $ownHttps) (compact (list $origin.secret $origin.caSecret (ternary .Values.s3.keysSecret "" .Values.s3.enabled))) }}
   {{- if eq .Values.tls.mode "existing" }}
     {{- $needed = concat $needed (list "sandstore-client-tls" "sandstore-etcd-tls" "etcd-cluster-tls") }}
     {{- range until (int .Values.replicas) }}{{ $needed = append $needed (printf "sandstore-%d-tls" .) }}{{ end }}

@@ -1,5 +1,6 @@
 {{- if .Values.s3.enabled }}
 {{- $https := include "sandstore.httpsSecret" (list . "s3") }}
+{{- $origin := default dict .Values.s3.origin }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -58,9 +59,35 @@ spec:
             {{- if $https }}
             - --tls-cert=/https
             {{- end }}
+            {{- with .Values.s3.bucketMode }}
+            - --bucket-mode={{ . }}
+            {{- end }}
+            {{- range $name, $url := .Values.s3.attach }}
+            {{- /* Kubernetes expands $(NAME) in arguments. */}}
+            - {{ printf "--attach=%s=%s" $name $url | replace "$" "$$" | quote }}
+            {{- end }}
+            {{- if not (kindIs "invalid" .Values.s3.attachTtl) }}
+            - --attach-ttl={{ int64 .Values.s3.attachTtl }}
+            {{- end }}
             - --target={{ include "sandstore.addresses" . }}
           env:
             - {name: SANDSTORE_CERTS, value: /certs}
+            {{- with $origin.endpoint }}
+            - {name: AWS_ENDPOINT_URL, value: {{ quote . }}}
+            {{- end }}
+            {{- with $origin.region }}
+            - {name: AWS_REGION, value: {{ quote . }}}
+            {{- end }}
+            {{- if $origin.caSecret }}
+            - {name: AWS_CA_BUNDLE, value: /origin-ca/ca.crt}
+            {{- end }}
+            {{- if $origin.secret }}
+            {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" "AWS_SESSION_TOKEN" }}
+            - name: {{ . }}
+              valueFrom:
+                secretKeyRef: {name: {{ quote $origin.secret }}, key: {{ . }}, optional: {{ eq . "AWS_SESSION_TOKEN" }}}
+            {{- end }}
+            {{- end }}
           ports:
             - {name: s3, containerPort: 9000}
           livenessProbe:
@@ -84,7 +111,14 @@ spec:
             {{- if $https }}
             - {name: https, mountPath: /https, readOnly: true}
             {{- end }}
+            {{- if $origin.caSecret }}
+            - {name: origin-ca, mountPath: /origin-ca, readOnly: true}
+            {{- end }}
       volumes:
+        {{- with $origin.caSecret }}
+        - name: origin-ca
+          secret: {secretName: {{ quote . }}, items: [{key: ca.crt, path: ca.crt}]}
+        {{- end }}
         {{- if $https }}
         - name: https
           secret: {secretName: {{ quote $https }}}

@@ -145,6 +145,14 @@ class ChartTest {
         "s3.enabled=true s3.nodePort=30080 | must differ",
         "settings.SANDSTORE_DATA_DIR=/tmp | cannot be set",
         "settings.LOG_LEVEL=DEBUG | LOG_LEVEL",
+        "s3.bucketMode=700 | set s3.enabled=true",
+        "s3.enabled=true s3.bucketMode=708 | from 700 to 777",
+        "s3.enabled=true s3.attach.data=s3://a | needs s3.origin.secret",
+        "s3.enabled=true s3.origin.secret=key s3.attach.data=a | data",
+        "s3.enabled=true s3.origin.secret=key s3.attach.Data=s3://a | Data",
+        "s3.enabled=true s3.attachTtl=0 | set s3.attach",
+        "s3.enabled=true s3.origin.secret=key | set s3.attach",
+        "s3.origin.endpoint=http://key:secret@127.0.0.1 | endpoint",
         "tls.mode=none | mode",
         "https.s3.enabled=true | set s3.enabled=true",
         "https.nodes.secret=web | set https.nodes.enabled=true",
@@ -240,5 +248,34 @@ class ChartTest {
     assertThat(ManifestsTest.ROOT.resolve(CHART + "/Chart.yaml"))
         .content()
         .contains("\nversion: " + Node.VERSION, "\nappVersion: " + Node.VERSION);
+  }
+
+  @Test
+  void gatewayGetsBucketOptionsAsArgumentsAndCredentialsFromTheSecret() throws Exception {
+    Map<String, Object> gateway =
+        objects(
+                "s3.enabled=true s3.bucketMode=700 s3.attach.one=s3://a s3.attach.two=s3://b/$(c)"
+                    + " s3.attachTtl=0 s3.origin.endpoint=https://127.0.0.1:9 s3.origin.region=eu"
+                    + " s3.origin.secret=login s3.origin.caSecret=private-ca")
+            .stream()
+            .filter(object -> object.get("kind").equals("Deployment"))
+            .findFirst()
+            .orElseThrow();
+    String pod = ".spec.template.spec";
+    assertThat(JsonPath.find(pod + ".containers[0].args[*]", gateway))
+        .contains(
+            "--bucket-mode=700",
+            "--attach=one=s3://a",
+            "--attach=two=s3://b/$$(c)",
+            "--attach-ttl=0");
+    assertThat(JsonPath.find(pod + ".containers[0].env[*].value", gateway))
+        .containsExactly("/certs", "https://127.0.0.1:9", "eu", "/origin-ca/ca.crt");
+    assertThat(JsonPath.find(pod + ".containers[0].env[*].valueFrom.secretKeyRef", gateway))
+        .containsExactly(
+            Map.of("name", "login", "key", "AWS_ACCESS_KEY_ID", "optional", false),
+            Map.of("name", "login", "key", "AWS_SECRET_ACCESS_KEY", "optional", false),
+            Map.of("name", "login", "key", "AWS_SESSION_TOKEN", "optional", true));
+    assertThat(JsonPath.find(pod + ".volumes[*].secret.secretName", gateway))
+        .contains("private-ca");
   }
 }
