@@ -113,6 +113,14 @@ public final class BucketImport {
     }
   }
 
+  /** Explains a missing key whose spaces are invisible in the user's list. */
+  private static String spaceHint(String key, IOException error) {
+    boolean missing = error instanceof S3Exception s3 && s3.error() == S3Error.NO_SUCH_KEY;
+    return missing && !key.equals(key.strip())
+        ? "; '" + key + "' starts or ends with white space, which counts as part of the key"
+        : "";
+  }
+
   private void copy(String key, Optional<String> listedEtag) throws IOException {
     if (failedInARow.get() >= FAILURES_MAX) {
       throw new IOException(
@@ -134,7 +142,8 @@ public final class BucketImport {
       progress.file();
       failedInARow.set(0);
     } catch (S3Exception | PosixException e) {
-      failures.accept(key + ": " + e.getMessage());
+      failures.accept(
+          key + ": " + e.getMessage() + (listedEtag.isEmpty() ? spaceHint(key, e) : ""));
       failed.increment();
       if (!(e instanceof S3Exception s3) || s3.error() == S3Error.ORIGIN_UNAVAILABLE) {
         failedInARow.incrementAndGet();

@@ -4,10 +4,8 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.s3.Attachment;
 import io.sandstore.s3.BucketImport;
 import io.sandstore.s3.Origin;
-import io.sandstore.text.TextFile;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -16,9 +14,6 @@ import picocli.CommandLine.Parameters;
 
 /** The commands that copy objects from another S3-compatible store. */
 abstract class ImportCommands extends BackupPlaces {
-
-  private static final int LIST_BYTES_MAX = 64 << 20;
-  private static final String BYTE_ORDER_MARK = "\uFEFF";
 
   private static final String ACCESS =
       "AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY select the other store. Current copies are skipped, so the same command resumes or updates a copy.";
@@ -48,7 +43,7 @@ abstract class ImportCommands extends BackupPlaces {
       BucketImport run =
           new BucketImport(
               client, origin, directory, parallel, bar, failure -> fail("not copied: " + failure));
-      report = list.isPresent() ? run.copyKeys(keys(list.get())) : run.copyPrefix(prefix);
+      report = list.isPresent() ? run.copyKeys(KeyList.read(list.get())) : run.copyPrefix(prefix);
     }
     if (json) {
       print(
@@ -71,13 +66,6 @@ abstract class ImportCommands extends BackupPlaces {
           count(report.failed(), "object")
               + " could not be copied; to retry, run the same command again");
     }
-  }
-
-  private static List<String> keys(Path file) throws IOException {
-    return TextFile.read(file, LIST_BYTES_MAX).stream()
-        .map(line -> line.startsWith(BYTE_ORDER_MARK) ? line.substring(1) : line)
-        .filter(line -> !line.isBlank())
-        .toList();
   }
 
   @Command(
