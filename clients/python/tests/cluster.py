@@ -1,6 +1,7 @@
 """Three real nodes with TLS, an HTTPS gateway and a second, plain gateway."""
 
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -32,7 +33,8 @@ class Cluster:
 
     def start(self):
         """Starts the nodes and the HTTPS gateway, as far as they are not running."""
-        self.run("cluster", "up", "--dir", self.directory, "--s3", "--https")
+        output = self.run("cluster", "up", "--dir", self.directory, "--s3", "--https")
+        self.primary_at_start = re.search(r"primary (\S+),", output)[1]
         self.key, self.secret = (self.directory / "s3.keys").read_text().split()
 
     def start_plain(self):
@@ -47,6 +49,12 @@ class Cluster:
 
     def kill(self, name):
         os.kill(int((self.directory / name / "pid").read_text().split()[0]), signal.SIGKILL)
+
+    def gateway_pid(self):
+        return int((self.directory / "s3.pid").read_text().split()[0])
+
+    def kill_gateway(self):
+        os.kill(self.gateway_pid(), signal.SIGKILL)
 
     def stop(self):
         self.kill_plain()

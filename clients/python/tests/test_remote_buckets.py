@@ -77,6 +77,35 @@ def test_second_import_copies_only_what_is_missing_or_changed(cluster, client, b
         assert client.get_with_etag(bucket, key) == origin.get_with_etag(bucket, "set/" + key)
 
 
+def test_listed_key_keeps_its_spaces_and_a_miss_names_them(cluster, bucket, endpoint, origin, tmp_path):
+    origin.put(bucket, "set/spaced ", b"1")
+    (tmp_path / "keys").write_text("spaced \nc \n")
+    result = command(
+        cluster, endpoint, "import", "--json", f"s3://{bucket}/set", f"/{bucket}", "--list", tmp_path / "keys"
+    )
+    assert counts(result) == (1, 0, 1)
+    assert "'c ' starts or ends with white space" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("content", "message"),
+    [
+        (b"", "has no keys"),
+        ("a\ncafé".encode("cp1252"), "line 2: not UTF-8"),
+        ("a".encode("utf-16-le"), "line 1: not UTF-8"),
+    ],
+)
+def test_unusable_list_is_rejected_before_any_fetch(cluster, bucket, faulty, tmp_path, content, message):
+    (tmp_path / "keys").write_bytes(content)
+    before = faulty.gets.total()
+    result = command(
+        cluster, faulty.endpoint, "import", "s3://origin", f"/{bucket}", "--list", tmp_path / "keys"
+    )
+    assert result.returncode != 0
+    assert message in result.stderr
+    assert faulty.gets.total() == before
+
+
 def list_by_marker(client, bucket):
     names = [""]
     while len(names) < 10:
@@ -212,6 +241,30 @@ def test_expired_copy_is_fetched_again(cluster, bucket, faulty):
             time.sleep(0.5)
 
 
+def test_cluster_up_attaches_a_bucket_and_stores_no_secret(cluster, faulty):
+    up = "cluster", "up", "--dir", cluster.directory, "--s3", "--https"
+    up += "--attach", "local=s3://origin", "--attach-ttl", "3600", "--bucket-mode", "700"
+    assert "to the running gateway: stop it first" in command(cluster, faulty.endpoint, *up).stderr
+    try:
+        cluster.kill_gateway()
+        for _ in range(2):
+            result = command(cluster, faulty.endpoint, *up)
+            assert result.returncode == 0, result.stderr
+        assert cluster.client().get("local", "object") == faulty.data
+        with pytest.raises(AccessDenied):
+            cluster.client(**cluster.add_user("mallory")).get("local", "object")
+
+        arguments = subprocess.check_output(
+            ["ps", "-ww", "-o", "args=", str(cluster.gateway_pid())], text=True
+        )
+        assert "--attach-ttl=3600" in arguments
+        files = [file.read_text() for file in cluster.directory.iterdir() if file.is_file()]
+        assert origins.SECRET not in "".join([arguments, result.stdout, result.stderr, *files])
+    finally:
+        cluster.kill_gateway()
+        cluster.start()
+
+
 def test_stored_data_never_becomes_evictable(cluster, client, bucket, faulty, cache):
     client.put(bucket, "precious", b"")
     attach = (
@@ -229,10 +282,11 @@ def test_stored_data_never_becomes_evictable(cluster, client, bucket, faulty, ca
     assert "use prefetch" in command(cluster, faulty.endpoint, "import", "s3://other", "/faulty/below").stderr
 
 
-def test_prefetch_from_another_store_is_rejected(cluster, cache):
+def test_prefetch_from_another_store_is_rejected(cluster, cache, tmp_path):
+    (tmp_path / "keys").write_text("a")
     assert (
         "caches the store at"
-        in command(cluster, cluster.plain, "prefetch", "faulty", "--list", os.devnull).stderr
+        in command(cluster, cluster.plain, "prefetch", "faulty", "--list", tmp_path / "keys").stderr
     )
 
 

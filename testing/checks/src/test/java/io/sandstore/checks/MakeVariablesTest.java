@@ -111,4 +111,13 @@ class MakeVariablesTest {
     assertThat(make(outerMake, "experiment", "EXPERIMENT_FLAGS=--where k8s").output)
         .isEqualTo("ran [1] [1]");
   }
+
+  @Test
+  void upPassesTheGatewayOptions() throws Exception {
+    assertThat(
+            output(
+                "up", "S3=1", "ATTACH=one=s3://a two=s3://b/c", "ATTACH_TTL=0", "BUCKET_MODE=700"))
+        .endsWith(
+            "--s3 --attach one=s3://a --attach two=s3://b/c --attach-ttl 0 --bucket-mode 700");
+  }
 }

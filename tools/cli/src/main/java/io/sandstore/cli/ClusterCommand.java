@@ -27,6 +27,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParseResult;
@@ -90,8 +91,14 @@ final class ClusterCommand {
               description =
                   "Java heap of each node, such as 2GiB (default: SANDSTORE_HEAP, else the size "
                       + "that this cluster last had, else 364MiB)")
-          @Nullable String heap)
+          @Nullable String heap,
+      @Mixin BucketOptions buckets)
       throws Exception {
+    List<String> gatewayOptions = buckets.arguments();
+    if (!s3 && !gatewayOptions.isEmpty()) {
+      throw new IllegalArgumentException(
+          gatewayOptions.getFirst() + " needs a gateway: add --s3, or S3=1 with make");
+    }
     Map<String, String> caller = new HashMap<>(System.getenv());
     String size = heap == null ? Seeds.environment(NodeMemory.HEAP) : heap;
     if (heap != null || !size.isEmpty()) {
@@ -109,8 +116,9 @@ final class ClusterCommand {
     Map<String, String> environment = LocalNodes.environment(profile, 0, caller);
     return alone(
         () -> {
+          new LocalGateway(directory).requireApplicable(gatewayOptions);
           reconcile(environment, LocalNodes.chosen(profile, caller), LocalNodes::warn);
-          return start(profile, environment, s3, insecure);
+          return start(profile, environment, s3, gatewayOptions, insecure);
         });
   }
 
@@ -157,7 +165,12 @@ final class ClusterCommand {
     }
   }
 
-  private int start(String profile, Map<String, String> environment, boolean s3, boolean insecure)
+  private int start(
+      String profile,
+      Map<String, String> environment,
+      boolean s3,
+      List<String> gatewayOptions,
+      boolean insecure)
       throws Exception {
     long begin = System.nanoTime();
     LocalCluster cluster = LocalNodes.complete(cluster(directory, environment), profile);
@@ -199,7 +212,7 @@ final class ClusterCommand {
     }
     if (s3) {
       LocalGateway gateway = new LocalGateway(directory.toAbsolutePath());
-      gateway.startForUser(cluster.seeds(), certificate, key);
+      gateway.startForUser(cluster.seeds(), certificate, key, gatewayOptions);
       System.out.println(
           "S3: %s://%s, key and secret in %s"
               .formatted(gateway.scheme(), LocalGateway.ADDRESS, gateway.keySource()));

@@ -60,14 +60,31 @@ final class LocalGateway {
    * Starts it with the keys in the environment, if there are any.
    *
    * @param certificate for HTTPS; empty: it serves plain HTTP
+   * @param bucketOptions see {@link BucketOptions#arguments}
    */
-  void startForUser(String seeds, String certificate, String key)
+  void startForUser(String seeds, String certificate, String key, List<String> bucketOptions)
       throws IOException, InterruptedException {
-    List<String> tls =
-        certificate.isEmpty()
-            ? List.of()
-            : List.of("--tls-cert=" + certificate, "--tls-key=" + key);
-    start(ADDRESS, seeds, hasKeysInEnvironment(), tls);
+    List<String> options = new ArrayList<>(bucketOptions);
+    if (!certificate.isEmpty()) {
+      options.addAll(List.of("--tls-cert=" + certificate, "--tls-key=" + key));
+    }
+    start(ADDRESS, seeds, hasKeysInEnvironment(), options);
+  }
+
+  /** Throws if the gateway is already running without one of these options. */
+  void requireApplicable(List<String> options) throws IOException {
+    if (running().process().isEmpty()) {
+      return;
+    }
+    List<String> current =
+        Files.exists(file("options")) ? Files.readAllLines(file("options")) : List.of();
+    for (String option : options) {
+      if (!current.contains(option)) {
+        throw new IllegalArgumentException(
+            "cannot apply %s to the running gateway: stop it first (sandstore cluster down)"
+                .formatted(option));
+      }
+    }
   }
 
   /** Returns the scheme of the running gateway, which an earlier command may have started. */
@@ -122,6 +139,7 @@ final class LocalGateway {
     builder.command(command);
     String own = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
     builder.environment().put(Certificates.VARIABLE, own);
+    Files.write(file("options"), options);
     Process process = builder.start();
     process.getOutputStream().close();
     running().write(process.toHandle());
@@ -142,6 +160,7 @@ final class LocalGateway {
   void stop() throws IOException {
     running().end(LocalCluster.ENDS_WITHIN);
     Files.deleteIfExists(file("pid"));
+    Files.deleteIfExists(file("options"));
   }
 
   /** Removes its log and its key. */

@@ -6,12 +6,10 @@ import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.Attachment;
 import io.sandstore.s3.Gateway;
-import io.sandstore.s3.Origin;
 import io.sandstore.text.Units;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -68,29 +66,7 @@ final class S3Command implements Callable<Integer> {
       description = "cluster directory that contains the buckets (default: /)")
   String root = "/";
 
-  @Option(
-      names = "--bucket-mode",
-      paramLabel = "MODE",
-      description =
-          "octal mode of new buckets; with 700, only the owner and admins can access them "
-              + "(default: 755)")
-  String bucketMode = "755";
-
-  @Option(
-      names = "--attach",
-      paramLabel = "NAME=ORIGIN",
-      description =
-          "serve the bucket NAME as a read-only cache of s3://BUCKET/PREFIX in the store "
-              + "that the AWS_ variables select; can be repeated")
-  List<String> attach = new ArrayList<>();
-
-  @Option(
-      names = "--attach-ttl",
-      paramLabel = "SECONDS",
-      description =
-          "delete cached objects after this long; 0 keeps them until they are evicted "
-              + "(default: unchanged, at first 0)")
-  Optional<String> attachTtl = Optional.empty();
+  @Mixin final BucketOptions buckets = new BucketOptions();
 
   @Option(
       names = "--domain",
@@ -115,8 +91,8 @@ final class S3Command implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     Duration accepting = Duration.ofSeconds(Units.SECONDS.parse("--drain", drain, 0, 300));
-    int mode = bucketMode();
-    List<Attachment> attachments = attachments();
+    int mode = buckets.mode();
+    List<Attachment> attachments = buckets.attachments();
     Optional<ServerCertificate> certificate = certificate();
     AccessKeys known = keys.read();
     Gateway.Options options =
@@ -134,35 +110,6 @@ final class S3Command implements Callable<Integer> {
       gateway.awaitEnd();
     }
     return 0;
-  }
-
-  private List<Attachment> attachments() {
-    if (attachTtl.isPresent() && attach.isEmpty()) {
-      throw new IllegalArgumentException("--attach-ttl needs --attach");
-    }
-    Optional<Duration> ttl =
-        attachTtl.map(
-            text ->
-                Duration.ofSeconds(
-                    Units.SECONDS.parse("--attach-ttl", text, 0, Integer.MAX_VALUE)));
-    List<Attachment> attachments = new ArrayList<>();
-    for (String text : attach) {
-      String[] parts = text.split("=", 2);
-      if (parts.length < 2) {
-        throw new IllegalArgumentException(
-            "--attach is '" + text + "': expected NAME=s3://BUCKET/PREFIX");
-      }
-      attachments.add(new Attachment(parts[0], Origin.of(System.getenv(), parts[1]), ttl));
-    }
-    return attachments;
-  }
-
-  private int bucketMode() {
-    if (!bucketMode.matches("0?7[0-7]{2}")) {
-      throw new IllegalArgumentException(
-          "--bucket-mode is '" + bucketMode + "': expected an octal mode from 700 to 777");
-    }
-    return Integer.parseInt(bucketMode, 8);
   }
 
   private Optional<ServerCertificate> certificate() {

@@ -161,4 +161,23 @@ class ClusterCommandTest {
     }
     assertThat(data).doesNotExist();
   }
+
+  @Test
+  void invalidGatewayOptionIsRejectedBeforeAnythingStarts() {
+    String dir = "--dir=" + directory;
+    assertThat(cluster(0, "cluster", "up", dir, "--bucket-mode=700").err).contains("add --s3");
+    Map.of(
+            "--bucket-mode=800",
+            "from 700 to 777",
+            "--attach=s3://data",
+            "expected NAME=s3://",
+            "--attach=data=/data",
+            "invalid origin",
+            "--attach-ttl=5",
+            "needs --attach")
+        .forEach(
+            (option, error) ->
+                assertThat(cluster(0, "cluster", "up", dir, "--s3", option).err).contains(error));
+    assertThat(directory).isEmptyDirectory();
+  }
 }
