@@ -71,8 +71,10 @@ final class OriginCache {
 
   /** Loads an object in the background, or joins the load that is in flight. */
   CompletableFuture<Optional<StoredObject>> start(String key) throws S3Exception {
-    if (inFlight.size() >= QUEUED_MAX) {
-      throw busy(key);
+    if (inFlight.size() >= QUEUED_MAX && !inFlight.containsKey(key)) {
+      throw S3Error.SLOW_DOWN.with(
+          "cannot fetch %s: the limit of %d queued fetches is reached; retry later"
+              .formatted(key, QUEUED_MAX));
     }
     CompletableFuture<Optional<StoredObject>> own = new CompletableFuture<>();
     CompletableFuture<Optional<StoredObject>> shared = inFlight.computeIfAbsent(key, _ -> own);
