@@ -76,6 +76,18 @@ final class RestoreBatches {
     complete(take());
   }
 
+  /** Tries to save the files that were read before a failure, so that the next run skips them. */
+  void flushAfter(IOException failure) throws InterruptedException {
+    if (failure instanceof PosixException posix && posix.errno() == Errno.ETIMEDOUT) {
+      return; // It would probably wait for another timeout.
+    }
+    try {
+      flush();
+    } catch (IOException e) {
+      failure.addSuppressed(e);
+    }
+  }
+
   private synchronized @Nullable Batch addOrTakeFull(NewFile file, Completion completion)
       throws PosixException, InterruptedException {
     if (!open.writer.fits(file) && !open.completions.isEmpty()) {

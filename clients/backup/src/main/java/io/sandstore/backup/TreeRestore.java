@@ -64,9 +64,7 @@ final class TreeRestore {
           inodes.stream().map(List::getFirst).toList(),
           entry -> writer.findRestored(location(entry), entry.getEntry()),
           parallel);
-      RestoreBatches batches = new RestoreBatches(client, parallel);
-      Parallel.untilFailure(parallel, inodes, names -> batchOrRestore(names, data, batches));
-      batches.flush();
+      restoreInodes(inodes, data);
     } finally {
       suspects.markFound(log::warn);
     }
@@ -127,6 +125,18 @@ final class TreeRestore {
       names.add(entry);
     }
     return inodes;
+  }
+
+  private void restoreInodes(List<List<BackupEntry>> inodes, FileData data)
+      throws IOException, InterruptedException {
+    RestoreBatches batches = new RestoreBatches(client, parallel);
+    try {
+      Parallel.untilFailure(parallel, inodes, names -> batchOrRestore(names, data, batches));
+    } catch (IOException e) {
+      batches.flushAfter(e);
+      throw e;
+    }
+    batches.flush();
   }
 
   private void batchOrRestore(List<BackupEntry> names, FileData data, RestoreBatches batches)

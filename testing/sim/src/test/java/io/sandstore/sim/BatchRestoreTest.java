@@ -104,7 +104,7 @@ class BatchRestoreTest {
           backup();
           place.failsAtRead = place.reads + 23;
           assertThatThrownBy(() -> restore(false)).hasMessage("killed");
-          assertThat(cluster.client.readdir("/back")).hasSize(16);
+          assertThat(cluster.client.readdir("/back")).hasSizeBetween(17, 23);
           long complete = cluster.client.stat("/back/0").inode();
           // The state of a file whose batch was committed just before the interruption.
           cluster.client.setattr("/back/1", AttributeChange.NONE.withMode(0600));
