@@ -5,21 +5,16 @@ import itertools
 import os
 import random
 import statistics
-import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from typing import Any
 
 import boto3
-import s3fs
-from torch.utils.data import DataLoader
 
 import sandstore
 
 BUCKET = "benchmark"
-LOADER_BATCH = 256
 
 # Does some work and returns the number of objects.
 Run = Callable[[], int]
@@ -73,62 +68,10 @@ def writes(client: sandstore.Client, s3: Any) -> dict[str, Run]:
     }
 
 
-class SingleReads:
-    """A dataset that reads one sample at a time, and returns its length."""
-
-    def __init__(self, keys: list[str], read: Callable[[str], bytes]) -> None:
-        self.keys, self.read = keys, read
-
-    def __getitem__(self, index: int) -> int:
-        return len(self.read(self.keys[index]))
-
-
-def loading(dataset: Any, size: int) -> Run:
-    sampler = sandstore.ResumableSampler(size, LOADER_BATCH)
-    loader = DataLoader(dataset, batch_sampler=sampler, num_workers=2, multiprocessing_context="fork")
-
-    def epochs() -> Iterator[int]:
-        for epoch in itertools.count():
-            sampler.set_epoch(epoch)
-            yield sum(map(len, loader))
-
-    return epochs().__next__
-
-
-def loaders(client: sandstore.Client, directory: Path, samples: int, peer: str | None) -> dict[str, Run]:
-    keys = [f"samples/{i}" for i in range(samples)]
-    (directory / "samples").mkdir()
-    for key in keys:
-        (directory / key).write_bytes(os.urandom(random.randint(10_000, 110_000)))
-
-    def local(key: str) -> bytes:
-        return (directory / key).read_bytes()
-
-    client.put_many(BUCKET, ((key, local(key)) for key in keys))
-    datasets = {
-        "BatchDataset": sandstore.BatchDataset(client, BUCKET, keys, lambda _, data: len(data)),
-        "local directory": SingleReads(keys, local),
-    }
-    runs = {name: loading(dataset, samples) for name, dataset in datasets.items()}
-    if peer:
-        other = sandstore.Client(peer)
-        other.create_bucket(BUCKET)
-        fewer = keys[: 8 * LOADER_BATCH]  # A whole epoch would take minutes.
-        on_eight_threads(lambda key: other.put(BUCKET, key, local(key)), fewer)
-        dataset = SingleReads(
-            fewer, lambda key: s3fs.S3FileSystem(endpoint_url=peer).cat_file(f"{BUCKET}/{key}")
-        )
-        runs["s3fs on the peer"] = loading(dataset, len(fewer))
-    os.sync()
-    return runs
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=4, help="least duration of a turn")
-    parser.add_argument("--samples", type=int, default=50_000, help="for the DataLoader; 0 skips it")
-    parser.add_argument("--peer", help="endpoint of another S3 store that accepts the same key")
     arguments = parser.parse_args()
     timing = arguments.rounds, arguments.seconds
 
@@ -137,13 +80,6 @@ def main() -> None:
     s3 = boto3.client("s3", endpoint_url=client.storage_options()["endpoint_url"], region_name="us-east-1")
     compare("Read 1,024 x 10 KiB", reads(client, s3), *timing)
     compare("Write 1,000 x 4 KiB", writes(client, s3), *timing)
-    if arguments.samples:
-        with tempfile.TemporaryDirectory() as directory:
-            compare(
-                "DataLoader, 10 to 110 kB",
-                loaders(client, Path(directory), arguments.samples, arguments.peer),
-                *timing,
-            )
 
 
 if __name__ == "__main__":
