@@ -4,6 +4,7 @@ import errno
 import mmap
 import os
 import time
+from collections import Counter
 
 from .kv_connectors import Connector
 
@@ -15,7 +16,7 @@ class Replay:
         self.connector = connector
         self.get_seconds: list[float] = []
         self.put_seconds: list[float] = []
-        self.failed_puts = 0
+        self.failed_puts: Counter[str] = Counter()
         self.peak_resident = 0
         self._resident: set[str] = set()
         self._value = bytearray(os.urandom(value_size))
@@ -53,10 +54,8 @@ class Replay:
         start = time.monotonic()
         try:
             self.connector.put(key, self._buffer)
-        except OSError as e:
-            if e.errno not in (errno.ENOSPC, *_EVICTED):
-                raise
-            self.failed_puts += 1
+        except OSError as e:  # An engine continues without the value.
+            self.failed_puts[str(e.strerror)] += 1
         self.put_seconds.append(time.monotonic() - start)
 
     def _is_listed(self, key: str) -> bool:
@@ -73,4 +72,9 @@ class Replay:
 
     def put_rate(self) -> float:
         """Returns MB/s. A failed put counts with its time but without its bytes."""
-        return (len(self.put_seconds) - self.failed_puts) * len(self._value) / 1e6 / sum(self.put_seconds)
+        return (
+            (len(self.put_seconds) - self.failed_puts.total())
+            * len(self._value)
+            / 1e6
+            / sum(self.put_seconds)
+        )

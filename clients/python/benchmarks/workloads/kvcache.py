@@ -63,7 +63,7 @@ def _replay_local(local: Path, connector: str, trace: list[str], size: int, capa
                 replay.connector.path(evicted).unlink()
             replay.look_up(key)
     if replay.failed_puts:
-        raise OSError(f"the control ran out of space in {local}")
+        raise OSError(f"the control cannot write to {local}: {', '.join(replay.failed_puts)}")
     return replay
 
 
@@ -86,7 +86,5 @@ def _report(result: Result, name: str, trace: list[str], store: Replay, local: R
     if store.get_seconds and local.get_seconds:
         result.add_throughput(f"{name} get", "MB/s", [store.get_rate()], [local.get_rate()])
     result.warnings += store.connector.warnings + local.connector.warnings
-    if store.failed_puts:
-        result.warnings.append(
-            f"{store.failed_puts} of {len(store.put_seconds)} puts of {name} failed for lack of space"
-        )
+    for error, count in store.failed_puts.items():
+        result.warnings.append(f"{count} of {len(store.put_seconds)} puts of {name} failed: {error}")
