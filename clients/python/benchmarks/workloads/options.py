@@ -71,6 +71,7 @@ def parse(arguments: list[str]) -> Options:
 def _parser() -> argparse.ArgumentParser:
     parser = _Parser(
         prog="workloads",
+        allow_abbrev=False,
         description="Run a workload on the cluster that the AWS_* variables and --mount name.",
         formatter_class=argparse.ArgumentDefaultsHelpFormatter,
     )

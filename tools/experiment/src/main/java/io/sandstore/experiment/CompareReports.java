@@ -49,10 +49,10 @@ final class CompareReports implements Callable<Integer> {
     System.out.printf(
         "%-14s %-28s %22s %22s %7s%n", "OPERATION", "PAIR", ids.get(0), ids.get(1), "RATIO");
     boolean any = false;
-    for (String phase : one.phases()) {
+    for (String phase : one.operations()) {
       for (Turn.Pair pair : one.measured()) {
-        Range before = one.range(pair, phase, Results::rate);
-        Range after = other.range(pair, phase, Results::rate);
+        Range before = one.throughput(pair, phase);
+        Range after = other.throughput(pair, phase);
         if (before.isEmpty() || after.isEmpty()) {
           continue;
         }

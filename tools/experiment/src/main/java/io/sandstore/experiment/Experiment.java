@@ -69,6 +69,27 @@ final class Experiment implements Callable<Integer> {
               + "(default: ${DEFAULT-VALUE})")
   List<String> substrates = List.of("plain");
 
+  @Option(
+      names = "--workloads",
+      split = ",",
+      paramLabel = "NAME",
+      description = "run these instead of the phases: training, checkpoint, model-load, kvcache")
+  List<String> workloads = List.of();
+
+  @Option(
+      names = {"-W", "--workload-option"},
+      paramLabel = "NAME=VALUE",
+      description = "option of the workloads, such as step-ms=50; see docs/guides/experiments.md")
+  Map<String, String> workloadOptions = new LinkedHashMap<>();
+
+  @Option(
+      names = "--memory",
+      paramLabel = "MIB",
+      description =
+          "with --workloads, each node's memory for blocks in a memory profile "
+              + "(default: the profile's)")
+  int memoryMebibytes;
+
   @Option(names = "--rounds", description = "runs per combination (default: ${DEFAULT-VALUE})")
   int rounds = 3;
 
@@ -107,8 +128,8 @@ final class Experiment implements Callable<Integer> {
 
   @Option(
       names = "--disk-size",
-      description = "size of each disk image in GiB, at least 4 (default: ${DEFAULT-VALUE})")
-  int diskGibibytes = 12;
+      description = "size of each disk image in GiB, at least 4 (default: 12; 20 with --workloads)")
+  Optional<Integer> diskSize = Optional.empty();
 
   @Option(
       names = "--device",
@@ -134,7 +155,8 @@ final class Experiment implements Callable<Integer> {
 
   @Option(
       names = "--port",
-      description = "base port; the nodes use the next three (default: ${DEFAULT-VALUE})")
+      description =
+          "base port; the nodes use the next three, a gateway the fourth (default: ${DEFAULT-VALUE})")
   int port = 9370;
 
   @Option(names = "--question", description = "title of the report")
@@ -230,6 +252,7 @@ final class Experiment implements Callable<Integer> {
 
   private Plan resumed(Site site, String id) throws IOException {
     Plan plan = Plan.read(out.resolve(id));
+    checkWorkloads(plan.workloads());
     for (Map.Entry<String, String> now : enter(site, plan.pairs()).entrySet()) {
       String before = plan.machine().getOrDefault(now.getKey(), now.getValue());
       if (!before.equals(now.getValue())) {
@@ -243,6 +266,9 @@ final class Experiment implements Callable<Integer> {
   }
 
   private Plan plan(Site site) throws IOException {
+    WorkloadPlan workloadPlan = WorkloadPlan.of(workloads, workloadOptions, memoryMebibytes);
+    checkWorkloads(workloadPlan);
+    int diskGibibytes = diskSize.orElse(workloads.isEmpty() ? 12 : 20);
     if (rounds < 1 || seconds < 1 || warmUpSeconds < 0 || diskGibibytes < 4 || files < 0) {
       throw new IllegalArgumentException(
           "--rounds and --duration must be at least 1, --disk-size at least 4, and "
@@ -270,6 +296,9 @@ final class Experiment implements Callable<Integer> {
     for (Substrate read : described) {
       machine.put("substrate " + read.name(), read.description() + ": " + read.mkfs());
     }
+    if (memoryMebibytes > 0) {
+      machine.put("memory for blocks", memoryMebibytes + " MiB per node in memory profiles");
+    }
     String title =
         question.isEmpty()
             ? "%s on %s".formatted(String.join(", ", profiles), String.join(", ", substrates))
@@ -290,7 +319,21 @@ final class Experiment implements Callable<Integer> {
         diskGibibytes,
         files,
         aged,
-        machine);
+        machine,
+        workloadPlan);
+  }
+
+  private void checkWorkloads(WorkloadPlan plan) throws IOException {
+    if (plan.names().isEmpty()) {
+      return;
+    }
+    if (where == Where.K8S) {
+      throw new IllegalArgumentException(
+          "cannot run workloads with --where k8s: they need a local mount and a local "
+              + "directory on the substrate");
+    }
+    WorkloadCluster.requireFuse();
+    Python.find().check(plan);
   }
 
   /** Nobody loses a partition by a wrong letter. */
@@ -333,6 +376,9 @@ final class Experiment implements Callable<Integer> {
     if (!turn.problem().isEmpty()) {
       return (turn.skipped() ? "skipped: " : "FAILED: ") + turn.problem();
     }
+    if (!turn.workloads().isEmpty()) {
+      return String.join("\n  ", turn.workloads().stream().map(WorkloadResult::summary).toList());
+    }
     return String.join(
         ", ",
         turn.phases().stream()
@@ -353,6 +399,18 @@ final class Experiment implements Callable<Integer> {
       return Turn.without(round, pair, lacks, true);
     }
     Disk disk = new Disk(site.shell(), site.home(), substrate);
+    if (plan.hasWorkloads()) {
+      WorkloadTurn turn = new WorkloadTurn(plan, pair, disk, port);
+      hold(turn, disk, site);
+      try (disk;
+          turn) {
+        WorkloadCluster.stopLeftovers(disk);
+        disk.make(device, plan.diskGibibytes() * GIBIBYTE);
+        return turn.run(round);
+      } catch (IOException | IllegalArgumentException e) {
+        return Turn.without(round, pair, ErrorText.of(e), false);
+      }
+    }
     Nodes nodes = site.nodes(pair.profile(), disk);
     List<String> problems = new ArrayList<>();
     hold(nodes, disk, site);

@@ -1,8 +1,10 @@
 package io.sandstore.experiment;
 
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 
 /**
  * What an experiment shows, in sentences. A difference is claimed only where every round agrees on
@@ -26,6 +28,7 @@ final class Findings {
     Findings findings = new Findings(results);
     findings.compare();
     findings.warn();
+    findings.warnOfWorkloads();
     return List.copyOf(findings.sentences);
   }
 
@@ -46,7 +49,7 @@ final class Findings {
     List<String> faster = new ArrayList<>();
     List<String> slower = new ArrayList<>();
     List<String> alike = new ArrayList<>();
-    for (String phase : results.phases()) {
+    for (String phase : results.operations()) {
       Range ratio = results.ratio(one, other, phase);
       if (ratio.turns() < FEWEST_ROUNDS) {
         continue;
@@ -80,6 +83,20 @@ final class Findings {
     if (!phases.isEmpty()) {
       parts.add(what + String.join(", ", phases));
     }
+  }
+
+  private void warnOfWorkloads() {
+    Set<String> distinct = new LinkedHashSet<>();
+    for (Turn turn : results.turns()) {
+      for (WorkloadResult result : turn.workloads()) {
+        String subject = "Workload %s, %s: ".formatted(result.workload(), turn.pair());
+        if (!result.skipped().isEmpty() && !turn.skipped()) {
+          distinct.add(subject + "skipped: " + result.skipped() + ".");
+        }
+        result.warnings().forEach(warning -> distinct.add(subject + warning + "."));
+      }
+    }
+    sentences.addAll(distinct);
   }
 
   private void warn() {

@@ -62,7 +62,7 @@ final class History implements Callable<Integer> {
         }
         Results results = new Results(Plan.read(directory), Plan.turns(directory));
         for (Turn.Pair pair : results.measured()) {
-          Range range = results.range(pair, phase, Results::rate);
+          Range range = results.throughput(pair, phase);
           if (!range.isEmpty()) {
             String commit = results.plan().machine().getOrDefault("commit", "");
             lines.add(new Line(results.plan().id(), commit, pair, range));

@@ -39,7 +39,7 @@ record LocalSite(Path directory, int port) implements Site {
                 port,
                 Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")))
             .withEtcd(Profile.named(profile).needsViews());
-    cluster.stopAll(); // those of a run that was killed in the middle
+    WorkloadCluster.stopLeftovers(disk);
     System.out.println("the nodes run without TLS");
     return new LocalNodes(cluster);
   }

@@ -76,7 +76,8 @@ final class PairTurn {
         phases,
         controls,
         outage,
-        facts);
+        facts,
+        List.of());
   }
 
   private void warmUp(SandstoreSubject subject) throws IOException, InterruptedException {

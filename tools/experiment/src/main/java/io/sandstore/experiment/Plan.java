@@ -24,6 +24,7 @@ import java.util.stream.Stream;
  * @param files that there are before the phases: how a store does when it has grown
  * @param aged the substrate was filled and overwritten before
  * @param machine hardware, kernel, Java, commit
+ * @param workloads run instead of the phases; none in a plan of an older release
  */
 record Plan(
     String id,
@@ -38,7 +39,8 @@ record Plan(
     int diskGibibytes,
     long files,
     boolean aged,
-    Map<String, String> machine) {
+    Map<String, String> machine,
+    WorkloadPlan workloads) {
 
   private static final ObjectMapper JSON =
       new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
@@ -46,6 +48,7 @@ record Plan(
 
   Plan {
     substrates = Objects.requireNonNullElse(substrates, List.of());
+    workloads = Objects.requireNonNullElse(workloads, WorkloadPlan.NONE);
   }
 
   /**
@@ -54,6 +57,10 @@ record Plan(
   Substrate substrate(String name, Path shipped) throws IOException {
     Optional<Substrate> kept = substrates.stream().filter(s -> s.name().equals(name)).findFirst();
     return kept.isPresent() ? kept.get() : Substrate.read(shipped, name);
+  }
+
+  boolean hasWorkloads() {
+    return !workloads.names().isEmpty();
   }
 
   void write(Path directory) throws IOException {

@@ -38,7 +38,9 @@ final class Report {
     Path page = directory.resolve("report.html");
     Files.writeString(page, report.html());
     Files.writeString(directory.resolve("report.md"), report.markdown());
-    Files.writeString(directory.resolve("results.csv"), report.csv());
+    Files.writeString(
+        directory.resolve("results.csv"),
+        results.plan().hasWorkloads() ? report.workloadCsv() : report.csv());
     return page;
   }
 
@@ -118,7 +120,22 @@ final class Report {
                 pair -> text(results.outage(pair)))));
   }
 
+  private Table workload(String name) {
+    return new Table(
+        "Workload " + name,
+        head("Metric"),
+        results.labels(name).stream()
+            .map(label -> row(label, pair -> text(results.metric(pair, name, label))))
+            .toList());
+  }
+
   private List<Table> tables() {
+    if (results.plan().hasWorkloads()) {
+      return results.plan().workloads().names().stream()
+          .map(this::workload)
+          .filter(table -> !table.rows.isEmpty())
+          .toList();
+    }
     List<Table> tables = new ArrayList<>();
     tables.add(phases("Rates", phase -> ", " + results.unit(phase), Results::rate));
     tables.add(phases("Median latency, ms", phase -> "", Turn.Phase::p50));
@@ -150,10 +167,17 @@ final class Report {
     Map<String, String> all = new LinkedHashMap<>(plan.machine());
     all.put(
         "turns",
-        "%d rounds of %d combinations; %d s per phase after %d s of warm-up"
-            .formatted(plan.rounds(), plan.pairs().size(), plan.seconds(), plan.warmUpSeconds()));
+        plan.hasWorkloads()
+            ? "%d rounds of %d combinations, with TLS and HTTPS; (local) is a directory on the same substrate"
+                .formatted(plan.rounds(), plan.pairs().size())
+            : "%d rounds of %d combinations; %d s per phase after %d s of warm-up"
+                .formatted(
+                    plan.rounds(), plan.pairs().size(), plan.seconds(), plan.warmUpSeconds()));
     for (Turn turn : results.turns()) {
       turn.facts().forEach((name, fact) -> all.put(turn.substrate() + " " + name, fact));
+      turn.workloads().stream()
+          .filter(result -> result.skipped().isEmpty())
+          .forEach(result -> all.put("workload " + result.workload(), result.parameters()));
     }
     return all;
   }
@@ -207,6 +231,30 @@ final class Report {
     return out.toString();
   }
 
+  private String workloadCsv() {
+    StringBuilder out =
+        new StringBuilder("round,profile,substrate,workload,metric,unit,value,stolen_percent\n");
+    for (Turn turn : results.turns()) {
+      for (WorkloadResult result : turn.workloads()) {
+        for (WorkloadResult.Metric metric : result.metrics()) {
+          out.append(
+              String.format(
+                  Locale.ROOT,
+                  "%d,%s,%s,%s,%s,%s,%.3f,%.1f%n",
+                  turn.round(),
+                  turn.profile(),
+                  turn.substrate(),
+                  result.workload(),
+                  metric.name(),
+                  metric.unit(),
+                  metric.value(),
+                  result.stolenPercent()));
+        }
+      }
+    }
+    return out.toString();
+  }
+
   private String html() throws IOException {
     StringBuilder body = new StringBuilder();
     body.append("<ul class=findings>");
@@ -241,13 +289,15 @@ final class Report {
   private String data() throws IOException {
     List<Map<String, Object>> bars = new ArrayList<>();
     List<Map<String, Object>> latencies = new ArrayList<>();
-    for (String phase : results.phases()) {
+    for (String phase : results.operations()) {
       bars.add(
           Map.of(
               "title",
               phase + ", " + results.unit(phase),
               "values",
-              pairs.stream().map(p -> triple(results.range(p, phase, Results::rate))).toList()));
+              pairs.stream().map(p -> triple(results.throughput(p, phase))).toList()));
+    }
+    for (String phase : results.phases()) {
       latencies.add(
           Map.of(
               "title",

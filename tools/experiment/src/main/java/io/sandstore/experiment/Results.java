@@ -1,11 +1,14 @@
 package io.sandstore.experiment;
 
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.Stream;
 
 /** The turns of an experiment, asked for figures. */
 record Results(Plan plan, List<Turn> turns) {
@@ -30,7 +33,7 @@ record Results(Plan plan, List<Turn> turns) {
   /** Pairs that have figures. */
   List<Turn.Pair> measured() {
     return plan.pairs().stream()
-        .filter(pair -> of(pair).stream().anyMatch(turn -> !turn.phases().isEmpty()))
+        .filter(pair -> of(pair).stream().anyMatch(turn -> !rates(turn).isEmpty()))
         .toList();
   }
 
@@ -80,12 +83,62 @@ record Results(Plan plan, List<Turn> turns) {
         .orElse(List.of());
   }
 
+  /** Returns the throughput of each phase and each headline metric, by name. */
+  private static Map<String, Double> rates(Turn turn) {
+    Map<String, Double> rates = new LinkedHashMap<>();
+    turn.phases().forEach(phase -> rates.putIfAbsent(phase.name(), rate(phase)));
+    turn.workloads()
+        .forEach(
+            result ->
+                result.headlines().forEach((name, metric) -> rates.put(name, metric.value())));
+    return rates;
+  }
+
+  /** Returns the names of all phases and headline metrics. */
+  List<String> operations() {
+    return turns.stream().flatMap(turn -> rates(turn).keySet().stream()).distinct().toList();
+  }
+
+  Range throughput(Turn.Pair pair, String operation) {
+    return Range.of(
+        of(pair).stream().flatMap(turn -> Stream.ofNullable(rates(turn).get(operation))).toList());
+  }
+
+  /** Returns the labels of a workload's metrics. */
+  List<String> labels(String workload) {
+    return metrics(turns, workload).map(WorkloadResult.Metric::label).distinct().toList();
+  }
+
+  Range metric(Turn.Pair pair, String workload, String label) {
+    return Range.of(
+        metrics(of(pair), workload)
+            .filter(metric -> metric.label().equals(label))
+            .map(WorkloadResult.Metric::value)
+            .toList());
+  }
+
+  private static Stream<WorkloadResult.Metric> metrics(List<Turn> turns, String workload) {
+    return turns.stream()
+        .flatMap(turn -> turn.workloads().stream())
+        .filter(result -> result.workload().equals(workload))
+        .flatMap(result -> result.metrics().stream());
+  }
+
   /** MB/s where bytes moved, else operations a second. */
   static double rate(Turn.Phase phase) {
     return phase.userBytes() > 0 ? phase.megabytes() : phase.rate();
   }
 
-  String unit(String phase) {
+  String unit(String operation) {
+    return turns.stream()
+        .flatMap(turn -> turn.workloads().stream())
+        .flatMap(result -> Stream.ofNullable(result.headlines().get(operation)))
+        .map(WorkloadResult.Metric::unit)
+        .findFirst()
+        .orElseGet(() -> phaseUnit(operation));
+  }
+
+  private String phaseUnit(String phase) {
     return turns.stream()
             .flatMap(turn -> phase(turn, phase).stream())
             .anyMatch(p -> p.userBytes() > 0)
@@ -102,10 +155,10 @@ record Results(Plan plan, List<Turn> turns) {
     for (Turn turn : of(one)) {
       for (Turn against : of(other)) {
         if (turn.round() == against.round()) {
-          Optional<Turn.Phase> above = phase(turn, phase);
-          Optional<Turn.Phase> below = phase(against, phase);
-          if (above.isPresent() && below.isPresent() && rate(below.get()) > 0) {
-            ratios.add(rate(above.get()) / rate(below.get()));
+          Double above = rates(turn).get(phase);
+          Double below = rates(against).get(phase);
+          if (above != null && below != null && below > 0) {
+            ratios.add(above / below);
           }
         }
       }
@@ -117,7 +170,10 @@ record Results(Plan plan, List<Turn> turns) {
   List<Turn> disturbed() {
     return turns.stream()
         .filter(
-            turn -> turn.phases().stream().anyMatch(phase -> phase.stolenPercent() > MUCH_STOLEN))
+            turn ->
+                turn.phases().stream().anyMatch(phase -> phase.stolenPercent() > MUCH_STOLEN)
+                    || turn.workloads().stream()
+                        .anyMatch(result -> result.stolenPercent() > MUCH_STOLEN))
         .toList();
   }
 }

@@ -2,6 +2,7 @@ package io.sandstore.experiment;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /**
  * One pair's turn in one round, as it is kept.
@@ -10,6 +11,7 @@ import java.util.Map;
  * @param skipped true if it was not even tried
  * @param startMillis from no process to three nodes that serve
  * @param facts what was found out about the substrate
+ * @param workloads none in a run of phases, or of an older release
  */
 record Turn(
     int round,
@@ -21,7 +23,12 @@ record Turn(
     List<Phase> phases,
     List<Control> controls,
     Outage outage,
-    Map<String, String> facts) {
+    Map<String, String> facts,
+    List<WorkloadResult> workloads) {
+
+  Turn {
+    workloads = Objects.requireNonNullElse(workloads, List.of());
+  }
 
   /**
    * What the store did.
@@ -81,7 +88,8 @@ record Turn(
         List.of(),
         List.of(),
         Outage.NONE,
-        Map.of());
+        Map.of(),
+        List.of());
   }
 
   /** Who takes a turn. */

@@ -33,7 +33,8 @@ class FindingsTest {
         List.of(phase),
         List.of(),
         outage,
-        Map.of("mounted as", "ext4 </script><script>alert(1)</script>"));
+        Map.of("mounted as", "ext4 </script><script>alert(1)</script>"),
+        List.of());
   }
 
   private static Results results(List<Turn> turns, Turn.Pair... pairs) {
@@ -52,7 +53,8 @@ class FindingsTest {
             4,
             0,
             false,
-            Map.of("commit", "abc"));
+            Map.of("commit", "abc"),
+            WorkloadPlan.NONE);
     return new Results(plan, turns);
   }
 
@@ -130,7 +132,8 @@ class FindingsTest {
             List.of(failing),
             List.of(),
             Turn.Outage.NONE,
-            Map.of());
+            Map.of(),
+            List.of());
     assertThat(String.join(" ", Findings.of(results(List.of(good), RAFT))))
         .doesNotContain("failed");
     assertThat(String.join(" ", Findings.of(results(List.of(bad), RAFT))))

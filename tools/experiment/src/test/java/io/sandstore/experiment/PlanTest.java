@@ -20,7 +20,21 @@ class PlanTest {
   @Test
   void whoGoesOnHasTheSubstrateThatItBeganWith() throws Exception {
     Substrate mine = Substrate.parse("ext4", List.of("type = ext4", "mkfs = mkfs.ext4 -I 512"));
-    new Plan("1", "", List.of(), List.of(mine), 1, Set.of(), List.of(), 1, 0, 4, 0, false, Map.of())
+    new Plan(
+            "1",
+            "",
+            List.of(),
+            List.of(mine),
+            1,
+            Set.of(),
+            List.of(),
+            1,
+            0,
+            4,
+            0,
+            false,
+            Map.of(),
+            WorkloadPlan.NONE)
         .write(directory);
     assertThat(Plan.read(directory).substrate("ext4", SHIPPED)).isEqualTo(mine);
   }

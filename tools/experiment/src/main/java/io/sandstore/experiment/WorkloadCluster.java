@@ -1,0 +1,195 @@
+package io.sandstore.experiment;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.replication.Profile;
+import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.NodeMemory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+/**
+ * Three nodes with TLS, an HTTPS gateway, a mount, and the program that uses them. Any thread may
+ * close it, and nothing starts after that.
+ */
+final class WorkloadCluster implements AutoCloseable {
+
+  private static final String SANDSTORE = Checkout.resolve("bin/sandstore").toString();
+  private static final String ACCESS_KEY = "experiment";
+  private static final String DIRECTORY = "cluster";
+  private static final String PROGRAM = "program";
+  private static final String GATEWAY = "gateway";
+  private static final String MOUNT = "mount";
+  private static final Duration START_LIMIT = Duration.ofSeconds(90);
+  private static final Duration RUN_LIMIT = Duration.ofHours(2);
+
+  private final Path directory;
+  private final LocalCluster cluster;
+  private final LocalNodes nodes;
+  private final String gatewayAddress;
+  private final String secret = UUID.randomUUID().toString();
+  private boolean closed;
+
+  WorkloadCluster(Disk disk, int port, String profile, int memoryMebibytes) {
+    Profile parsed = Profile.named(profile);
+    Map<String, String> settings =
+        Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128"));
+    if (memoryMebibytes > 0
+        && parsed.keys().stream().anyMatch(key -> key.name().equals(NodeMemory.BLOCKS))) {
+      settings.put(NodeMemory.BLOCKS, Integer.toString(memoryMebibytes));
+    }
+    directory = disk.directory().resolve(DIRECTORY);
+    cluster = new LocalCluster(directory, port, settings).withEtcd(parsed.needsViews());
+    nodes = new LocalNodes(cluster);
+    gatewayAddress = "127.0.0.1:" + (port + 4);
+  }
+
+  static void requireFuse() throws IOException {
+    if (!Files.isWritable(Path.of("/dev/fuse"))
+        || !(Shell.HERE.run("id", "-u").equals("0") || Shell.HERE.has("fusermount3"))) {
+      throw new IllegalArgumentException(
+          "workloads need FUSE: Linux with a writable /dev/fuse, and root or fusermount3");
+    }
+  }
+
+  Nodes nodes() {
+    return nodes;
+  }
+
+  /** Returns a writable directory on the mount. */
+  Path mounted() {
+    return directory.resolve(MOUNT);
+  }
+
+  /** Returns a directory on the substrate for the control. */
+  Path local() {
+    return directory.resolve("local");
+  }
+
+  void start() throws IOException, InterruptedException {
+    synchronized (this) {
+      requireOpen();
+      Files.createDirectories(mounted());
+      cluster.secure();
+      cluster.issueHttpsCertificate();
+    }
+    nodes.start();
+    try (SandstoreClient client = nodes.client()) {
+      int uid = (Integer) Files.getAttribute(directory, "unix:uid");
+      int gid = (Integer) Files.getAttribute(directory, "unix:gid");
+      client.setattr("/", AttributeChange.NONE.withOwner(uid, gid));
+    }
+    Path certificate = LocalCluster.httpsCertificate(directory);
+    serve(
+        GATEWAY,
+        child -> (child.output() + child.errors()).contains("S3 for "),
+        List.of(SANDSTORE, "s3", "--listen=" + gatewayAddress, "--tls-cert=" + certificate));
+    serve(
+        MOUNT, _ -> isMounted(), List.of(SANDSTORE, "mount", "--foreground", mounted().toString()));
+  }
+
+  private boolean isMounted() throws IOException {
+    return !Files.getAttribute(mounted(), "unix:dev")
+        .equals(Files.getAttribute(directory, "unix:dev"));
+  }
+
+  private interface Readiness {
+    boolean test(ChildProcess child) throws IOException;
+  }
+
+  /** Starts a server and waits until it is ready. */
+  private void serve(String name, Readiness ready, List<String> command)
+      throws IOException, InterruptedException {
+    ChildProcess child = new ChildProcess(directory, name);
+    Process process =
+        launch(
+            child,
+            command,
+            Map.of(
+                "SANDSTORE_SEEDS",
+                cluster.seeds(),
+                "SANDSTORE_CERTS",
+                LocalCluster.clientCertificates(directory).orElseThrow().toString(),
+                "SANDSTORE_S3_KEYS",
+                ACCESS_KEY + " " + secret));
+    long start = System.nanoTime();
+    while (!ready.test(child)) {
+      if (process.waitFor(Duration.ofMillis(100))
+          || System.nanoTime() - start > START_LIMIT.toNanos()) {
+        throw child.failure("did not start");
+      }
+    }
+  }
+
+  /** Runs a client of the gateway and returns the last line of its output. */
+  String run(List<String> command) throws IOException, InterruptedException {
+    ChildProcess child = new ChildProcess(directory, PROGRAM);
+    Process process =
+        launch(
+            child,
+            command,
+            Map.of(
+                "AWS_ENDPOINT_URL",
+                "https://" + gatewayAddress,
+                "AWS_ACCESS_KEY_ID",
+                ACCESS_KEY,
+                "AWS_SECRET_ACCESS_KEY",
+                secret,
+                "AWS_CA_BUNDLE",
+                LocalCluster.httpsCertificate(directory).resolve("ca.pem").toString(),
+                "AWS_EC2_METADATA_DISABLED",
+                "true"));
+    if (!process.waitFor(RUN_LIMIT)) {
+      throw child.failure("timed out after " + RUN_LIMIT.toMinutes() + " minutes");
+    }
+    if (process.exitValue() != 0) {
+      throw child.failure("exited with status " + process.exitValue());
+    }
+    return child.output().lines().reduce("", (previous, line) -> line);
+  }
+
+  private synchronized Process launch(
+      ChildProcess child, List<String> command, Map<String, String> environment)
+      throws IOException {
+    requireOpen();
+    return child.start(command, environment);
+  }
+
+  private void requireOpen() throws IOException {
+    if (closed) {
+      throw new IOException("interrupted");
+    }
+  }
+
+  /** Stops all processes and deletes their data. */
+  @Override
+  public synchronized void close() throws IOException {
+    closed = true;
+    try (nodes) {
+      stopClients(directory);
+    }
+    LocalCluster.wipe(directory);
+  }
+
+  /** Stops the processes of an experiment that was killed. */
+  static void stopLeftovers(Disk disk) throws IOException {
+    Path directory = disk.directory().resolve(DIRECTORY);
+    stopClients(directory);
+    LocalCluster.standard(directory, Map.of()).stopAll();
+  }
+
+  private static void stopClients(Path directory) throws IOException {
+    for (String name : List.of(PROGRAM, MOUNT, GATEWAY)) {
+      new ChildProcess(directory, name).stop();
+    }
+    Path mount = directory.resolve(MOUNT);
+    if (!Files.notExists(mount)) { // A killed server leaves a mount on which stat fails.
+      Shell.HERE.ask(SANDSTORE, "umount", "--lazy", mount.toString());
+    }
+  }
+}
