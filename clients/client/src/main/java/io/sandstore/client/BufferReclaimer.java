@@ -7,11 +7,10 @@ package io.sandstore.client;
 interface BufferReclaimer {
 
   /**
-   * Starts the upload of the fullest block buffer that an idle file holds, if there is one.
-   *
-   * @param handleId the {@link SandFile#id} of the file that waits for a buffer
+   * Starts the upload of the fullest block buffer that an idle file holds, unless enough uploads
+   * are in flight.
    */
-  void reclaimWriteBuffer(long handleId);
+  void reclaimWriteBuffer();
 
   /**
    * Tries to acquire one of the {@link ClientContext#readAheadPermits}. If none is free, other

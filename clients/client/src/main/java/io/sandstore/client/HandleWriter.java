@@ -70,7 +70,7 @@ final class HandleWriter {
   private final BufferReclaimer reclaimer;
   private final HandleLocks locks;
   private final LayoutSource layouts;
-  private final long handleId;
+
   private final long inode;
   private final boolean append;
   private final Handover.@Nullable Open handoverRecord;
@@ -115,7 +115,6 @@ final class HandleWriter {
       BufferReclaimer reclaimer,
       HandleLocks locks,
       LayoutSource layouts,
-      long handleId,
       long inode,
       boolean append,
       Handover.@Nullable Open handoverRecord) {
@@ -124,7 +123,7 @@ final class HandleWriter {
     this.reclaimer = reclaimer;
     this.locks = locks;
     this.layouts = layouts;
-    this.handleId = handleId;
+
     this.inode = inode;
     this.append = append;
     this.handoverRecord = handoverRecord;
@@ -222,7 +221,7 @@ final class HandleWriter {
     Deadline deadline = context.deadline();
     try {
       while (!ticket.isDone() && !deadline.passed()) {
-        reclaimer.reclaimWriteBuffer(handleId);
+        reclaimer.reclaimWriteBuffer();
         try {
           context.clock().await(ticket, deadline.leftAtMost(RECLAIM_INTERVAL));
         } catch (TimeoutException e) {
@@ -290,6 +289,7 @@ final class HandleWriter {
     }
     buffer = null;
     data.flip();
+    context.writeBuffers().uploading(data);
     recordBlocks++;
     boolean ends = endsRecord || recordBlocks == RECORD_BLOCKS_MAX;
     recordBlocks = ends ? 0 : recordBlocks;

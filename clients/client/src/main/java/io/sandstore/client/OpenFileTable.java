@@ -149,14 +149,17 @@ final class OpenFileTable implements BufferReclaimer {
   }
 
   @Override
-  public void reclaimWriteBuffer(long handleId) {
+  public void reclaimWriteBuffer() {
+    if (context.writeBuffers().areEnoughUploading()) {
+      return; // The cluster is the bottleneck, and smaller blocks would slow it further.
+    }
     List<IdleBuffer> buffers =
         files.stream()
-            .filter(file -> file.id() != handleId)
             .map(file -> new IdleBuffer(file, file.idleBytes()))
             .filter(buffer -> buffer.bytes > 0)
             .sorted(Comparator.comparingInt(IdleBuffer::bytes).reversed())
             .toList();
+
     for (IdleBuffer buffer : buffers) {
       if (buffer.file.tryUploadEarly()) {
         return;

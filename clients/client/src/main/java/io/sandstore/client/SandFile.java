@@ -111,8 +111,7 @@ public final class SandFile implements Closeable {
     this.locks = new HandleLocks(metadata, table.lockKeeper(), inode, id, handoverRecord);
     this.layouts = new LayoutSource(metadata, inode);
     this.reader = new HandleReader(context, layouts, new ReadAhead(context, table, id), inode);
-    this.writer =
-        new HandleWriter(metadata, table, locks, layouts, id, inode, append, handoverRecord);
+    this.writer = new HandleWriter(metadata, table, locks, layouts, inode, append, handoverRecord);
   }
 
   /**
@@ -220,7 +219,7 @@ public final class SandFile implements Closeable {
 
   private void yieldBufferIfContended() {
     if (context.writeBuffers().isContended()) {
-      tryUploadEarly();
+      table.reclaimWriteBuffer();
     }
   }
 

@@ -2,7 +2,10 @@ package io.sandstore.client;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -26,6 +29,7 @@ final class WriteBuffers {
   private final long blocksMax;
   private long smallBytes;
   private int blocks;
+  private final Set<ByteBuffer> uploading = Collections.newSetFromMap(new IdentityHashMap<>());
   private final ArrayDeque<ByteBuffer> spare = new ArrayDeque<>();
   private final ArrayDeque<CompletableFuture<ByteBuffer>> waiting = new ArrayDeque<>();
 
@@ -85,6 +89,7 @@ final class WriteBuffers {
     }
     CompletableFuture<ByteBuffer> next;
     synchronized (this) {
+      uploading.remove(buffer);
       next = waiting.poll();
       if (next == null) {
         blocks--;
@@ -93,6 +98,18 @@ final class WriteBuffers {
     }
     if (next != null) {
       next.complete(buffer.clear());
+    }
+  }
+
+  /** Returns true if a third of the block buffers will return without being reclaimed. */
+  synchronized boolean areEnoughUploading() {
+    return 3L * uploading.size() >= blocksMax;
+  }
+
+  /** Notes that a buffer will be released when its upload ends. */
+  synchronized void uploading(ByteBuffer buffer) {
+    if (buffer.capacity() >= blockBytes) {
+      uploading.add(buffer);
     }
   }
 
