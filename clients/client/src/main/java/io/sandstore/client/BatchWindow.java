@@ -31,7 +31,11 @@ final class BatchWindow {
   }
 
   /** A range of a block, and where it belongs in an item. */
-  private record Part(Slot slot, int position, ReadBlock range, List<String> holders) {}
+  private record Part(Slot slot, int position, ReadBlock range, List<String> holders) {
+    Part at(List<String> nodes) {
+      return new Part(slot, position, range, nodes);
+    }
+  }
 
   private BatchWindow() {}
 
@@ -46,6 +50,10 @@ final class BatchWindow {
         shared.extents().forEach(extent -> part(slot, shared, extent).ifPresent(remaining::add));
       }
     }
+    remaining.replaceAll(
+        part ->
+            part.at(
+                context.clusterClient().preferredReplicas(part.range.getBlock(), part.holders)));
     while (!remaining.isEmpty()) {
       List<String> holders = remaining.getFirst().holders;
       RpcClient node = context.clusterClient().replica(holders);

@@ -190,6 +190,11 @@ final class ClusterClient implements Closeable {
     return answer;
   }
 
+  /** See {@link Readers#preferredReplicas}. */
+  List<String> preferredReplicas(long block, List<String> holders) {
+    return Readers.preferredReplicas(routes.peers(), block, holders);
+  }
+
   /** Returns the replica whose turn it is, which is a healthy one if there is any. */
   RpcClient replica(List<String> holders) {
     routes.seek();

@@ -56,6 +56,20 @@ final class Readers {
                 peer -> rank(name(peer), peer == primary && givesLeases(peer))));
   }
 
+  /**
+   * Where every node serves reads, narrows a block's holders to one healthy replica on which all
+   * clients agree. The nodes' page caches then hold different blocks.
+   */
+  static List<String> preferredReplicas(List<RpcClient> peers, long block, List<String> holders) {
+    return peers.stream()
+        .filter(peer -> answers(peer) && !peer.isSuspect())
+        .map(Readers::name)
+        .filter(holders::contains)
+        .max(Comparator.comparingLong(name -> mixed(block ^ mixed(name.hashCode()))))
+        .map(List::of)
+        .orElse(holders);
+  }
+
   /** It answered that it cannot know, or not in time. */
   void failed(RpcClient peer) {
     spared = new Spared(peer, host.clock().nanos() + SPARED.toNanos());

@@ -19,9 +19,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
@@ -68,6 +70,36 @@ class BatchReadTest {
           }
           assertThat(cluster.count(BodyCase.ASK)).isEqualTo(4);
           assertThat(cluster.count(BodyCase.READ_RANGES)).isEqualTo(4);
+        });
+  }
+
+  @Test
+  void whereEveryNodeReadsEachBlockComesFromOneReplicaUntilItFails() throws Exception {
+    cluster = new BatchCluster(new CalmCluster(Map.of("SANDSTORE_PROFILE", "read")));
+    cluster.run(
+        () -> {
+          List<BatchItem> items = cluster.fill(200, 200_000);
+          Map<Long, Set<String>> asked = new HashMap<>();
+          cluster.nodes.observe(
+              sent ->
+                  sent.header()
+                      .getReadRanges()
+                      .getRangesList()
+                      .forEach(
+                          range ->
+                              asked
+                                  .computeIfAbsent(range.getBlock(), _ -> new HashSet<>())
+                                  .add(sent.to().name)));
+          try (BatchReader batch = new BatchReader(cluster.client, items)) {
+            assertNext(batch, 0, 200, 200_000);
+          }
+          assertThat(asked.values()).hasSize(10).allMatch(nodes -> nodes.size() == 1);
+          assertThat(Set.copyOf(asked.values())).hasSizeGreaterThan(1);
+
+          cluster.nodes.kill(asked.values().iterator().next().iterator().next());
+          try (BatchReader batch = new BatchReader(cluster.client, items)) {
+            assertNext(batch, 0, 200, 200_000);
+          }
         });
   }
 
