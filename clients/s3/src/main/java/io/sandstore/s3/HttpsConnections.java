@@ -37,7 +37,7 @@ final class HttpsConnections extends DetectorConnectionFactory {
     anyHost.setSniHostCheck(false);
     http.getHttpConfiguration().addCustomizer(anyHost);
     return new ConnectionFactory[] {
-      new HttpsConnections(new SslConnectionFactory(contexts, http.getProtocol())), http
+      new HttpsConnections(new BulkTlsConnections(contexts, http.getProtocol())), http
     };
   }
 

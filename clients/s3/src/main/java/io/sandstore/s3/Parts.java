@@ -15,6 +15,9 @@ final class Parts {
 
   private static final int LISTED_MAX = 1000;
 
+  /** For clients that treat ETags as opaque. MD5 takes a quarter of the CPU time of an upload. */
+  private static final String SKIP_MD5 = "x-sandstore-skip-md5";
+
   /** A longer copied part is not read for its MD5, which could outlast the client's timeout. */
   private static final long HASHED_COPY_BYTES_MAX = 1 << 30;
 
@@ -64,6 +67,9 @@ final class Parts {
     if (!exchange.header("x-amz-copy-source").isEmpty()) {
       copy(exchange, copies, id, number, wanted);
       return;
+    }
+    if (exchange.header(SKIP_MD5).equals("true")) {
+      wanted.remove(Sum.MD5);
     }
     wanted.forEach(exchange.body()::compute);
     try (SandFile file = store.unnamed()) {
