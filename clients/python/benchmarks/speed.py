@@ -68,15 +68,30 @@ def writes(client: sandstore.Client, s3: Any) -> dict[str, Run]:
     }
 
 
+def cached_reads(client: sandstore.Client, attached: str) -> dict[str, Run]:
+    keys = [f"remote/{i}" for i in range(128)]
+    on_eight_threads(lambda key: client.put(BUCKET, key, os.urandom(110_000)), keys)
+    return {
+        "attached": lambda: on_eight_threads(lambda key: client.get(attached, key), keys),
+        "native": lambda: on_eight_threads(lambda key: client.get(BUCKET, key), keys),
+    }
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=4, help="least duration of a turn")
+    parser.add_argument(
+        "--attached", metavar="NAME", help=f"only compare this cache of s3://{BUCKET} with it"
+    )
     arguments = parser.parse_args()
     timing = arguments.rounds, arguments.seconds
 
     client = sandstore.Client()
     client.create_bucket(BUCKET)
+    if arguments.attached:
+        compare("GET 110 kB", cached_reads(client, arguments.attached), *timing)
+        return
     s3 = boto3.client("s3", endpoint_url=client.storage_options()["endpoint_url"], region_name="us-east-1")
     compare("Read 1,024 x 10 KiB", reads(client, s3), *timing)
     compare("Write 1,000 x 4 KiB", writes(client, s3), *timing)

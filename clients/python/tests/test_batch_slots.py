@@ -35,7 +35,7 @@ def test_write_beyond_the_limit_gets_slow_down_and_stores_nothing(cluster, clien
     with ExitStack() as stack:
         uploads = []
         for body in bodies.values():
-            headers = client._transport.credentials.sign("PUT", path, "", {"host": host}, body)
+            headers = client._transport.credentials.sign("PUT", path, "", {"host": host}, "UNSIGNED-PAYLOAD")
             headers |= {"content-length": str(len(body)), "expect": "100-continue"}
             upload = stack.enter_context(closing(HTTPConnection(host, timeout=60)))
             upload.request("PUT", path, headers=headers)

@@ -12,7 +12,7 @@ MIB = 1 << 20
 
 _MODULES = {
     "training": ["sandstore", "torch"],
-    "checkpoint": ["sandstore", "torch", "numpy", "s3fs"],
+    "checkpoint": ["sandstore", "torch", "numpy"],
     "model-load": ["torch", "numpy", "safetensors", "gguf"],
     "kvcache": [],
 }

@@ -1,8 +1,10 @@
 """Batches, and the few S3 operations that datasets and checkpoints need."""
 
+import io
 import json
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import Any, NamedTuple, TypeVar
 from urllib.parse import unquote_plus
 from xml.etree import ElementTree
@@ -10,6 +12,7 @@ from xml.etree import ElementTree
 from . import _tar
 from ._errors import SandstoreError
 from ._signing import Credentials
+from ._streams import ObjectReader, ObjectWriter
 from ._transport import Backoff, Request, Transient, Transport
 
 # The gateway's limits for one request.
@@ -170,6 +173,16 @@ class Client:
         return self._transport.call(Request("PUT", _object_path(bucket, key), _bytes(data), headers=headers))[
             1
         ]
+
+    def reader(self, bucket: str, key: str) -> io.RawIOBase:
+        """Opens an object as a seekable file. If it is replaced, a read raises `PreconditionFailed`."""
+        return ObjectReader(self._transport, _object_path(bucket, key))
+
+    @contextmanager
+    def writer(self, bucket: str, key: str) -> Iterator[io.RawIOBase]:
+        """Streams an object, which appears when the ``with`` block ends without an exception."""
+        with ObjectWriter(self._transport, _object_path(bucket, key)) as file:
+            yield file
 
     def delete(self, bucket: str, key: str) -> None:
         """Deletes an object if it exists."""

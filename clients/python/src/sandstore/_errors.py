@@ -33,6 +33,9 @@ _BY_CODE: dict[str, type[SandstoreError]] = {
     "InvalidAccessKeyId": AccessDenied,
     "SignatureDoesNotMatch": AccessDenied,
     "PreconditionFailed": PreconditionFailed,
+    # A response to HEAD has no error document.
+    "HTTP403": AccessDenied,
+    "HTTP404": NotFound,
 }
 
 

@@ -14,11 +14,10 @@ class Credentials:
     secret_key: str = field(repr=False)
 
     def sign(
-        self, method: str, path: str, query: str, headers: dict[str, str], body: bytes
+        self, method: str, path: str, query: str, headers: dict[str, str], body_hash: str
     ) -> dict[str, str]:
         """Returns the headers to send. The path and the query must be in canonical form."""
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-        body_hash = hashlib.sha256(body).hexdigest()
         headers = {**headers, "x-amz-date": now, "x-amz-content-sha256": body_hash}
         names = ";".join(sorted(headers))
         lines = [f"{name}:{value}" for name, value in sorted(headers.items())]

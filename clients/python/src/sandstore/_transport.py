@@ -4,13 +4,16 @@ import os
 import random
 import ssl
 import time
+from base64 import b64encode
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
+from hashlib import sha256
+from http.client import HTTPConnection, HTTPException, HTTPMessage, HTTPResponse, HTTPSConnection
 from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 from xml.etree import ElementTree
+from zlib import crc32
 
 from ._errors import SandstoreError, Unavailable, error_for
 from ._signing import Credentials
@@ -92,11 +95,15 @@ class Transport:
 
     def call(self, request: Request) -> tuple[bytes, str]:
         """Returns the response's body and ETag, after as many attempts as it takes."""
+        body, headers = self.exchange(request)
+        return body, headers.get("etag", "")
+
+    def exchange(self, request: Request) -> tuple[bytes, HTTPMessage]:
         backoff = Backoff(self.timeout)
         while True:
             try:
                 with self.attempt(request) as response:
-                    return response.read(), response.getheader("etag", "")
+                    return response.read(), response.headers
             except Transient as failure:
                 backoff.wait(failure)
 
@@ -143,7 +150,13 @@ class Transport:
         path = quote(request.path)
         query = urlencode(sorted(request.query.items()), quote_via=quote)
         headers = {**request.headers, "host": urlsplit(endpoint).netloc}
-        headers = self.credentials.sign(request.method, path, query, headers, request.body)
+        if request.method == "PUT" and request.body and isinstance(connection, HTTPSConnection):
+            # TLS authenticates the body, and a CRC costs both ends far less than SHA-256.
+            headers["x-amz-checksum-crc32"] = b64encode(crc32(request.body).to_bytes(4, "big")).decode()
+            body_hash = "UNSIGNED-PAYLOAD"
+        else:
+            body_hash = sha256(request.body).hexdigest()
+        headers = self.credentials.sign(request.method, path, query, headers, body_hash)
         if connection.sock is None:
             connection.connect()
         connection.sock.settimeout(self.timeout / 3)  # A hung gateway leaves time for others.

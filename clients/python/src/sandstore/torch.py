@@ -1,4 +1,4 @@
-"""Saves and loads `Checkpoints` with PyTorch's distributed checkpoint. Needs torch and s3fs.
+"""Saves and loads `Checkpoints` with PyTorch's distributed checkpoint.
 
 With ``torch.distributed``, all ranks must call these functions together.
 """
@@ -8,14 +8,14 @@ from typing import Any, TypeVar
 
 import torch.distributed as dist
 import torch.distributed.checkpoint as dcp
-from torch.distributed.checkpoint._fsspec_filesystem import FsspecReader, FsspecWriter
 
 from ._checkpoints import Checkpoint, Checkpoints
+from ._dcp_files import BucketFiles
 from ._errors import error_for
 
 __all__ = ["load", "save"]
 
-# s3fs knows one gateway, so failing over means starting again.
+# A load starts again if its checkpoint is deleted, and a save if its upload is.
 _ATTEMPTS = 4
 
 _T = TypeVar("_T")
@@ -26,7 +26,7 @@ def save(checkpoints: Checkpoints, step: int, state: dict[str, Any]) -> None:
 
     def write() -> Checkpoint:
         checkpoint = _on_first_rank(lambda: checkpoints.begin(step))
-        writer = FsspecWriter(_url(checkpoints, checkpoint), sync_files=False, **_options(checkpoints))
+        writer = _in_bucket(dcp.FileSystemWriter("", sync_files=False), checkpoints, checkpoint)
         dcp.save(state, storage_writer=writer, no_dist=not _is_distributed())
         return checkpoint
 
@@ -48,7 +48,7 @@ def load(checkpoints: Checkpoints, state: dict[str, Any], step: int | None = Non
             raise error_for("NoSuchKey", f"step {step} is not among {[each.step for each in committed]}")
         if not matching:
             return None
-        reader = FsspecReader(_url(checkpoints, matching[-1]), **_options(checkpoints))
+        reader = _in_bucket(dcp.FileSystemReader(""), checkpoints, matching[-1])
         dcp.load(state, storage_reader=reader, no_dist=not _is_distributed())
         return matching[-1].step
 
@@ -85,13 +85,8 @@ def _on_first_rank(action: Callable[[], _T]) -> _T:
     return result
 
 
-def _url(checkpoints: Checkpoints, checkpoint: Checkpoint) -> str:
-    return f"s3://{checkpoints.bucket}/{checkpoint.prefix.rstrip('/')}"
-
-
-def _options(checkpoints: Checkpoints) -> dict[str, Any]:
-    return {
-        **checkpoints.client.storage_options(),
-        "use_listings_cache": False,
-        "config_kwargs": {"retries": {"total_max_attempts": 1}},  # s3fs retries too.
-    }
+def _in_bucket(storage: Any, checkpoints: Checkpoints, checkpoint: Checkpoint) -> Any:
+    """Replaces the local file system of a reader or writer, as PyTorch's own fsspec classes do."""
+    storage.fs = BucketFiles(checkpoints.client, checkpoints.bucket)
+    storage.path = checkpoint.prefix
+    return storage

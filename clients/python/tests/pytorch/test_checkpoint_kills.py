@@ -18,7 +18,7 @@ ELEMENTS = 200_000
 
 # A fork server imports PyTorch once, so that a job restarts in a moment.
 processes = multiprocessing.get_context("forkserver")
-processes.set_forkserver_preload(["sandstore.torch", "s3fs"])
+processes.set_forkserver_preload(["sandstore.torch"])
 
 
 def write(run, rank, job, rendezvous, saved):
