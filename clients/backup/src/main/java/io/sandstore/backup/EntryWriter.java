@@ -103,7 +103,7 @@ final class EntryWriter {
 
   /**
    * Reads a small file for a batch, which creates it without its attributes. Returns null if the
-   * entry is already restored or needs {@link #create}.
+   * entry exists or needs {@link #create}.
    */
   @Nullable NewFile readForBatch(Location at, DirectoryEntry entry, FileData data)
       throws IOException {
@@ -114,8 +114,8 @@ final class EntryWriter {
       return null;
     }
     FileStat old = existing(at);
-    if (old != null && (old.isDirectory() || isRestored(old, entry.getAttributes()))) {
-      return null;
+    if (old != null) {
+      return null; // An interruption would leave a whole batch of live files without their modes.
     }
     NewFile file = NewFile.in(at.directory, at.name, data.read(entry)).withMode(0600);
     return emptyTarget ? file.exclusive() : file;

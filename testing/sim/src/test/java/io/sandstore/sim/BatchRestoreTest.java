@@ -57,13 +57,13 @@ class BatchRestoreTest {
         () -> {
           cluster.fill(files, bytes);
           backup();
-          for (boolean overwrite : new boolean[] {false, true}) {
-            restore(overwrite);
-            assertThat(cluster.count(BodyCase.WRITE_BLOCK)).isEqualTo(batches);
-            assertThat(cluster.count(BodyCase.MUTATE))
-                .isBetween(batches + files, batches + files + TARGET_COMMANDS);
-            assertRestored();
-          }
+          restore(false);
+          assertThat(cluster.count(BodyCase.WRITE_BLOCK)).isEqualTo(batches);
+          assertThat(cluster.count(BodyCase.MUTATE))
+              .isBetween(batches + files, batches + files + TARGET_COMMANDS);
+          assertRestored();
+          restore(true);
+          assertRestored();
         });
   }
 
