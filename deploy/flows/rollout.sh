@@ -56,6 +56,13 @@ require_spare_node() {
   [ "$node_count" -ge 3 ] || [ "${ALLOW_DOWNTIME:-}" = 1 ] ||
     die "with REPLICAS=$node_count there is no spare node: clients may have to wait while one is replaced" \
       "a single node that keeps files in memory loses them" "to accept this, add ALLOW_DOWNTIME=1"
+  [ "${ALLOW_DOWNTIME:-}" != 1 ] || return 0
+  ask answer get configmap "$set_config" -o 'jsonpath={.data.SANDSTORE_PROFILE}|{.data.SANDSTORE_PROFILE_PARTS}'
+  case $answer in
+  'kvcache|' | *replicas:1*)
+    die "this profile keeps one replica in memory, so replacing the nodes loses its files" "to accept this, add ALLOW_DOWNTIME=1"
+    ;;
+  esac
 }
 
 # Of two nodes neither is in a quorum while one is broken: waiting for the other would never end.

@@ -154,6 +154,15 @@ class EnvironmentsTest {
   }
 
   @Test
+  void aSingleReplicaIsLostOnlyOnRequest() throws Exception {
+    run("deploy", "PROFILE=kvcache", "deployed");
+    here.pushed = 2;
+    assertThat(run("update", "PROFILE=kvcache", "refused"))
+        .contains("one replica", "ALLOW_DOWNTIME=1");
+    run("update", "PROFILE=kvcache ALLOW_DOWNTIME=1", "updated");
+  }
+
+  @Test
   void aCloudIsReachedByItsLoadBalancerAndKeepsItsStorageClass() throws Exception {
     int[] looks = {0};
     here.before =

@@ -427,6 +427,10 @@ public final class Repair {
 
   private boolean shouldHold(long block, Configuration members) {
     OptionalLong where = catalog.where(block);
+    if (placement.isLossy() && !refilled) {
+      // A new member takes all that its predecessor left, since the other candidates may be full.
+      return where.orElse(0) != 0 && !reader.isHolder(block);
+    }
     return where.isPresent()
         && placement.candidates(block, where.getAsLong(), members).stream()
             .anyMatch(candidate -> candidate.getId() == self);
@@ -459,8 +463,7 @@ public final class Repair {
     if (!backoff.mayFetch()) {
       return false;
     }
-    // The other members of a full cache cannot absorb a lost one. They keep their reserve.
-    if (!(placement.isLossy() ? store.hasRoom(length) : store.hasRoomForCopy(length))) {
+    if (!(keepsReserve() ? store.hasRoom(length) : store.hasRoomForCopy(length))) {
       backoff.noSpace();
       return false;
     }
@@ -471,11 +474,16 @@ public final class Repair {
     }
   }
 
+  /** The members of a full cache cannot absorb a lost one, but its successor must. */
+  private boolean keepsReserve() {
+    return placement.isLossy() && refilled;
+  }
+
   private void keep(long block, Frame whole) throws IOException {
     ByteBuffer data = whole.payload();
     try {
       ChunkSums sums = store.sums(Payloads.sums(whole.header()), data);
-      if (placement.isLossy()) {
+      if (keepsReserve()) {
         store.put(block, data, sums);
       } else {
         store.copy(block, data, sums);

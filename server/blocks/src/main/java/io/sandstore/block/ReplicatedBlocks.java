@@ -302,7 +302,7 @@ public final class ReplicatedBlocks implements BlockPlane {
   public Health health() {
     Repair repair = parts().repair;
     boolean fullCache = placement.isLossy() && !repair.degraded().isEmpty();
-    boolean complete = fullCache || (repair.complete() && !(onAll && repair.lacksSome()));
+    boolean complete = repair.complete() && (fullCache || !(onAll && repair.lacksSome()));
     return new Health(store.count(), repair.corruptFound(), repair.corruptRepaired(), complete);
   }
 

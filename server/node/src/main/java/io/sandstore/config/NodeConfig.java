@@ -407,6 +407,12 @@ public record NodeConfig(
     return parts.isEmpty() ? Profile.named(name) : Profile.of(name, parts);
   }
 
+  private static boolean isSame(Profile one, Profile other) {
+    return one.parts().equals(other.parts())
+        && one.keys().equals(other.keys())
+        && one.ofNodes().equals(other.ofNodes());
+  }
+
   /**
    * What a node's environment has to say for it to run a profile: the name, the parts unless this
    * build comes with them, and all that the profile has a say in.
@@ -417,8 +423,9 @@ public record NodeConfig(
   public static Map<String, String> environment(Profile profile) {
     Map<String, String> environment = new LinkedHashMap<>();
     environment.put("SANDSTORE_PROFILE", profile.name());
-    environment.put(
-        "SANDSTORE_PROFILE_PARTS", Profile.names().contains(profile.name()) ? "" : profile.line());
+    boolean builtIn =
+        Profile.names().contains(profile.name()) && isSame(profile, Profile.named(profile.name()));
+    environment.put("SANDSTORE_PROFILE_PARTS", builtIn ? "" : profile.line());
     environment.putAll(new TreeMap<>(profile.ofNodes()));
     for (Settings.Key key : profile.keys()) {
       environment.put(key.name(), Long.toString(key.standard()));

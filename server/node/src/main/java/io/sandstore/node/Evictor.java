@@ -159,6 +159,13 @@ final class Evictor {
           if (commands.coordinates()) {
             inTurn(false);
           }
+          if (inMemory
+              && config.evict()
+              && !blocks.degraded().isEmpty()
+              && !blocks.health().complete()) {
+            askForRoom(
+                Duration.ZERO, clock.deadline(LIMIT)); // This member is too full to become ready.
+          }
         }
       } catch (IOException | RuntimeException | Error e) {
         retries.failed(e);
@@ -294,7 +301,8 @@ final class Evictor {
     long wanted = wanted(full);
     List<CacheFile> over = new ArrayList<>();
     List<Evict.Entry> lost = new ArrayList<>();
-    List<Candidate> chosen = walk(over, lost, wanted > 0);
+    boolean mayBeLost = !full && inMemory && namespace.underReplicatedCount() > 0;
+    List<Candidate> chosen = walk(over, lost, mayBeLost, wanted > 0);
     long files = evict(over.stream().map(file -> file.entry(isOpen(file))).toList(), true);
     expired.addAndGet(files);
     // Lost files free space too. If that is too little, the next round takes more.
@@ -336,8 +344,8 @@ final class Evictor {
   }
 
   /** Looks at all names; those to take first, in no order, if any are wanted. */
-  private List<Candidate> walk(List<CacheFile> over, List<Evict.Entry> lost, boolean wanted) {
-    boolean mayBeLost = inMemory && namespace.underReplicatedCount() > 0;
+  private List<Candidate> walk(
+      List<CacheFile> over, List<Evict.Entry> lost, boolean mayBeLost, boolean wanted) {
     PriorityQueue<Candidate> first = new PriorityQueue<>(Candidate.ORDER.reversed());
     date.observe();
     long now = date.nowMs();

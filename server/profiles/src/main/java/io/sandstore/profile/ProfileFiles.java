@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 import java.util.zip.ZipFile;
 
@@ -21,6 +22,9 @@ public final class ProfileFiles implements ProfileSource {
 
   /** What this class came with is the same while it runs. */
   private static final List<String> NAMES = find();
+
+  /** Built in since 0.3.0, so a cluster may already have a profile of its own with such a name. */
+  private static final Set<String> UNRESERVED = Set.of("kvcache", "training");
 
   private static List<String> find() {
     try {
@@ -89,7 +93,9 @@ public final class ProfileFiles implements ProfileSource {
   }
 
   private ConfiguredProfile unlessTaken(ConfiguredProfile profile, String origin) {
-    if (NAMES.contains(profile.name()) && !profile.isAs(named(profile.name()))) {
+    if (NAMES.contains(profile.name())
+        && !UNRESERVED.contains(profile.name())
+        && !profile.isAs(named(profile.name()))) {
       throw new IllegalArgumentException(
           "%s: a different profile named '%s' already exists: rename this one"
               .formatted(origin, profile.name()));

@@ -7,6 +7,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.CacheFiles;
@@ -189,6 +190,44 @@ class KvCacheTest {
             }
           }
         });
+  }
+
+  @Test
+  void twoReplicasSurviveARollingRestartUnderWrites() throws Exception {
+    CalmCluster cluster = cluster(2);
+    cluster.run(
+        host -> {
+          try (SandstoreClient client = connect(cluster, host)) {
+            int written = 0;
+            for (; written < 50; written++) {
+              put(client, "/kv/" + written);
+              put(client, "/plain" + written);
+            }
+            for (String name : cluster.names()) {
+              cluster.kill(name);
+              cluster.start(name);
+              do {
+                put(client, "/kv/" + written++);
+                assertThat(written).as("writes until %s is ready", name).isLessThan(1000);
+              } while (cluster.inspections().stream()
+                      .filter(node -> node.blocks().health().complete())
+                      .count()
+                  < 3);
+              host.clock().sleep(Duration.ofSeconds(1));
+            }
+            assertThat(readable(client, "/plain", 50, Errno.EIO)).isEqualTo(50);
+          }
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"kvcache", "training"})
+  void anEarlierCustomProfileKeepsItsName(String name) throws IOException {
+    Path file =
+        Files.writeString(directory.resolve(name + ".conf"), "log = raft\nblocks = files\n");
+    Profile deployed = NodeConfig.profile(NodeConfig.environment(Profile.named(file.toString())));
+    assertThat(deployed.name()).isEqualTo(name);
+    assertThat(deployed.parts()).isEqualTo(Profile.named("raft").parts());
   }
 
   @Test
