@@ -6,7 +6,7 @@
 out=target/experiments-workloads
 sizes="-W samples=300 -W batch-size=16 -W checkpoint-mib=8 -W model-mib=8 -W value-mib=4 -W lookups=100"
 rm -rf $out
-make experiment WORKLOAD=training,checkpoint,model-load,kvcache PROFILES="${PROFILES:-raft,chain}" SUBSTRATES=ext4 ROUNDS=1 \
+make experiment WORKLOAD=training,checkpoint,model-load,kvcache PROFILES="${PROFILES:-training,kvcache}" SUBSTRATES=ext4 ROUNDS=1 \
   EXPERIMENT_FLAGS="--duration 1 --warm-up 0 --disk-size 5 --memory 96 --out $out $sizes"
 
 cat $out/*/report.md
