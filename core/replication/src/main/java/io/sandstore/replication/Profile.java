@@ -248,16 +248,23 @@ public interface Profile {
     }
     for (ProfileSource source : ServiceLoader.load(ProfileSource.class)) {
       if (source.names().contains(name)) {
-        return source.named(name);
+        return source.reserves(name)
+            ? source.named(name)
+            : ofClass(name).orElseGet(() -> source.named(name));
       }
     }
-    for (Profile profile : ServiceLoader.load(Profile.class)) {
-      if (profile.name().equals(name)) {
-        return profile;
-      }
-    }
-    throw new IllegalArgumentException(
-        "unknown profile '%s'; available profiles: %s".formatted(name, names()));
+    return ofClass(name)
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "unknown profile '%s'; available profiles: %s".formatted(name, names())));
+  }
+
+  private static Optional<Profile> ofClass(String name) {
+    return ServiceLoader.load(Profile.class).stream()
+        .map(ServiceLoader.Provider::get)
+        .filter(profile -> profile.name().equals(name))
+        .findFirst();
   }
 
   /**

@@ -12,6 +12,11 @@ public interface ProfileSource {
   /** Names of those that come with it; one of them may still be written so that it is refused. */
   List<String> names();
 
+  /** Returns false if a custom profile may have this name of a built-in one. */
+  default boolean reserves(String name) {
+    return names().contains(name);
+  }
+
   /**
    * One of {@link #names}.
    *

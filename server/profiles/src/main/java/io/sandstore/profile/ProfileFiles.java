@@ -65,6 +65,11 @@ public final class ProfileFiles implements ProfileSource {
   }
 
   @Override
+  public boolean reserves(String name) {
+    return NAMES.contains(name) && !UNRESERVED.contains(name);
+  }
+
+  @Override
   public ConfiguredProfile named(String name) {
     String file = FOLDER + name + ProfileFile.SUFFIX;
     try (InputStream in = ProfileFiles.class.getResourceAsStream("/" + file)) {
@@ -93,9 +98,7 @@ public final class ProfileFiles implements ProfileSource {
   }
 
   private ConfiguredProfile unlessTaken(ConfiguredProfile profile, String origin) {
-    if (NAMES.contains(profile.name())
-        && !UNRESERVED.contains(profile.name())
-        && !profile.isAs(named(profile.name()))) {
+    if (reserves(profile.name()) && !profile.isAs(named(profile.name()))) {
       throw new IllegalArgumentException(
           "%s: a different profile named '%s' already exists: rename this one"
               .formatted(origin, profile.name()));
