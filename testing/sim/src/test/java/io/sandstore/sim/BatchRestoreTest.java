@@ -111,7 +111,8 @@ class BatchRestoreTest {
 
           place.failsAtRead = Integer.MAX_VALUE;
           restore(false);
-          assertThat(cluster.count(BodyCase.WRITE_BLOCK)).isEqualTo(1);
+          // One batch, and the existing file alone in blocks of 64 KiB.
+          assertThat(cluster.count(BodyCase.WRITE_BLOCK)).isEqualTo(1 + 4);
           assertThat(cluster.client.stat("/back/0").inode()).isEqualTo(complete);
           assertRestored();
         });
