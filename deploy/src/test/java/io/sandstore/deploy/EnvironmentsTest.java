@@ -155,7 +155,7 @@ class EnvironmentsTest {
 
   @Test
   void aSingleReplicaIsLostOnlyOnRequest() throws Exception {
-    run("deploy", "PROFILE=kvcache", "deployed");
+    run("deploy", "ENVIRONMENT=edge PROFILE=kvcache", "deployed");
     here.pushed = 2;
     assertThat(run("update", "PROFILE=kvcache", "refused"))
         .contains("one replica", "ALLOW_DOWNTIME=1");
