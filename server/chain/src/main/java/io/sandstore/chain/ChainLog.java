@@ -435,7 +435,8 @@ public final class ChainLog implements CommandLog {
   /** Every member answers while it has the leases for it, if it is to. */
   @Override
   public Route queries() {
-    return everyoneReads ? shown.queries(clock.nanos()) : commands();
+    ChainStatus now = shown;
+    return everyoneReads || now.leads() ? now.queries(clock.nanos()) : now.commands(name);
   }
 
   @Override

@@ -240,6 +240,11 @@ class CommandLogContractTest {
                 member.name() + " answers queries",
                 () -> member.log().queries() instanceof Route.Here);
           }
+          cluster.await(
+              "a member answers queries",
+              () ->
+                  cluster.members().stream()
+                      .anyMatch(member -> member.log().queries() instanceof Route.Here));
           int answers = 0;
           for (int i = 1; i <= 20; i++) {
             long acknowledged = propose(3);
