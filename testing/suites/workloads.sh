@@ -10,7 +10,7 @@ make experiment WORKLOAD=training,checkpoint,model-load,kvcache PROFILES="${PROF
   EXPERIMENT_FLAGS="--duration 1 --warm-up 0 --disk-size 5 --memory 96 --out $out $sizes"
 
 cat $out/*/report.md
-if grep skipped $out/*/report.md; then exit 1; fi
+if grep -E 'skipped|puts of .* failed' $out/*/report.md; then exit 1; fi
 for metric in 'accelerator utilisation' 'save / local' {safetensors,gguf}' mapped' {vllm,lmcache}' hit rate'; do
   for file in report.md report.html results.csv; do
     grep -qF "$metric," $out/*/$file || { echo "$file lacks the metric '$metric'" >&2 && exit 1; }

@@ -16,7 +16,7 @@ from .space import require_space
 
 _CONNECTORS: dict[str, Callable[[Path], Connector]] = {"vllm": Vllm, "lmcache": LmCache}
 _LARGEST_FILLED_MIB = 4096
-_RECLAIM_SECONDS = 30
+_RECLAIM_SECONDS = 60
 
 
 def run(options: Options) -> Result:
@@ -39,7 +39,8 @@ def run(options: Options) -> Result:
         store = _replay_mounted(options.mount, name, trace, size)
         local = _replay_local(options.local, name, trace, size, capacity)
         _report(result, name, trace, store, local)
-        if evicts and not _await_free(options.mount, free - size // 2):
+        crowded = 4 * len(set(trace)) > capacity  # The next replay may not fit beside this one.
+        if crowded and not _await_free(options.mount, free - size // 2):
             result.warnings.append(f"the space of {name}'s values was not free after {_RECLAIM_SECONDS} s")
     return result
 
