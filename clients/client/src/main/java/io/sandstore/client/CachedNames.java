@@ -56,7 +56,7 @@ final class CachedNames {
   @Nullable Target find(String name) {
     Target target = names.get(name);
     if (target == null) {
-      return isListed(name) ? MISSING : null;
+      return isListed(name) && !name.equals(Snapshots.DIRECTORY) ? MISSING : null;
     }
     return target.inode < 0 ? null : target;
   }
@@ -70,6 +70,8 @@ final class CachedNames {
   void put(String name, Target target) {
     if (target.inode == 0 && isListed(name)) {
       names.remove(name);
+    } else if (name.equals(Snapshots.DIRECTORY)) {
+      invalidate(name); // Only a listing shows whether it is hidden.
     } else {
       names.put(name, target);
     }

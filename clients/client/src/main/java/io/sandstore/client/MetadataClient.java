@@ -45,6 +45,8 @@ final class MetadataClient {
   /** The largest file whose contents {@link #lookupWithContents} returns. */
   private static final int CONTENTS_BYTES_MAX = 128 << 10;
 
+  private static final long TREE_HEAP_BYTES_MAX = 64 << 20;
+
   private final ClientContext context;
   private final Optional<Credentials> credentials;
   private final int umask;
@@ -382,6 +384,19 @@ final class MetadataClient {
   /** Applies a command that creates an inode and returns the inode's attributes. */
   FileStat create(Command.Builder command) throws IOException {
     return FileStat.of(mutate(command).getAttributes());
+  }
+
+  /** Applies a command that copies a tree. The primary reserves its limit, so that starts small. */
+  Outcome copyTree(Command.Builder command) throws IOException {
+    for (long bytes = 1 << 20; ; bytes = Math.min(16 * bytes, TREE_HEAP_BYTES_MAX)) {
+      try {
+        return mutate(command.setHeapBytesMax(bytes));
+      } catch (PosixException e) {
+        if (e.errno() != Errno.E2BIG || bytes == TREE_HEAP_BYTES_MAX) {
+          throw e;
+        }
+      }
+    }
   }
 
   Outcome mutate(Command.Builder command) throws IOException {

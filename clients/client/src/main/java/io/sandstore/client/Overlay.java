@@ -85,7 +85,15 @@ final class Overlay {
         yield !directory.getPath().isEmpty() || affects(directory.getBase());
       }
       case STAT_FS, GET_ACCOUNTS -> false;
-      case LOOKUP_RANGES, GET_LOCK, WATCH, OP_NOT_SET -> true;
+      case LIST_SNAPSHOTS,
+          DESCRIBE_TREE,
+          DIFF_TREES,
+          LIST_QUOTAS,
+          LOOKUP_RANGES,
+          GET_LOCK,
+          WATCH,
+          OP_NOT_SET ->
+          true;
     };
   }
 

@@ -17,6 +17,9 @@ public enum Format {
   /** Version 4 of the namespace encoding: nanoseconds, devices and names in byte order. */
   NAMESPACE_V4(3),
 
+  /** Version 5 of the namespace encoding: inode flags, quotas, snapshots and clones. */
+  NAMESPACE_V5(10),
+
   /** {@code Batch.elapsed_ms}. A replica that ignores it computes different times. */
   ELAPSED_TIME(1),
 

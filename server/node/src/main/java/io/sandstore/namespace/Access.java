@@ -72,6 +72,9 @@ interface Access {
    * @throws Refused EACCES
    */
   default void require(Inode inode, int mask, String name) {
+    if ((mask & WRITE) != 0) {
+      inode.requireWritable();
+    }
     if (!may(inode, mask)) {
       String what =
           switch (mask) {
@@ -131,6 +134,7 @@ interface Access {
    *     the caller's
    */
   default void requireRemove(Inode directory, Inode named, String name) {
+    named.requireWritable();
     require(directory, WRITE | EXECUTE, "the directory of " + name);
     if ((directory.mode() & STICKY) != 0 && !owns(directory) && !owns(named)) {
       throw new Refused(Errno.EPERM, "sticky directory: " + name + " is owned by another user");

@@ -5,6 +5,7 @@ import io.sandstore.replication.Whereabouts;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Member;
+import io.sandstore.wire.NewExtent;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -96,6 +97,12 @@ final class Blocks {
 
   void add(long id, int length, long where) {
     put(id, new Keys.Block(length, 1, whereabouts.among(where, configuration)));
+  }
+
+  /** Releases an uploaded block that passed {@link #checkNew}, and rules out its later use. */
+  void discard(NewExtent uploaded) {
+    spent.put(uploaded.getBlock(), true);
+    released.add(uploaded.getBlock());
   }
 
   /** Where a block is whose bytes came with a command. */

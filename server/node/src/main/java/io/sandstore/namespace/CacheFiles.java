@@ -100,7 +100,7 @@ public final class CacheFiles {
 
   /** A file with more names than one is somebody's beside the cache. */
   private static boolean isCandidate(Inode inode) {
-    return inode.isRegular() && inode.links() == 1;
+    return inode.isRegular() && inode.links() == 1 && !inode.has(Inode.READ_ONLY);
   }
 
   /** False in a copy of a moment, whose marks say what those of the copied files said. */

@@ -105,6 +105,7 @@ public record CacheStates(List<InodeState> inodes, List<NameState> names) {
     for (int bit = Access.EXECUTE; bit <= Access.READ; bit <<= 1) {
       allowed |= caller.may(inode, bit) ? bit : 0;
     }
+    allowed &= inode.has(Inode.READ_ONLY) ? ~Access.WRITE : allowed;
     // A confined caller needs capabilities with its extents, which a query for the layout issues.
     boolean hasLayout =
         inode.isRegular()

@@ -1,12 +1,22 @@
 package io.sandstore.namespace;
 
 import io.sandstore.wire.Credentials;
+import java.util.List;
 import java.util.Optional;
 
 /** Maps the credentials of a request to the access rules that apply to it. */
 final class Callers {
 
+  static final Access.Checked ROOT = new Access.Checked(0, 0, List.of());
+
   private Callers() {}
+
+  /** Returns the IDs of a caller. One without credentials counts as root. */
+  static Access.Checked ids(Access caller) {
+    return (caller instanceof Confined user ? user.modes() : caller) instanceof Access.Checked ids
+        ? ids
+        : ROOT;
+  }
 
   /**
    * Returns the caller's access rules. Credentials are ignored below the feature level that

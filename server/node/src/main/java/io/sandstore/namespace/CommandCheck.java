@@ -144,6 +144,13 @@ public final class CommandCheck {
           COPY_RANGE,
           COPY_TREE,
           COMPOUND,
+          CREATE_SNAPSHOT,
+          DELETE_SNAPSHOT,
+          RESTORE_SNAPSHOT,
+          CLONE_TREE,
+          PROMOTE_CLONE,
+          DISCARD_CLONE,
+          SET_QUOTA,
           RESERVE_INODES,
           SET_ACCOUNT,
           CREATE_UNNAMED,
@@ -205,6 +212,14 @@ public final class CommandCheck {
       case ALLOCATE -> check(command.getAllocate());
       case COPY_RANGE -> check(command.getCopyRange());
       case COPY_TREE -> check(command.getCopyTree());
+      case CREATE_SNAPSHOT,
+          DELETE_SNAPSHOT,
+          RESTORE_SNAPSHOT,
+          CLONE_TREE,
+          PROMOTE_CLONE,
+          DISCARD_CLONE,
+          SET_QUOTA ->
+          TreeCommands.check(command, CommandCheck::check);
       case COMPOUND -> check(command.getCompound());
       case RESERVE_INODES -> {
         checkId("session", command.getSession());

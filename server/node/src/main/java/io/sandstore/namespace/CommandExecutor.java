@@ -29,6 +29,8 @@ final class CommandExecutor {
   private final LockCommands lockCommands;
   private final OrphanReaper reaper;
   private final CompoundCommands compounds;
+  private final SnapshotCommands snapshots;
+  private final CloneCommands clones;
 
   CommandExecutor(
       NamespaceState state,
@@ -45,6 +47,8 @@ final class CommandExecutor {
     this.lockCommands = lockCommands;
     this.reaper = new OrphanReaper(state, names);
     this.compounds = new CompoundCommands(state, names, contents, this::execute);
+    this.snapshots = new SnapshotCommands(state, names);
+    this.clones = new CloneCommands(state, names);
   }
 
   /**
@@ -165,13 +169,18 @@ final class CommandExecutor {
       case RESERVE_INODES -> compounds.reserveInodes(command);
       case COPY_RANGE -> contents.copyRange(command.getCopyRange());
       case COPY_TREE -> treeCopies.copy(command.getCopyTree());
+      case CREATE_SNAPSHOT ->
+          snapshots.create(command.getCreateSnapshot(), command.getHeapBytesMax());
+      case RESTORE_SNAPSHOT ->
+          snapshots.restore(command.getRestoreSnapshot(), command.getHeapBytesMax());
+      case DELETE_SNAPSHOT -> snapshots.delete(command.getDeleteSnapshot());
+      case CLONE_TREE -> clones.create(command.getCloneTree(), command.getHeapBytesMax());
+      case PROMOTE_CLONE -> clones.promote(command.getPromoteClone(), command.getHeapBytesMax());
+      case DISCARD_CLONE -> clones.discard(command.getDiscardClone());
+      case SET_QUOTA -> new QuotaCommands(state).set(command.getSetQuota());
       case SET_ACCOUNT -> state.accounts.set(command.getSetAccount(), state.level);
       case RETAIN_ORPHANS -> {
-        for (long inode : command.getRetainOrphans().getInodesList()) {
-          if (state.isKeptOrphan(inode)) {
-            state.orphans.put(inode, state.time.ageMs());
-          }
-        }
+        reaper.retain(command.getRetainOrphans());
         yield Outcome.getDefaultInstance();
       }
       case OPEN_SESSION ->

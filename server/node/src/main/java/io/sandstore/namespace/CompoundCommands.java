@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.NullMarked;
 
 /** Applies compound commands, and reserves the inode numbers that they give to new files. */
@@ -52,11 +53,15 @@ final class CompoundCommands {
     Compound op = command.getCompound();
     Optional<Outcome> refusal = op.getAtomic() ? firstRefusal(op) : Optional.empty();
     if (refusal.isPresent()) {
+      if (op.hasBlock() && refusal.get().getStepFault().getErrno() == Errno.EDQUOT) {
+        state.blocks.release(addSharedBlock(op));
+      }
       return refusal.get();
     }
     long block = addSharedBlock(op);
-    Outcome outcome =
-        Steps.publishes(op) ? applyEach(command, block) : applyInOrder(command, block);
+    Supplier<Outcome> steps =
+        () -> Steps.publishes(op) ? applyEach(command, block) : applyInOrder(command, block);
+    Outcome outcome = op.getAtomic() ? state.quotas.unenforced(steps) : steps.get();
     if (block != NO_BLOCK) {
       state.blocks.release(block); // Each step has taken its own reference.
     }
@@ -68,12 +73,18 @@ final class CompoundCommands {
    * another one uses, so the checks still hold when the steps are applied.
    */
   private Optional<Outcome> firstRefusal(Compound op) {
+    QuotaDemand demand = new QuotaDemand(state.quotas);
     Set<Keys.Dentry> used = new HashSet<>();
     Set<Keys.Dentry> replaced = new HashSet<>();
     for (int i = 0; i < op.getStepsCount(); i++) {
       Publish step = op.getSteps(i).getPublish();
       try {
-        Keys.Dentry target = names.placeToPublish(step).key();
+        Tree.Place place = names.placeToPublish(step);
+        if (state.quotas.isEnforced()) {
+          names.addDemand(demand, step, size(op.getSteps(i)), place);
+          demand.require();
+        }
+        Keys.Dentry target = place.key();
         List<Keys.Dentry> path = new ArrayList<>();
         state.tree.resolve(step.getTo(), false, path::add);
         if (used.contains(target) || !Collections.disjoint(replaced, path)) {
@@ -147,7 +158,7 @@ final class CompoundCommands {
       }
       Keys.Run data = new Keys.Run(step.getBlockLength(), block, step.getBlockOffset());
       return step.hasPublish()
-          ? names.publish(step.getPublish(), made -> fill(made, step, data))
+          ? names.publish(step.getPublish(), size(step), made -> fill(made, step, data))
           : contents.writeShared(step.getWrite(), data);
     }
     List<Location> changed = Steps.names(step);
@@ -155,6 +166,10 @@ final class CompoundCommands {
       requireUnchanged(changed.get(i), i == 0 ? step.getInode() : step.getReplaced());
     }
     return executor.apply(command.build());
+  }
+
+  private static int size(Compound.Step step) {
+    return step.getBlockLength() > 0 ? step.getBlockLength() : step.getPublish().getData().size();
   }
 
   private Inode fill(Inode empty, Compound.Step step, Keys.Run shared) {

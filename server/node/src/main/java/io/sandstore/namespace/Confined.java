@@ -173,6 +173,13 @@ final class Confined implements Access {
    * @throws Refused EACCES, also of a command that is new and not judged here
    */
   void check(Command command) {
+    boolean forGateways =
+        command.getMkdir().getQuotaOf() != 0 || command.getCopyRange().getPrepaid();
+    if (forGateways
+        && command.getCredentials().getItself()
+        && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      throw notForUsers();
+    }
     switch (command.getOpCase()) {
       case WRITE -> requireOpen(command.getWrite().getInode(), WRITE);
       case ALLOCATE -> requireOpen(command.getAllocate().getInode(), WRITE);
@@ -196,10 +203,26 @@ final class Confined implements Access {
         }
       }
       case CREATE, CREATE_UNNAMED, MKDIR, SYMLINK, MAKE_NODE, UNLINK, RMDIR, RENAME, EXCHANGE -> {}
+      case CREATE_SNAPSHOT,
+          DELETE_SNAPSHOT,
+          RESTORE_SNAPSHOT,
+          CLONE_TREE,
+          PROMOTE_CLONE,
+          DISCARD_CLONE -> {}
       case COMPOUND, RESERVE_INODES -> {} // Each step is checked when it is applied.
       case OPEN_SESSION, KEEP_SESSION, CLOSE_SESSION, CANCEL_LOCK, RETAIN_ORPHANS -> {}
       default -> throw notForUsers();
     }
+  }
+
+  /** Returns true if this user could have the file open. */
+  boolean mayHaveOpen(Inode inode) {
+    try {
+      requireWayTo(inode);
+    } catch (Refused unreachable) {
+      return false;
+    }
+    return may(inode, READ) || may(inode, WRITE) || (modes.owns(inode) && allows(inode, READ));
   }
 
   /** Likewise of a query. */
@@ -212,7 +235,8 @@ final class Confined implements Access {
       case GET_XATTR -> requireOpen(query.getGetXattr().getInode(), 0);
       case LIST_XATTRS -> requireOpen(query.getListXattrs().getInode(), 0);
       case GET_LOCK -> requireOpen(query.getGetLock().getInode(), 0);
-      case READ_DIRECTORY, LOOKUP_RANGES, WATCH, STAT_FS -> {}
+      case STAT_FS -> requireOpen(query.getStatFs().getInode(), 0);
+      case READ_DIRECTORY, LOOKUP_RANGES, WATCH, LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES -> {}
       default -> throw notForUsers();
     }
   }

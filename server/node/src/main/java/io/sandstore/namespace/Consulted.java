@@ -2,9 +2,11 @@ package io.sandstore.namespace;
 
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 
@@ -34,7 +36,35 @@ final class Consulted {
     } else if (command.hasCreateUnnamed()) {
       consulted.file(0, command.getCreateUnnamed().getDirectory(), true);
     }
+    TreeCommands.read(command).forEach(top -> consulted.file(0, top, true));
     return consulted.directories;
+  }
+
+  /** Returns the directories below which a query reads everything. */
+  static List<Location> trees(Query query) {
+    if (query.hasDiffTrees()) {
+      return List.of(query.getDiffTrees().getBefore(), query.getDiffTrees().getNow());
+    }
+    return query.getDescribeTree().getVersion()
+        ? List.of(query.getDescribeTree().getDirectory())
+        : List.of();
+  }
+
+  /** Returns the inodes of those of the directories that the caller may list. */
+  static Set<Long> tops(
+      NamespaceState state, List<Location> trees, boolean named, Credentials credentials) {
+    Set<Long> tops = new LinkedHashSet<>();
+    for (Location location : trees) {
+      try {
+        Access caller = Callers.identify(state, named, credentials);
+        Inode top = TreeWalk.directory(state, location, caller);
+        TreeWalk.requireRead(caller, top, "");
+        tops.add(top.id());
+      } catch (Refused refused) {
+        // The request is refused as well.
+      }
+    }
+    return tops;
   }
 
   private void subject(Query query) {
@@ -63,7 +93,15 @@ final class Consulted {
               .limit(Limits.LOOKUP_RANGES_MAX)
               .forEach(range -> file(0, range.getLocation(), true));
       case LAYOUT -> inode(query.getLayout().getInode());
-      case STAT_FS, WATCH, GET_LOCK, GET_ACCOUNTS, OP_NOT_SET -> {}
+      case LIST_SNAPSHOTS -> file(0, query.getListSnapshots().getDirectory(), true);
+      case DESCRIBE_TREE -> file(0, query.getDescribeTree().getDirectory(), true);
+      case DIFF_TREES -> trees(query).forEach(top -> file(0, top, true));
+      case STAT_FS -> {
+        if (query.getStatFs().hasLocation()) {
+          file(0, query.getStatFs().getLocation(), true);
+        }
+      }
+      case LIST_QUOTAS, WATCH, GET_LOCK, GET_ACCOUNTS, OP_NOT_SET -> {}
     }
   }
 

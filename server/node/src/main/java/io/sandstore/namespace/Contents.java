@@ -48,6 +48,7 @@ final class Contents {
         caller.require(inode, Access.WRITE, name);
       }
     }
+    inode.requireWritable();
     if (namespace.isPosix()) {
       checkAttributes(op, inode);
       requireChange(op, inode, name);
@@ -134,7 +135,7 @@ final class Contents {
    * @param from the lowest offset that changed
    */
   private Inode changed(Inode inode, long from, long size) {
-    Inode changed = inode.withContent(size, namespace.time.dateMs());
+    Inode changed = resized(inode, size);
     if (from < inode.size() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
       changed = changed.overwritten();
     }
@@ -147,6 +148,32 @@ final class Contents {
     namespace.tree.inodes.put(inode.id(), changed);
     namespace.changes.content(changed);
     return changed;
+  }
+
+  /** A deleted file that grows is open, so it counts toward quotas again. */
+  private Inode resized(Inode inode, long size) {
+    int ended = size > inode.size() ? Inode.CLONED | Inode.DELETED : Inode.CLONED;
+    return inode.withContent(size, namespace.time.dateMs()).with(ended, false);
+  }
+
+  /** Rejects a write up to an offset if the file is read-only or would exceed a quota. */
+  private void requireWrite(Inode inode, long end) {
+    inode.requireWritable();
+    if (end > inode.size() && namespace.quotas.isEnforced()) {
+      namespace.requireQuota(inode, resized(inode, end));
+    }
+  }
+
+  /**
+   * Frees the blocks of a rejected write now, so that a writer at its quota cannot fill the disks.
+   */
+  private void requireWrite(Inode inode, long end, List<NewExtent> uploaded) {
+    try {
+      requireWrite(inode, end);
+    } catch (Refused refused) {
+      uploaded.forEach(namespace.blocks::discard);
+      throw refused;
+    }
   }
 
   private static void requireRegular(Inode inode) {
@@ -168,16 +195,19 @@ final class Contents {
     requireResizable(inode);
     long end = op.getOffset() + op.getLength();
     boolean zeros = op.getHow() != Allocate.How.EXTEND;
+
+    boolean grows = op.getHow() != Allocate.How.PUNCH && !op.getKeepSize();
+    long size = grows ? Math.max(inode.size(), end) : inode.size();
+    requireWrite(inode, size);
     if (zeros) {
       namespace.extents.cut(inode.id(), op.getOffset(), end);
     }
-    boolean grows = op.getHow() != Allocate.How.PUNCH && !op.getKeepSize();
-    long size = grows ? Math.max(inode.size(), end) : inode.size();
     return Outcomes.attributes(changed(inode, zeros ? op.getOffset() : inode.size(), size));
   }
 
   Inode resize(Inode inode, long size) {
     requireResizable(inode);
+    requireWrite(inode, size);
     if (size < inode.size()) {
       namespace.extents.cut(inode.id(), size, Long.MAX_VALUE);
     }
@@ -189,21 +219,22 @@ final class Contents {
     requireRegular(inode);
     long base = op.getAppend() ? inode.size() : 0;
     int inline = op.getInlineData().size();
+    long size = Math.max(inode.size(), inline == 0 ? 0 : base + op.getInlineOffset() + inline);
     for (NewExtent extent : op.getExtentsList()) {
       CommandCheck.checkRange(base + extent.getOffset(), extent.getLength());
       namespace.blocks.checkNew(extent.getBlock(), extent.getWhere());
+      size = Math.max(size, base + extent.getOffset() + extent.getLength());
     }
     CommandCheck.checkRange(base + op.getInlineOffset(), inline);
 
-    long size = inode.size();
-    long from = size;
+    requireWrite(inode, size, op.getExtentsList());
+    long from = inode.size();
     for (NewExtent extent : op.getExtentsList()) {
       long offset = base + extent.getOffset();
       namespace.blocks.add(extent.getBlock(), extent.getLength(), extent.getWhere());
       namespace.extents.insert(
           inode.id(), offset, new Keys.Run(extent.getLength(), extent.getBlock(), 0));
       from = Math.min(from, offset);
-      size = Math.max(size, offset + extent.getLength());
       if (namespace.caller instanceof Confined) {
         namespace.blocks.spent.put(extent.getBlock(), true);
       }
@@ -212,7 +243,6 @@ final class Contents {
       long offset = base + op.getInlineOffset();
       insert(inode.id(), offset, op.getInlineData());
       from = Math.min(from, offset);
-      size = Math.max(size, offset + inline);
     }
     Inode written = changed(inode, from, size);
     return Outcome.newBuilder().setAttributes(written.attributes()).setValue(base).build();
@@ -224,6 +254,7 @@ final class Contents {
     requireRegular(inode);
     long offset = (op.getAppend() ? inode.size() : 0) + op.getInlineOffset();
     CommandCheck.checkRange(offset, data.length());
+    requireWrite(inode, offset + data.length());
     namespace.blocks.reference(data.block());
     namespace.extents.insert(inode.id(), offset, data);
     return Outcomes.attributes(
@@ -275,6 +306,7 @@ final class Contents {
     if (end <= from) {
       return Outcomes.attributes(target);
     }
+    requireWrite(target, op.getPrepaid() ? 0 : to + end - from);
     long copied = namespace.extents.copy(source.id(), from, end, target.id(), to);
     Inode written = changed(target, to, Math.max(target.size(), to + copied));
     return Outcome.newBuilder().setAttributes(written.attributes()).setValue(copied).build();

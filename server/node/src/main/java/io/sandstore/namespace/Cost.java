@@ -55,9 +55,11 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
         int extents = Math.clamp(command.getCopyRange().getLength(), 0, Limits.COPIED_EXTENTS_MAX);
         yield grows(command, (long) Weights.EXTENT * extents);
       }
-      case COPY_TREE -> grows(command, TreeCopies.peakBytes(command.getCopyTree()));
+      case COPY_TREE -> grows(command, TreeCopies.peakBytes(command.getCopyTree().getBytesMax()));
+      case CREATE_SNAPSHOT, RESTORE_SNAPSHOT, CLONE_TREE, PROMOTE_CLONE ->
+          grows(command, TreeCopies.peakBytes(command.getHeapBytesMax()));
       case LOCK_FILE -> ofLock(command);
-      case RENAME, EXCHANGE, ALLOCATE, COMPACT -> adjusts(command, 0);
+      case RENAME, EXCHANGE, ALLOCATE, COMPACT, SET_QUOTA -> adjusts(command, 0);
       case MERGE -> adjusts(command, 2L * Weights.EXTENT * command.getMerge().getPiecesCount());
       case SET_ACCOUNT ->
           command.getSetAccount().getRevoke()
@@ -67,6 +69,8 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
       case RESERVE_INODES -> grows(command, 0);
       case OPEN_SESSION -> cost(Kind.FREES, command, 0);
       case UNLINK,
+          DELETE_SNAPSHOT,
+          DISCARD_CLONE,
           RMDIR,
           SET_ATTRIBUTES,
           CANCEL_LOCK,

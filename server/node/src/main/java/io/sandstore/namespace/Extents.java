@@ -89,12 +89,12 @@ final class Extents {
 
   /** Shows all of one file in another, which is empty. */
   void copyAll(long source, long target) {
-    List.copyOf(touching(source, 0, Long.MAX_VALUE).entrySet())
-        .forEach(
-            entry -> {
-              blocks.reference(entry.getValue().block());
-              runs.put(new Keys.Offset(target, entry.getKey().offset()), entry.getValue());
-            });
+    for (var entry = runs.live.ceilingEntry(new Keys.Offset(source, 0));
+        entry != null && entry.getKey().inode() == source;
+        entry = runs.live.higherEntry(entry.getKey())) {
+      blocks.reference(entry.getValue().block());
+      runs.put(new Keys.Offset(target, entry.getKey().offset()), entry.getValue());
+    }
   }
 
   /** Removes up to this many extents of a file; the number removed. */
@@ -188,6 +188,26 @@ final class Extents {
       from = before.getKey();
     }
     return runs.live.subMap(from, true, new Keys.Offset(inode, Math.max(start, end)), false);
+  }
+
+  /** Returns true if two files have the same extents, and so the same bytes. */
+  boolean areEqual(long one, long other) {
+    var others = of(other).entrySet().iterator();
+    for (Map.Entry<Keys.Offset, Keys.Run> extent : of(one).entrySet()) {
+      if (!others.hasNext()) {
+        return false;
+      }
+      Map.Entry<Keys.Offset, Keys.Run> twin = others.next();
+      if (extent.getKey().offset() != twin.getKey().offset()
+          || !extent.getValue().equals(twin.getValue())) {
+        return false;
+      }
+    }
+    return !others.hasNext();
+  }
+
+  Map<Keys.Offset, Keys.Run> of(long inode) {
+    return runs.live.subMap(new Keys.Offset(inode, 0), new Keys.Offset(inode + 1, 0));
   }
 
   boolean hasAtMost(long inode, int count) {

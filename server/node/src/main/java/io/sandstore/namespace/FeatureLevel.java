@@ -115,6 +115,14 @@ public enum FeatureLevel {
   static FeatureLevel of(Command command) {
     return switch (command.getOpCase()) {
       case COMPACT, COMPOUND, RESERVE_INODES -> RELEASE_0_3;
+      case CREATE_SNAPSHOT,
+          DELETE_SNAPSHOT,
+          RESTORE_SNAPSHOT,
+          CLONE_TREE,
+          PROMOTE_CLONE,
+          DISCARD_CLONE,
+          SET_QUOTA ->
+          RELEASE_0_3;
       case SET_ACCOUNT -> ACCOUNTS;
       case COPY_TREE -> TREE_COPIES;
       case PUBLISH -> OBJECTS;

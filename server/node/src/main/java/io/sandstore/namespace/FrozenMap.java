@@ -30,12 +30,18 @@ final class FrozenMap<K extends Comparable<K>, V> {
     long of(K key, V value);
   }
 
+  /** Sees each put and removal. Null stands for an absent value. */
+  interface Observer<V> {
+    void changed(@Nullable V before, @Nullable V after);
+  }
+
   /** A node of a tree with an {@link Optional} in it. */
   private static final int REMEMBERED_BYTES = 48;
 
   final TreeMap<K, V> live;
   private final Weight<K, V> weight;
   private final Comparator<? super K> order;
+  private Observer<V> observer = (_, _) -> {};
   private long bytes;
   private boolean frozen;
   private @Nullable K readUpTo;
@@ -85,6 +91,11 @@ final class FrozenMap<K extends Comparable<K>, V> {
     return true;
   }
 
+  /** The observer does not see {@link #clear} and {@link #load}. */
+  void observe(Observer<V> newObserver) {
+    observer = newObserver;
+  }
+
   @Nullable V get(K key) {
     return live.get(key);
   }
@@ -92,12 +103,14 @@ final class FrozenMap<K extends Comparable<K>, V> {
   void put(K key, V value) {
     remember(key);
     V old = live.put(key, value);
+    observer.changed(old, value);
     bytes += weight.of(key, value) - (old == null ? 0 : weight.of(key, old));
   }
 
   @Nullable V remove(K key) {
     remember(key);
     V old = live.remove(key);
+    observer.changed(old, null);
     bytes -= old == null ? 0 : weight.of(key, old);
     return old;
   }

@@ -1,11 +1,14 @@
 package io.sandstore.namespace;
 
 import io.sandstore.wire.Attributes;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A file, directory, symbolic link or special file.
  *
+ * @param bits the {@link #mode} in the low 12 bits, then four flags, then the {@link #project}
  * @param parent of a directory: the directory it is in, itself for the root; of anything else:
  *     where it was made or last moved to, and is unless {@link LinkedFiles} knows better
  * @param target of a symbolic link
@@ -17,7 +20,7 @@ import io.sandstore.wire.FileType;
 record Inode(
     long id,
     FileType type,
-    int mode,
+    int bits,
     int uid,
     int gid,
     long size,
@@ -34,6 +37,23 @@ record Inode(
   static final long ROOT = 1;
   static final int MODE_MASK = 07777;
   static final int SET_GID = 02000;
+
+  /** Flag: part of a snapshot. */
+  static final int READ_ONLY = 1 << 12;
+
+  /** Flag: counts toward no quota. */
+  static final int EXEMPT = 1 << 13;
+
+  /** Flag: has no name, and no client has reported it open since. */
+  static final int DELETED = 1 << 14;
+
+  /** Flag: not written since it was cloned, so merging its extents would duplicate its data. */
+  static final int CLONED = 1 << 15;
+
+  static final int SNAPSHOT = READ_ONLY | EXEMPT | CLONED;
+
+  private static final int FLAGS = SNAPSHOT | DELETED;
+  private static final int PROJECT_SHIFT = 16;
 
   /**
    * What is to be made, wherever that will be.
@@ -75,6 +95,67 @@ record Inode(
         draft.device);
   }
 
+  int mode() {
+    return bits & MODE_MASK;
+  }
+
+  /** Returns the nearest directory quota that this inode counts toward, or 0. */
+  int project() {
+    return bits >>> PROJECT_SHIFT;
+  }
+
+  boolean has(int flag) {
+    return (bits & flag) != 0;
+  }
+
+  Inode with(int flag, boolean set) {
+    return tagged((set ? bits | flag : bits & ~flag) & FLAGS, project());
+  }
+
+  Inode inProject(int project) {
+    return tagged(bits & FLAGS, has(EXEMPT) ? 0 : project);
+  }
+
+  Inode tagged(int flags, int project) {
+    int newBits = mode() | flags | project << PROJECT_SHIFT;
+    return newBits == bits
+        ? this
+        : new Inode(
+            id, type, newBits, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, parent, target,
+            atimeNs, mtimeNs, device);
+  }
+
+  /** Returns this inode with one name less, or null if nothing remains of it. */
+  @Nullable Inode unlinked() {
+    if (!isDirectory() && links > 1) {
+      return withLinks(links - 1, ctimeMs);
+    }
+    return isRegular() ? withLinks(0, ctimeMs).with(DELETED, true) : null;
+  }
+
+  void requireWritable() {
+    if (has(READ_ONLY)) {
+      throw new Refused(Errno.EROFS, "snapshots are read-only");
+    }
+  }
+
+  /** Returns true for the entry that holds the snapshots of a directory. */
+  boolean isHiddenIn(Inode directory) {
+    return has(READ_ONLY) && !directory.has(READ_ONLY);
+  }
+
+  /** Compares everything that makes up the contents, except the bytes of a regular file. */
+  boolean hasShapeOf(Inode other) {
+    return type == other.type
+        && size == other.size
+        && target.equals(other.target)
+        && (!isDevice() || device == other.device);
+  }
+
+  boolean isDevice() {
+    return type == FileType.CHARACTER_DEVICE || type == FileType.BLOCK_DEVICE;
+  }
+
   boolean isDirectory() {
     return type == FileType.DIRECTORY;
   }
@@ -98,7 +179,7 @@ record Inode(
   }
 
   boolean handsOnItsGroup() {
-    return (mode & SET_GID) != 0;
+    return (bits & SET_GID) != 0;
   }
 
   /** Returns the number of commands that overwrote or removed bytes. Appends do not count. */
@@ -111,7 +192,7 @@ record Inode(
     return new Inode(
         id,
         type,
-        mode,
+        bits,
         uid,
         gid,
         size,
@@ -128,13 +209,13 @@ record Inode(
 
   Inode withContent(long newSize, long nowMs) {
     return new Inode(
-        id, type, mode, uid, gid, newSize, links, atimeMs, nowMs, nowMs, parent, target, atimeNs, 0,
+        id, type, bits, uid, gid, newSize, links, atimeMs, nowMs, nowMs, parent, target, atimeNs, 0,
         device);
   }
 
   Inode withLinks(int newLinks, long nowMs) {
     return new Inode(
-        id, type, mode, uid, gid, size, newLinks, atimeMs, mtimeMs, nowMs, parent, target, atimeNs,
+        id, type, bits, uid, gid, size, newLinks, atimeMs, mtimeMs, nowMs, parent, target, atimeNs,
         mtimeNs, device);
   }
 
@@ -143,7 +224,7 @@ record Inode(
     return new Inode(
         id,
         type,
-        mode,
+        bits,
         uid,
         gid,
         size,
@@ -161,13 +242,13 @@ record Inode(
   /** With all its times. */
   Inode copied(long newId, int newLinks, long newParent) {
     return new Inode(
-        newId, type, mode, uid, gid, size, newLinks, atimeMs, mtimeMs, ctimeMs, newParent, target,
+        newId, type, bits, uid, gid, size, newLinks, atimeMs, mtimeMs, ctimeMs, newParent, target,
         atimeNs, mtimeNs, device);
   }
 
   Inode movedTo(long newParent, long nowMs) {
     return new Inode(
-        id, type, mode, uid, gid, size, links, atimeMs, mtimeMs, nowMs, newParent, target, atimeNs,
+        id, type, bits, uid, gid, size, links, atimeMs, mtimeMs, nowMs, newParent, target, atimeNs,
         mtimeNs, device);
   }
 
@@ -179,7 +260,7 @@ record Inode(
     return new Inode(
         id,
         type,
-        newMode & MODE_MASK,
+        (bits & ~MODE_MASK) | (newMode & MODE_MASK),
         newUid,
         newGid,
         size,
@@ -198,7 +279,7 @@ record Inode(
     return new Inode(
         id,
         type,
-        mode,
+        bits,
         uid,
         gid,
         size,
@@ -223,7 +304,7 @@ record Inode(
     return Attributes.newBuilder()
         .setInode(id)
         .setType(type)
-        .setMode(mode)
+        .setMode(mode())
         .setUid(uid)
         .setGid(gid)
         .setSize(size)

@@ -36,7 +36,7 @@ final class Keys {
    * Compares as UTF-8 would. UTF-16 differs only where one has a surrogate, which stands for what
    * is above all characters that need none.
    */
-  private static int compareBytes(String a, String b) {
+  static int compareBytes(String a, String b) {
     int order = a.compareTo(b); // An intrinsic, which returns the first difference.
     if (Math.abs(order) < SURROGATE_DISTANCE) {
       return order;

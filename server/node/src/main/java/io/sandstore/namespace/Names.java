@@ -82,7 +82,7 @@ final class Names {
       return Outcomes.attributes(opened(op, place.name(), place.inode().get()));
     }
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
-    return Outcomes.attributes(added(place, tree.create(place, draft, nowMs(), namespace.caller)));
+    return make(place, draft, place.directory().project());
   }
 
   /** Nothing is there only if something may be made there. */
@@ -121,8 +121,14 @@ final class Names {
 
   Outcome mkdir(Mkdir op) {
     int mode = namespace.isPosix() ? op.getMode() & MKDIR_MASK : op.getMode();
+    Tree.Place place = free(op.getLocation(), true);
+    Inode charged =
+        op.getQuotaOf() != 0 && objects.inForce() ? tree.open(op.getQuotaOf()) : place.directory();
     Outcome made =
-        make(op.getLocation(), new Inode.Draft(FileType.DIRECTORY, mode, op.getUid(), op.getGid()));
+        make(
+            place,
+            new Inode.Draft(FileType.DIRECTORY, mode, op.getUid(), op.getGid()),
+            charged.project());
     if (!op.getImplicit() || !objects.inForce()) {
       return made;
     }
@@ -157,11 +163,18 @@ final class Names {
 
   private Outcome make(Location location, Inode.Draft draft) {
     Tree.Place place = free(location, draft.type() == FileType.DIRECTORY);
-    return Outcomes.attributes(added(place, tree.create(place, draft, nowMs(), namespace.caller)));
+    return make(place, draft, place.directory().project());
+  }
+
+  private Outcome make(Tree.Place place, Inode.Draft draft, int project) {
+    Inode inode =
+        tree.draft(place.directory(), draft, nowMs(), namespace.caller).inProject(project);
+    namespace.requireQuota(null, inode);
+    return Outcomes.attributes(added(place, tree.create(place, inode, nowMs())));
   }
 
   /** A place where nothing is. */
-  private Tree.Place free(Location location, boolean forDirectory) {
+  Tree.Place free(Location location, boolean forDirectory) {
     Tree.Place place = tree.resolve(location, false, namespace.caller);
     if (place.inode().isPresent()) {
       throw new Refused(Errno.EEXIST, (place.isBase() ? "/" : place.name()) + " exists");
@@ -179,9 +192,9 @@ final class Names {
       throw new Refused(Errno.ENOTDIR, "not a directory");
     }
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
-    Inode inode =
-        tree.createUnnamed(directory, draft, nowMs(), namespace.caller).withLinks(0, nowMs());
-    tree.inodes.put(inode.id(), inode);
+    Inode inode = tree.draft(directory, draft, nowMs(), namespace.caller).withLinks(0, nowMs());
+    namespace.requireQuota(null, inode);
+    tree.add(inode);
     namespace.orphans.put(inode.id(), namespace.time.ageMs());
     return Outcomes.attributes(inode);
   }
@@ -198,6 +211,8 @@ final class Names {
       throw new Refused(Errno.EMLINK, "too many hard links: the limit is " + LINKS_MAX);
     }
     Inode linked = withAnotherName(inode, place);
+    namespace.requireQuota(inode, linked);
+    follow(inode);
     tree.inodes.put(inode.id(), linked);
     namespace.orphans.remove(inode.id());
     link(place, linked);
@@ -209,15 +224,25 @@ final class Names {
    * A whole file gets a name; nobody sees it without its attributes, or the name without a file.
    */
   Outcome publish(Publish op) {
-    return publish(op, made -> contents.begin(made, op.getData()));
+    return publish(op, op.getData().size(), made -> contents.begin(made, op.getData()));
   }
 
   /**
+   * @param size of a new file
    * @param fill gives a new file its data
    */
-  Outcome publish(Publish op, UnaryOperator<Inode> fill) {
+  Outcome publish(Publish op, int size, UnaryOperator<Inode> fill) {
     Tree.Place place = placeToPublish(op);
-    Inode file = op.getInode() == 0 ? fill.apply(publishedNew(op, place)) : publishedOpen(op);
+    if (namespace.quotas.isEnforced()) {
+      QuotaDemand demand = new QuotaDemand(namespace.quotas);
+      addDemand(demand, op, size, place);
+      demand.require();
+    }
+    Inode file = op.getInode() == 0 ? publishedNew(op, place) : publishedOpen(op);
+    if (op.getInode() == 0) {
+      tree.add(file);
+      file = fill.apply(file);
+    }
     long id = file.id();
     op.getXattrsList()
         .forEach(x -> namespace.xattrs.keep(new Keys.Xattr(id, x.getName()), x.getValue()));
@@ -231,16 +256,30 @@ final class Names {
               unlink(place, replaced);
               drop(replaced);
             });
-    Inode named = withAnotherName(file, place).movedTo(place.directory().id(), nowMs());
-    boolean keeps = op.hasKeep() && objects.inForce();
-    if (keeps && file.links() == 0) {
-      named = objects.withKeptPermissions(named, place, op.getKeep());
-    }
+    Inode named = published(op, file, place);
+    follow(file);
     tree.inodes.put(id, named);
     namespace.orphans.remove(id);
     link(place, named);
     tree.touch(place.directory().id(), 0, nowMs());
-    return keeps ? ObjectRules.honored(named) : Outcomes.attributes(named);
+    return op.hasKeep() && objects.inForce()
+        ? ObjectRules.honored(named)
+        : Outcomes.attributes(named);
+  }
+
+  private Inode published(Publish op, Inode file, Tree.Place place) {
+    Inode named = withAnotherName(file, place).movedTo(place.directory().id(), nowMs());
+    return op.hasKeep() && objects.inForce() && file.links() == 0
+        ? objects.withKeptPermissions(named, place, op.getKeep())
+        : named;
+  }
+
+  /** Adds what publishing a file does to the quotas. */
+  void addDemand(QuotaDemand demand, Publish op, int size, Tree.Place place) {
+    Inode open = op.getInode() == 0 ? null : publishedOpen(op);
+    Inode file = open == null ? publishedNew(op, place).withContent(size, nowMs()) : open;
+    demand.change(open, published(op, file, place));
+    place.inode().ifPresent(demand::unlink);
   }
 
   /** Returns where a file would be published, after every check that applies to a new file. */
@@ -259,22 +298,31 @@ final class Names {
   }
 
   private Inode withAnotherName(Inode file, Tree.Place place) {
-    Inode named = file.withLinks(file.links() + 1, nowMs());
-    if (!namespace.level.includes(FeatureLevel.ACCOUNTS)) {
-      return named;
+    file.requireWritable();
+    int project = place.directory().project();
+    if (file.links() > 0 && file.project() != project) {
+      throw ProjectMove.hardLinkAcrossProjects();
     }
-    namespace.linked.follow(file);
-    return file.links() == 0 ? named.movedTo(place.directory().id(), nowMs()) : named;
+    Inode named = file.withLinks(file.links() + 1, nowMs()).tagged(0, project);
+    boolean moves = file.links() == 0 && namespace.level.includes(FeatureLevel.ACCOUNTS);
+    return moves ? named.movedTo(place.directory().id(), nowMs()) : named;
+  }
+
+  private void follow(Inode file) {
+    if (namespace.level.includes(FeatureLevel.ACCOUNTS)) {
+      namespace.linked.follow(file);
+    }
   }
 
   private Inode publishedNew(Publish op, Tree.Place place) {
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
-    Inode made = tree.createUnnamed(place.directory(), draft, nowMs(), namespace.caller);
+    Inode made = tree.draft(place.directory(), draft, nowMs(), namespace.caller);
     return made.withLinks(0, nowMs());
   }
 
   private Inode publishedOpen(Publish op) {
     Inode inode = tree.open(op.getInode());
+    inode.requireWritable();
     if (!inode.isRegular()) {
       throw new Refused(Errno.EINVAL, "not a regular file");
     }
@@ -361,7 +409,8 @@ final class Names {
     if (inode.links() > 1) {
       tree.inodes.put(inode.id(), inode.withLinks(inode.links() - 1, nowMs()));
     } else if (inode.isRegular()) {
-      tree.inodes.put(inode.id(), inode.withLinks(0, nowMs()));
+      tree.inodes.put(
+          inode.id(), inode.withLinks(0, nowMs()).with(Inode.DELETED, objects.inForce()));
       namespace.orphans.put(inode.id(), usedMs);
     } else {
       namespace.remove(inode.id());
@@ -413,7 +462,9 @@ final class Names {
 
   private void removeDirectory(Tree.Place place, Inode inode) {
     if (!tree.isEmpty(inode)) {
-      throw notEmpty(place);
+      throw tree.snapshotsOf(inode).isPresent()
+          ? SnapshotDirectories.inTheWay(place.name())
+          : notEmpty(place);
     }
     unlink(place, inode);
     namespace.remove(inode.id());
@@ -447,12 +498,15 @@ final class Names {
         return Outcomes.attributes(moved);
       }
       requireRemove(from, moved);
-      replace(from, moved, to, replaced);
+      requireReplace(from, moved, to, replaced);
     } else {
       requireRemove(from, moved);
       namespace.caller.requireAdd(to.directory());
       requireOtherParent(from, moved, to);
     }
+    ProjectMove projects = new ProjectMove(namespace).rename(from, to);
+    projects.require(to.inode());
+    to.inode().ifPresent(replaced -> remove(to, replaced));
     unlink(from, moved);
     link(to, moved);
     Inode result = moved.movedTo(to.directory().id(), nowMs());
@@ -461,6 +515,7 @@ final class Names {
     boolean elsewhere = from.directory().id() != to.directory().id();
     tree.touch(from.directory().id(), elsewhere ? -directory : 0, nowMs());
     tree.touch(to.directory().id(), elsewhere ? directory : 0, nowMs());
+    projects.apply();
     return Outcomes.attributes(result);
   }
 
@@ -504,7 +559,7 @@ final class Names {
     }
   }
 
-  private void replace(Tree.Place from, Inode moved, Tree.Place to, Inode replaced) {
+  private void requireReplace(Tree.Place from, Inode moved, Tree.Place to, Inode replaced) {
     requireRemove(to, replaced);
     if (replaced.isDirectory() && !moved.isDirectory()) {
       throw new Refused(Errno.EISDIR, to.name() + " is a directory");
@@ -513,6 +568,9 @@ final class Names {
       throw to.notADirectory();
     }
     requireOtherParent(from, moved, to);
+  }
+
+  private void remove(Tree.Place to, Inode replaced) {
     if (replaced.isDirectory()) {
       removeDirectory(to, replaced);
     } else {
@@ -542,6 +600,8 @@ final class Names {
     requireRemove(second, other);
     requireOtherParent(first, one, second);
     requireOtherParent(second, other, first);
+    ProjectMove projects = new ProjectMove(namespace).rename(first, second).rename(second, first);
+    projects.require(Optional.empty());
     unlink(first, one);
     unlink(second, other);
     link(first, other);
@@ -553,6 +613,7 @@ final class Names {
     int gained = (other.isDirectory() ? 1 : 0) - (one.isDirectory() ? 1 : 0);
     tree.touch(first.directory().id(), elsewhere ? gained : 0, nowMs());
     tree.touch(second.directory().id(), elsewhere ? -gained : 0, nowMs());
+    projects.apply();
     return Outcomes.attributes(moved);
   }
 }

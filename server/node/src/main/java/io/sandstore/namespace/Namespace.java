@@ -12,6 +12,7 @@ import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Credentials;
+import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Outcome;
@@ -298,6 +299,48 @@ public final class Namespace implements StateMachine, Catalog {
   /** Returns the directories that a command reads, beyond what it has {@link #touched}. */
   public Set<Long> consulted(Command command) {
     return reading(n -> Consulted.by(command, n.tree));
+  }
+
+  /** Returns the directories below which a query reads everything. */
+  public Set<Long> consultedTrees(Ask ask) {
+    return reading(
+        n ->
+            Consulted.tops(
+                n, Consulted.trees(ask.getQuery()), ask.hasCredentials(), ask.getCredentials()));
+  }
+
+  /** Returns the directories below which a command reads everything. */
+  public Set<Long> consultedTrees(Command command) {
+    return reading(
+        n ->
+            Consulted.tops(
+                n, TreeCommands.read(command), command.hasCredentials(), command.getCredentials()));
+  }
+
+  /** Returns EACCES if the caller lacks access to the top of a tree that the command works on. */
+  public Optional<Fault> treeDenial(Command command) {
+    return reading(n -> TreeCommands.denial(n, command));
+  }
+
+  /** Returns true if this is a directory with snapshots. */
+  public boolean hasSnapshots(long inode) {
+    return reading(
+        n ->
+            Optional.ofNullable(n.tree.inodes.get(inode)).flatMap(n.tree::snapshotsOf).isPresent());
+  }
+
+  /** Returns commands that delete snapshots which have expired at a cluster age. */
+  public List<DeleteSnapshot> expiredSnapshots(long ageMs) {
+    return reading(n -> SnapshotCommands.expired(n, ageMs));
+  }
+
+  /** Returns true for a file of a snapshot, or of a clone that has not written to it. */
+  public boolean isCloned(long inode) {
+    return reading(
+        n ->
+            Optional.ofNullable(n.tree.inodes.get(inode))
+                .filter(file -> file.has(Inode.CLONED))
+                .isPresent());
   }
 
   /** Returns the uid and groups that apply to these credentials, or empty if none do. */

@@ -27,14 +27,15 @@ import java.util.zip.CheckedOutputStream;
  * the lock and written without it.
  *
  * <pre>
- *   0 | version 3 or 4 | frames, the first with the header, then those of one map after the other
+ *   0 | version 3 to 5 | frames, the first with the header, then those of one map after the other
  * </pre>
  *
  * <p>A frame's kind says what its entries are: records of protobuf, each behind its length, or
  * those of one of the large maps as {@link Packing} lays them out. Versions 1 and 2 were a stream
  * of records and nothing else; to them this one begins with an empty record, which they refuse.
  * Version 4 is what version 3 is, with what came with {@link FeatureLevel#POSIX}: parts of
- * milliseconds and devices in inodes, names in another order, extended attributes.
+ * milliseconds and devices in inodes, names in another order, extended attributes. Version 5 has
+ * flags and a project above the mode of each inode, and records of quotas, snapshots and clones.
  *
  * <p>The version written is the newest that the state's feature level allows: see {@link Format}.
  * {@link RecordStream} encodes version 2.
@@ -44,7 +45,8 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   /** Of a state at a feature level of which version 3 knows all: that release can read it. */
   static final int VERSION_BEFORE_POSIX = 3;
 
-  static final int VERSION = 4;
+  static final int VERSION_POSIX = 4;
+  static final int VERSION = 5;
   private static final int SLICE = 1024;
 
   private final ReentrantReadWriteLock lock;
@@ -112,6 +114,10 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
         records(namespace.xattrs.values, NamespaceSnapshot::record),
         records(namespace.locks.files, NamespaceSnapshot::locks),
         records(namespace.linked.names, NamespaceSnapshot::linked),
+        records(namespace.copies, (_, copy) -> SnapshotRecord.newBuilder().setTree(copy).build()),
+        records(
+            namespace.quotas.records,
+            (_, quota) -> SnapshotRecord.newBuilder().setQuota(quota).build()),
         records(
             namespace.blocks.spent,
             (block, spent) -> SnapshotRecord.newBuilder().setSpentBlock(block).build()),
@@ -189,7 +195,11 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
 
   private static void writeHeader(OutputStream out, NamespaceHeader header) throws IOException {
     boolean posix = Format.NAMESPACE_V4.isAllowedAt(header.getLevel());
-    out.write(new byte[] {0, (byte) (posix ? VERSION : VERSION_BEFORE_POSIX)});
+    int before = posix ? VERSION_POSIX : VERSION_BEFORE_POSIX;
+    out.write(
+        new byte[] {
+          0, (byte) (Format.NAMESPACE_V5.isAllowedAt(header.getLevel()) ? VERSION : before)
+        });
     Packed.Out frame = new Packed.Out();
     pack(frame, SnapshotRecord.newBuilder().setHeader(header).build());
     NamespaceFrame.write(out, NamespaceFrame.RECORDS, 1, frame);

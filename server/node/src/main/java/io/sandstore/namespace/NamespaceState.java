@@ -2,8 +2,10 @@ package io.sandstore.namespace;
 
 import io.sandstore.replication.Whereabouts;
 import io.sandstore.wire.Batch;
+import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The tables and scalars that make up the namespace. Commands, queries and snapshots work on this
@@ -22,6 +24,10 @@ final class NamespaceState {
   /** Inodes without a directory entry, each with the cluster age in ms at its last use. */
   final FrozenMap<Long, Long> orphans = new FrozenMap<>(Weights::orphan);
 
+  /** Snapshots and clones, by their top directory. */
+  final FrozenMap<Long, TreeRecord> copies = new FrozenMap<>(Weights::message);
+
+  final QuotaTable quotas = new QuotaTable();
   final Accounts accounts = new Accounts();
   final LinkedFiles linked = new LinkedFiles();
   final Xattrs xattrs = new Xattrs(tree);
@@ -48,6 +54,7 @@ final class NamespaceState {
     this.extents = new Extents(blocks);
     this.known = known;
     this.level = founded;
+    tree.inodes.observe(quotas::inodeChanged);
     tree.format();
     tree.setPosix(isPosix());
   }
@@ -93,11 +100,19 @@ final class NamespaceState {
     return orphans.get(inode) != null && found != null && !found.isGoing();
   }
 
+  /** Rejects the change of one inode, or its creation, if that exceeds a quota. */
+  void requireQuota(@Nullable Inode before, Inode after) {
+    if (quotas.isEnforced()) {
+      new QuotaDemand(quotas).change(before, after).require();
+    }
+  }
+
   /** Removes all metadata of a file except its extents. */
   void remove(long inode) {
     tree.inodes.remove(inode);
     xattrs.removeAll(inode);
     linked.forget(inode);
+    copies.remove(inode);
     locks.removeFile(inode);
   }
 
@@ -120,6 +135,8 @@ final class NamespaceState {
         + size.applyAsLong(sessions.outcomes)
         + size.applyAsLong(locks.files)
         + size.applyAsLong(orphans)
+        + size.applyAsLong(copies)
+        + size.applyAsLong(quotas.records)
         + size.applyAsLong(accounts.all)
         + size.applyAsLong(linked.names)
         + size.applyAsLong(blocks.spent)

@@ -1,5 +1,6 @@
 package io.sandstore.namespace;
 
+import io.sandstore.wire.RetainOrphans;
 import java.util.List;
 import java.util.Map;
 
@@ -17,6 +18,27 @@ final class OrphanReaper {
     this.state = state;
     this.tree = state.tree;
     this.names = names;
+  }
+
+  /** Postpones the deletion of open files, which count toward quotas until they are closed. */
+  void retain(RetainOrphans op) {
+    boolean quotas = state.level.includes(FeatureLevel.RELEASE_0_3);
+    for (long id : op.getInodesList()) {
+      if (!state.isKeptOrphan(id) || (quotas && !mayRetain(tree.inode(id)))) {
+        continue;
+      }
+      if (quotas) {
+        tree.inodes.put(id, tree.inode(id).with(Inode.DELETED, op.getClosed()));
+      }
+      if (!quotas || !op.getClosed()) {
+        state.orphans.put(id, state.time.ageMs());
+      }
+    }
+  }
+
+  private boolean mayRetain(Inode inode) {
+    return !inode.has(Inode.READ_ONLY)
+        && (!(state.caller instanceof Confined user) || user.mayHaveOpen(inode));
   }
 
   /**

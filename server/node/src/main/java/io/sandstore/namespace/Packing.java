@@ -43,7 +43,7 @@ interface Packing<K, V> {
       out.signed(key - id);
       id = key;
       out.unsigned(inode.type().getNumber());
-      out.signed(inode.mode());
+      out.signed(inode.bits()); // Only the mode before version 5.
       out.signed(inode.uid());
       out.signed(inode.gid());
       out.signed(inode.size());

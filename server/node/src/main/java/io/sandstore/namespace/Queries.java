@@ -15,6 +15,7 @@ import io.sandstore.wire.LookupRanges;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.ReadLink;
+import io.sandstore.wire.StatFs;
 import io.sandstore.wire.Xattr;
 import java.util.List;
 import java.util.Map;
@@ -58,7 +59,9 @@ final class Queries {
         case READ_DIRECTORY -> readDirectory(query.getReadDirectory(), caller);
         case LAYOUT -> withHoles(ask, layout(query.getLayout()));
         case READ_LINK -> readLink(query.getReadLink(), caller);
-        case STAT_FS -> statFs();
+        case STAT_FS -> statFs(query.getStatFs(), caller);
+        case LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES, LIST_QUOTAS ->
+            TreeQueries.answer(namespace, query, caller);
         case WATCH ->
             WatchQuery.answer(namespace.tree, namespace.changes, query.getWatch(), caller);
         case GET_XATTR -> getXattr(query.getGetXattr(), caller);
@@ -189,10 +192,13 @@ final class Queries {
       if (entry.getKey().parent() != directory.id()) {
         break;
       }
+      Inode inode = tree.inode(entry.getValue());
+      if (inode.isHiddenIn(directory)) {
+        continue;
+      }
       if (answer.getEntriesCount() == limit || besideBytes > BESIDE_BYTES_MAX) {
         return answer.setMore(true).build();
       }
-      Inode inode = tree.inode(entry.getValue());
       Attributes attributes = inode.attributes();
       if (op.getContents()) {
         DirectoryEntry whole = contents(inode, entry.getKey().name());
@@ -310,9 +316,10 @@ final class Queries {
     return Answer.newBuilder().addAllNames(namespace.xattrs.names(inode.id(), caller)).build();
   }
 
-  private Answer statFs() {
+  private Answer statFs(StatFs op, Access caller) {
     Tree tree = namespace.tree;
     return Answer.newBuilder()
+        .addAllQuotas(new QuotaCommands(namespace).at(op, caller))
         .setStats(
             FileSystemStats.newBuilder()
                 .setFiles(tree.inodes.live.size() - tree.directories)

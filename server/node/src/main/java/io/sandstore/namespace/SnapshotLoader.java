@@ -55,7 +55,7 @@ final class SnapshotLoader {
             new Part<>(
                 NamespaceFrame.INODES,
                 () -> namespace.tree.inodes,
-                () -> new Packing.Inodes(inodes, version >= NamespaceSnapshot.VERSION),
+                () -> new Packing.Inodes(inodes, version >= NamespaceSnapshot.VERSION_POSIX),
                 NamespaceHeader::getInodes,
                 (id, inode) -> namespace.tree.directories += inode.isDirectory() ? 1 : 0),
             NamespaceFrame.DENTRIES,
@@ -92,6 +92,8 @@ final class SnapshotLoader {
     namespace.locks.clear();
     namespace.accounts.all.clear();
     namespace.linked.names.clear();
+    namespace.copies.clear();
+    namespace.quotas.records.clear();
     PushbackInputStream stream = new PushbackInputStream(new BufferedInputStream(in, 64 << 10));
     int first = stream.read();
     if (first > 0) {
@@ -100,6 +102,7 @@ final class SnapshotLoader {
     } else if (first == 0) {
       loadFrames(stream);
     }
+    namespace.quotas.recount(namespace.tree.inodes.live.values());
   }
 
   /** Versions 1 and 2. */
@@ -357,6 +360,8 @@ final class SnapshotLoader {
         LinkedRecord r = record.getLinked();
         namespace.linked.names.put(new LinkedFiles.In(r.getFile(), r.getDirectory()), r.getNames());
       }
+      case TREE -> namespace.copies.put(record.getTree().getRoot(), record.getTree());
+      case QUOTA -> namespace.quotas.records.put(record.getQuota().getId(), record.getQuota());
       case SPENT_BLOCK -> namespace.blocks.spent.put(record.getSpentBlock(), true);
       case RECORD_NOT_SET ->
           throw new IOException(

@@ -10,6 +10,7 @@ import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.SetXattr;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * What a command may change once it is applied, and on which names that rests: as long as nobody
@@ -25,8 +26,19 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
 
   public static final Touched NOTHING = new Touched(false, Set.of(), Set.of(), Set.of());
 
-  /** A name in a directory; {@code ..} stands for where the directory is. */
+  /**
+   * A name in a directory; {@code ..} stands for where the directory is, and the empty name for all
+   * of its entries.
+   */
   public record Name(long directory, String name) {}
+
+  /** Returns the directories in which every name may change. */
+  public Set<Long> wholeDirectories() {
+    return changed.stream()
+        .filter(name -> name.name.isEmpty())
+        .map(Name::directory)
+        .collect(Collectors.toSet());
+  }
 
   static Touched by(Command command, Tree tree) {
     return new Builder(tree).of(command);
@@ -83,6 +95,19 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
           content(command.getLink().getInode(), command.getLink().getFrom());
           name(command.getLink().getTo());
         }
+        case CREATE_SNAPSHOT -> snapshot(command.getCreateSnapshot().getDirectory());
+        case DELETE_SNAPSHOT -> snapshot(command.getDeleteSnapshot().getDirectory());
+        case CLONE_TREE -> newName(command.getCloneTree().getTarget());
+        case RESTORE_SNAPSHOT -> subtree(command.getRestoreSnapshot().getDirectory());
+        case PROMOTE_CLONE -> {
+          name(command.getPromoteClone().getWorkspace());
+          TreeCommands.changed(command).forEach(this::subtree);
+        }
+        case DISCARD_CLONE -> {
+          name(command.getDiscardClone().getWorkspace());
+          subtree(command.getDiscardClone().getWorkspace());
+        }
+        case SET_QUOTA -> content(0, command.getSetQuota().getDirectory());
         case PUBLISH -> publish(command.getPublish());
         case COMPOUND -> command.getCompound().getStepsList().forEach(this::step);
         case EVICT -> command.getEvict().getEntriesList().forEach(this::evicted);
@@ -109,6 +134,54 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
 
     private void inode(long id) {
       inodes.add(id);
+    }
+
+    private void snapshot(Location directory) {
+      place(directory, Effect.NONE);
+      try {
+        snapshotsOf(tree.find(directory, true, Access.unchecked()));
+      } catch (Refused refused) {
+        // The command is refused as well.
+      }
+    }
+
+    /** The files in a deleted snapshot vanish without notice, as unlinked ones do. */
+    private void snapshotsOf(Inode directory) {
+      changed.add(new Name(directory.id(), Tree.SNAPSHOTS));
+      tree.snapshotsOf(directory)
+          .ifPresent(
+              hidden -> {
+                inode(hidden.id());
+                changed.add(new Name(hidden.id(), ""));
+                inodes.addAll(tree.entries(hidden.id()).values());
+              });
+    }
+
+    private void subtree(Location location) {
+      place(location, Effect.NONE);
+      try {
+        Inode top = tree.find(location, true, Access.unchecked());
+        wholeDirectory(top);
+        new TreeWalk(tree, Access.unchecked())
+            .forEach(
+                top,
+                (_, entry) -> {
+                  inode(entry.inode().id());
+                  if (entry.inode().isDirectory()) {
+                    wholeDirectory(entry.inode());
+                    changed.add(new Name(entry.inode().id(), ".."));
+                  }
+                });
+      } catch (Refused refused) {
+        // The tree is missing or too large, so the command is refused as well.
+      }
+    }
+
+    private void wholeDirectory(Inode directory) {
+      changed.add(new Name(directory.id(), ""));
+      if (tree.snapshotsOf(directory).isPresent()) {
+        snapshotsOf(directory);
+      }
     }
 
     private void publish(Publish op) {

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,7 @@ final class Tree {
 
   static final int NAME_BYTES_MAX = 255;
   static final int PATH_BYTES_MAX = 4096;
+  static final String SNAPSHOTS = ".snapshots";
   private static final int SYMLINKS_MAX = 40;
 
   final FrozenMap<Long, Inode> inodes = new FrozenMap<>(Weights::inode);
@@ -254,26 +256,42 @@ final class Tree {
     return inode;
   }
 
-  /** Makes and names what is drafted. */
-  Inode create(Place place, Inode.Draft draft, long nowMs, Access caller) {
+  /** Stores and names an inode from {@link #draft}. */
+  Inode create(Place place, Inode inode, long nowMs) {
     if (inodes.get(place.directory().id()) == null) {
       throw new Refused(Errno.ENOENT, "the directory is gone");
     }
-    Inode inode = createUnnamed(place.directory(), draft, nowMs, caller);
+    add(inode);
     link(place.key(), inode.id());
     touch(place.directory().id(), inode.isDirectory() ? 1 : 0, nowMs);
     directories += inode.isDirectory() ? 1 : 0;
     return inode;
   }
 
-  /** Makes what is drafted as if it were in a directory, without a name there. */
-  Inode createUnnamed(Inode directory, Inode.Draft draft, long nowMs, Access caller) {
+  /** Returns the next inode as the caller would create it in a directory, without storing it. */
+  Inode draft(Inode directory, Inode.Draft draft, long nowMs, Access caller) {
     Inode.Draft owned = caller.toMake(draft, directory);
     boolean inherits = posix && directory.handsOnItsGroup();
     Inode.Draft draftHere = inherits ? owned.ofGroup(directory.gid()) : owned;
-    Inode inode = Inode.create(nextInode++, draftHere, directory.id(), nowMs);
+    return Inode.create(nextInode, draftHere, directory.id(), nowMs).inProject(directory.project());
+  }
+
+  /** Stores an inode from {@link #draft}. */
+  void add(Inode inode) {
+    nextInode++;
     inodes.put(inode.id(), inode);
-    return inode;
+  }
+
+  NavigableMap<Keys.Dentry, Long> entries(long directory) {
+    return dentries.live.subMap(
+        new Keys.Dentry(directory, ""), true, new Keys.Dentry(directory + 1, ""), false);
+  }
+
+  /** Returns the hidden directory with a directory's snapshots, if it has any. */
+  Optional<Inode> snapshotsOf(Inode directory) {
+    return Optional.ofNullable(dentries.get(new Keys.Dentry(directory.id(), SNAPSHOTS)))
+        .map(this::inode)
+        .filter(inode -> inode.isHiddenIn(directory));
   }
 
   /** Names an inode that is there. Its own key is the value: with a million files that is 16 MB. */

@@ -44,8 +44,8 @@ final class TreeCopies {
   }
 
   /** Returns the most heap that a copy takes, including its plan, which is a quarter at most. */
-  static long peakBytes(CopyTree op) {
-    long bytes = Math.clamp(op.getBytesMax(), 0, BYTES_MAX);
+  static long peakBytes(long bytesMax) {
+    long bytes = Math.clamp(bytesMax, 0, BYTES_MAX);
     return bytes + bytes / 4;
   }
 
@@ -65,7 +65,7 @@ final class TreeCopies {
     Plan plan = new Plan();
     Map<Long, Integer> linked = new HashMap<>();
     plan.found.add(new Found(directory, 0));
-    long bytes = weight(directory);
+    long bytes = weight(namespace, directory);
     if (namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
       requireWithin(bytes, bytesMax); // Release 0.2.0 copies an empty directory of any weight.
     }
@@ -79,11 +79,14 @@ final class TreeCopies {
         if (entry.getKey().parent() != at.id()) {
           break;
         }
+        if (entry.getKey().name().equals(Tree.SNAPSHOTS) && tree.snapshotsOf(at).isPresent()) {
+          continue;
+        }
         bytes += Weights.dentry(entry.getKey(), entry.getValue());
         @Nullable Integer known = linked.get(entry.getValue());
         if (known == null) {
           Inode inode = tree.inode(entry.getValue());
-          bytes += weight(inode);
+          bytes += weight(namespace, inode);
           known = plan.found.size();
           plan.found.add(new Found(inode, number));
           if (!inode.isDirectory() && inode.links() > 1) {
@@ -105,11 +108,11 @@ final class TreeCopies {
     }
   }
 
-  private long weight(Inode inode) {
+  /** Returns the heap that a copy of an inode takes, without its names. */
+  static long weight(NamespaceState namespace, Inode inode) {
     long bytes = Weights.inode(inode.id(), inode);
     if (inode.isRegular()) {
-      for (Map.Entry<Keys.Offset, Keys.Run> run :
-          namespace.extents.touching(inode.id(), 0, Long.MAX_VALUE).entrySet()) {
+      for (Map.Entry<Keys.Offset, Keys.Run> run : namespace.extents.of(inode.id()).entrySet()) {
         bytes += Weights.extent(run.getKey(), run.getValue());
       }
     }
@@ -122,6 +125,7 @@ final class TreeCopies {
   private Inode make(Plan plan) {
     int[] links = new int[plan.found.size()]; // names elsewhere are not copied
     plan.names.forEach(name -> links[name.inode]++);
+    int flags = namespace.level.includes(FeatureLevel.RELEASE_0_3) ? Inode.EXEMPT : 0;
     long first = tree.nextInode;
     tree.nextInode += plan.found.size();
     for (int number = 0; number < plan.found.size(); number++) {
@@ -130,7 +134,9 @@ final class TreeCopies {
       long id = first + number;
       long parent = number == 0 ? Inode.ROOT : first + found.parent;
       tree.inodes.put(
-          id, from.copied(id, from.isDirectory() ? from.links() : links[number], parent));
+          id,
+          from.copied(id, from.isDirectory() ? from.links() : links[number], parent)
+              .tagged(flags, 0));
       tree.directories += from.isDirectory() ? 1 : 0;
       if (from.isRegular()) {
         namespace.extents.copyAll(from.id(), id);

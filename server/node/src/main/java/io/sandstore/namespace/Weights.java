@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
 import io.sandstore.wire.Account;
 
 /**
@@ -53,6 +54,10 @@ final class Weights {
   static long account(String key, Account account) {
     int parts = account.getUser().getGroupsCount() + account.getUser().getTreesCount();
     return ENTRY + string(key) + 384 + 96L * parts + 2L * account.getSerializedSize();
+  }
+
+  static long message(Long key, MessageLite message) {
+    return ENTRY + LONG + 256 + 2L * message.getSerializedSize();
   }
 
   static long linked() {

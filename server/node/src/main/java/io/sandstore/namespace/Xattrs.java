@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,6 +80,7 @@ final class Xattrs {
    */
   Inode set(SetXattr op, long nowMs, Access caller, boolean hasCaches) {
     Inode inode = tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
+    inode.requireWritable();
     permit(inode, op.getName(), true, caller);
     if (hasCaches && op.getName().equals(Keys.CACHE_MARK)) {
       caller.requireOwner(inode, "");
@@ -139,7 +142,7 @@ final class Xattrs {
     }
   }
 
-  private void drop(Keys.Xattr key) {
+  void drop(Keys.Xattr key) {
     values.remove(key);
     if (key.name().equals(Keys.CACHE_MARK)) {
       marked.remove(key.inode());
@@ -194,6 +197,18 @@ final class Xattrs {
         found.add(Xattr.newBuilder().setName(name).setValue(value).build());
       }
     }
+    return found;
+  }
+
+  Map<String, ByteString> matching(long inode, BiPredicate<String, ByteString> filter) {
+    Map<String, ByteString> found = new TreeMap<>();
+    of(inode)
+        .forEach(
+            (key, value) -> {
+              if (filter.test(key.name(), value)) {
+                found.put(key.name(), value);
+              }
+            });
     return found;
   }
 

@@ -3,6 +3,7 @@ package io.sandstore.node;
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.Cost;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.namespace.TreeCommands;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.AllocateBlocks;
@@ -60,7 +61,7 @@ final class Admission {
       return proposer.propose(command);
     }
     awaitEarlierPrimaries(deadline);
-    return command.hasCopyTree()
+    return command.hasCopyTree() || TreeCommands.hasHeapLimit(command)
         ? proposeTreeCopy(command, deadline, proposer)
         : proposeReserved(command, cost, deadline, proposer);
   }
@@ -140,7 +141,8 @@ final class Admission {
       return proposeReserved(command, Cost.of(command), deadline, proposer);
     }
     long fits = 1;
-    long tooLarge = command.getCopyTree().getBytesMax();
+    long tooLarge =
+        command.hasCopyTree() ? command.getCopyTree().getBytesMax() : command.getHeapBytesMax();
     while (tooLarge - fits > 1) {
       long middle = (fits + tooLarge) / 2;
       Optional<String> missing = budget.shortage(Cost.of(withLimit(command, middle)));
@@ -167,6 +169,9 @@ final class Admission {
   }
 
   private static Command withLimit(Command command, long bytes) {
+    if (!command.hasCopyTree()) {
+      return command.toBuilder().setHeapBytesMax(bytes).build();
+    }
     return command.toBuilder()
         .setCopyTree(command.getCopyTree().toBuilder().setBytesMax(bytes))
         .build();

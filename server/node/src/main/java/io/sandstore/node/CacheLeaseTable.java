@@ -10,6 +10,7 @@ import io.sandstore.wire.Invalidation;
 import io.sandstore.wire.NameState;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -17,8 +18,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -111,6 +114,8 @@ final class CacheLeaseTable {
       return new Change(touched, moves, waits);
     }
     Map<CacheHolder, Invalidation.Builder> invalidations = new LinkedHashMap<>();
+    Map<Long, List<Touched.Name>> names =
+        touched.changed().stream().collect(Collectors.groupingBy(Touched.Name::directory));
     for (long inode : touched.inodes()) {
       List<Long> chain = scopes.of(inode, bySubtree.isEmpty() ? 1 : Integer.MAX_VALUE);
       for (CacheHolder holder : holdersOf(chain)) {
@@ -120,7 +125,12 @@ final class CacheLeaseTable {
             invalidations.computeIfAbsent(holder, _ -> Invalidation.newBuilder().setOwn(own));
         invalidation.addInodes(inode).addScopes(chain.getFirst());
         if (chain.getFirst() == inode) {
-          addDirectory(invalidation, holder, chain, touched, changesPermissions);
+          addDirectory(
+              invalidation,
+              holder,
+              chain,
+              names.getOrDefault(inode, List.of()),
+              changesPermissions);
         }
       }
     }
@@ -151,14 +161,14 @@ final class CacheLeaseTable {
       Invalidation.Builder invalidation,
       CacheHolder holder,
       List<Long> chain,
-      Touched touched,
+      List<Touched.Name> names,
       boolean changesPermissions) {
     long directory = chain.getFirst();
     boolean moves = false;
-    for (Touched.Name name : touched.changed()) {
-      if (name.directory() == directory && isMove(name)) {
+    for (Touched.Name name : names) {
+      if (isMove(name)) {
         moves = true;
-      } else if (name.directory() == directory) {
+      } else {
         boolean hidden = holder.confined && !invalidation.getOwn();
         invalidation.addNames(
             NameState.newBuilder().setDirectory(directory).setName(hidden ? "" : name.name()));
@@ -318,6 +328,18 @@ final class CacheLeaseTable {
   synchronized boolean isOwned(Collection<Long> inodes) {
     return owners.anyForeign(0)
         && scopesOf(inodes).stream().anyMatch(scope -> owners.isForeign(scope, 0));
+  }
+
+  /** Returns the directories, and those with an exclusive lease in one of the trees. */
+  synchronized Set<Long> withOwnedIn(Set<Long> trees, Set<Long> directories) {
+    if (trees.isEmpty()) {
+      return directories;
+    }
+    Set<Long> all = new TreeSet<>(directories);
+    owners.directories().stream()
+        .filter(owned -> !Collections.disjoint(trees, scopes.of(owned, Integer.MAX_VALUE)))
+        .forEach(all::add);
+    return all;
   }
 
   /** See {@link DirectoryOwners#recall(Collection, long, long)}. */

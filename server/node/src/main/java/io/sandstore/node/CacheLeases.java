@@ -107,7 +107,9 @@ final class CacheLeases {
         answersAllQueries
             && acceptsCompounds()
             && ask.hasCredentials()
-            && access.getMask() == WRITE_AND_SEARCH;
+            && access.getMask() == WRITE_AND_SEARCH
+            // The owner would not know of the hidden entry.
+            && !namespace.hasSnapshots(access.getInode());
     return namespace
         .identity(ask.getCredentials())
         .filter(_ -> possible && leases.own(ask.getCache(), access.getInode()));

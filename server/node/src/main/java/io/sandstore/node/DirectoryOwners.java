@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -53,6 +54,10 @@ final class DirectoryOwners {
   boolean anyForeign(long client) {
     return !tenures.isEmpty()
         && tenures.keySet().stream().anyMatch(holder -> holder.id.client() != client);
+  }
+
+  Set<Long> directories() {
+    return owners.keySet();
   }
 
   boolean isForeign(long directory, long client) {

@@ -7,6 +7,7 @@ import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.ExpireLocks;
 import io.sandstore.wire.ExpireSessions;
 import io.sandstore.wire.RaiseBlockFloor;
@@ -91,6 +92,7 @@ final class Housekeeping {
         if (commands.coordinates()) {
           commands.readBarrier(clock.deadline(LIMIT)); // alone it would only count the time
           raiseFloor();
+          expireSnapshots();
           reapOrphans();
           expireSessions();
           expireLocks();
@@ -140,6 +142,12 @@ final class Housekeeping {
         propose(
             Command.newBuilder().setRaiseBlockFloor(RaiseBlockFloor.newBuilder().setFloor(floor)));
       }
+    }
+  }
+
+  private void expireSnapshots() throws IOException, InterruptedException {
+    for (DeleteSnapshot expired : namespace.expiredSnapshots(age.millis())) {
+      propose(Command.newBuilder().setDeleteSnapshot(expired));
     }
   }
 

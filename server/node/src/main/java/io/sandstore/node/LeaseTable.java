@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -331,6 +332,17 @@ final class LeaseTable {
       }
     }
     return Optional.of(change);
+  }
+
+  /** Returns true if a change in flight looks up or changes a name in one of the directories. */
+  boolean anyChangeIn(Set<Long> directories) {
+    return anyIn(directories, looked.keySet(), changed.keySet());
+  }
+
+  static boolean anyIn(Set<Long> directories, Set<Touched.Name> looked, Set<Touched.Name> changed) {
+    return !directories.isEmpty()
+        && Stream.concat(looked.stream(), changed.stream())
+            .anyMatch(name -> directories.contains(name.directory()));
   }
 
   private static long callBack(Keeper keeper, long about) {

@@ -6,6 +6,7 @@ import io.sandstore.host.Host;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
+import io.sandstore.namespace.TreeCommands;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Route;
 import io.sandstore.rpc.PosixException;
@@ -65,6 +66,9 @@ final class Leases {
   /** After which somebody who waits looks again, though he was told nothing. */
   private static final Duration PAUSE = Duration.ofMillis(10);
 
+  /** Longer, because each attempt of a tree command walks the tree. */
+  private static final Duration TREE_PAUSE = Duration.ofMillis(250);
+
   /** With more file leases than this, no exclusive lease is granted. */
   private static final int FILE_LEASES_CHECKED = 16_384;
 
@@ -101,6 +105,13 @@ final class Leases {
   private long lost;
 
   private long settled;
+
+  /**
+   * The directories of the tree command that is waiting or in flight. No other command that uses
+   * their names begins, so what it touches stays known, and a busy tree cannot starve it.
+   */
+  private Set<Long> fence = Set.of();
+
   private boolean awaited;
   private CompletableFuture<Boolean> moved = new CompletableFuture<>();
 
@@ -149,6 +160,28 @@ final class Leases {
       }
       unseen.decrementAndGet();
     }
+    try {
+      return proposeSeen(command, from, deadline, touched);
+    } finally {
+      if (TreeCommands.includes(command)) {
+        liftFence();
+      }
+    }
+  }
+
+  private void liftFence() {
+    lock.lock();
+    try {
+      fence = Set.of();
+      move();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private Outcome proposeSeen(
+      Command command, Mutate from, Deadline deadline, Consumer<Touched> touched)
+      throws IOException, InterruptedException {
     Begun begun = begin(command, from, deadline);
     boolean over = true;
     try {
@@ -199,6 +232,7 @@ final class Leases {
 
   private Begun begin(Command command, Mutate from, Deadline deadline)
       throws IOException, InterruptedException {
+    boolean onTree = TreeCommands.includes(command);
     while (true) {
       CompletableFuture<Boolean> next;
       lock.lock();
@@ -209,11 +243,18 @@ final class Leases {
           table.letGo(own.getKeeper(), own.getGrant(), own.getFile(), own.getNumber(), at);
         }
         Optional<CacheHolder.Wait> recalled = Optional.empty();
-        if (isClear()) {
+        if (isClear() && !(onTree && table.anyChangeIn(fence))) {
           Touched touched = namespace.touched(command);
           recalled = recallFor(command, touched, from.getCache(), at);
+          if (onTree) { // A recalled client must be able to commit its changes.
+            fence = recalled.isPresent() ? Set.of() : touched.wholeDirectories();
+          }
+          boolean fenced =
+              onTree
+                  ? table.anyChangeIn(fence)
+                  : LeaseTable.anyIn(fence, touched.looked(), touched.changed());
           Optional<LeaseTable.Change> change =
-              recalled.isPresent() ? Optional.empty() : table.begin(touched, at);
+              recalled.isPresent() || fenced ? Optional.empty() : table.begin(touched, at);
           if (change.isPresent()) {
             watching =
                 at - wantedAt < IDLE.toNanos() || table.anyLive(at) || cacheTable.anyLive(at);
@@ -231,7 +272,7 @@ final class Leases {
       if (!(log.commands() instanceof Route.Here)) {
         throw new PosixException(Errno.NOT_PRIMARY, "this node does not accept commands");
       }
-      await(next, deadline, PAUSE);
+      await(next, deadline, onTree ? TREE_PAUSE : PAUSE);
     }
   }
 
@@ -241,11 +282,17 @@ final class Leases {
     boolean invisible = command.hasMerge() || command.hasCompact();
     return invisible || !cacheTable.hasOtherOwners(from)
         ? Optional.empty()
-        : cacheTable.recall(touched, namespace.consulted(command), from, at);
+        : cacheTable.recall(
+            touched,
+            cacheTable.withOwnedIn(namespace.consultedTrees(command), namespace.consulted(command)),
+            from,
+            at);
   }
 
   private static boolean changesPermissions(Command command) {
     return changesPermissions(command.getSetAttributes())
+        || command.hasRestoreSnapshot()
+        || command.hasPromoteClone()
         || (command.hasCompound()
             && command.getCompound().getStepsList().stream()
                 .anyMatch(step -> changesPermissions(step.getSetAttributes())));
@@ -417,7 +464,10 @@ final class Leases {
   void recallFor(Ask ask, Deadline deadline) throws IOException, InterruptedException {
     while (cacheTable.hasOtherOwners(ask.getCache())) {
       Optional<CacheHolder.Wait> wait =
-          cacheTable.recall(namespace.consulted(ask), ask.getCache(), clock.nanos());
+          cacheTable.recall(
+              cacheTable.withOwnedIn(namespace.consultedTrees(ask), namespace.consulted(ask)),
+              ask.getCache(),
+              clock.nanos());
       if (wait.isEmpty()) {
         return;
       }

@@ -137,7 +137,8 @@ public final class Merger {
           break; // goes on in the next page, which begins with it
         }
         for (List<Piece> part : MergePlan.of(page.subList(from, to))) {
-          if (!namespace.isKeptAsItWas(part.getFirst().inode())) {
+          long inode = part.getFirst().inode();
+          if (!namespace.isKeptAsItWas(inode) && !namespace.isCloned(inode)) {
             merge(part);
           }
         }

@@ -101,7 +101,7 @@ final class Permissions {
     if (CommandCheck.isOfNodes(command)) {
       return NODES;
     }
-    if (command.hasSetAccount() || command.hasCopyTree()) {
+    if (command.hasSetAccount() || command.hasCopyTree() || command.hasSetQuota()) {
       return WHO_GOVERNS;
     }
     boolean ofReaders =

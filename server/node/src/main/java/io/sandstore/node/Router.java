@@ -6,6 +6,7 @@ import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
+import io.sandstore.namespace.TreeCommands;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
@@ -80,6 +81,7 @@ final class Router implements Cluster {
   private final boolean othersAnswer;
   private final Leases leases;
   private final CacheLeases caches;
+  private final TreeCommandQueue trees;
 
   /**
    * @param holds told of what clients hold while commands are proposed here
@@ -113,6 +115,7 @@ final class Router implements Cluster {
     this.uses = uses;
     this.othersAnswer = othersAnswer;
     this.leases = leases;
+    this.trees = new TreeCommandQueue(log, namespace);
     this.caches = new CacheLeases(clock, namespace, leases, !othersAnswer);
   }
 
@@ -249,21 +252,23 @@ final class Router implements Cluster {
       }
       proposed =
           command.toBuilder()
-              .setRetainOrphans(RetainOrphans.newBuilder().addAllInodes(orphans))
+              .setRetainOrphans(
+                  RetainOrphans.newBuilder().addAllInodes(orphans).setClosed(retain.getClosed()))
               .build();
     }
     proposed = withCaller(toppedUp(proposed, deadline), mutate, deadline);
     AtomicReference<Touched> touched = new AtomicReference<>(Touched.NOTHING);
+    Admission.Proposer recalling =
+        admitted -> leases.propose(admitted, mutate, deadline, touched::set);
     Outcome outcome =
-        admission.propose(
-            proposed,
-            deadline,
-            admitted -> leases.propose(admitted, mutate, deadline, touched::set));
+        trees.propose(proposed, deadline, next -> admission.propose(next, deadline, recalling));
     return mutate.hasCache()
         ? caches.outcome(
             mutate,
             outcome,
-            outcome.hasFault() ? Touched.NOTHING : Objects.requireNonNull(touched.get()))
+            outcome.hasFault() || TreeCommands.includes(command)
+                ? Touched.NOTHING
+                : Objects.requireNonNull(touched.get()))
         : Header.newBuilder().setOutcome(outcome);
   }
 

@@ -1,0 +1,139 @@
+package io.sandstore.client;
+
+import static io.sandstore.client.MetadataClient.location;
+
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.FileSystemStats;
+import io.sandstore.wire.ListQuotas;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.QuotaRecord;
+import io.sandstore.wire.QuotaUsage;
+import io.sandstore.wire.SetQuota;
+import io.sandstore.wire.StatFs;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Limits on the bytes and files below a directory or owned by a user. A change that would exceed
+ * one fails with EDQUOT, also for root. Bytes are file sizes, whether or not blocks are shared.
+ * Every directory and every name of a file counts as one file.
+ *
+ * <p>Only root sets and lists quotas (EPERM), from feature level 10 on (EPROTO). Thread-safe.
+ */
+public final class Quotas {
+  /** The value of a limit that is not set. */
+  public static final long UNLIMITED = 0;
+
+  /**
+   * A quota and its usage.
+   *
+   * @param directory the inode of its directory, or 0 for a user's quota
+   * @param path the path of that directory when the quota was set
+   * @param uid of a user's quota
+   */
+  public record Quota(
+      long directory, String path, int uid, long bytesMax, long filesMax, long bytes, long files) {
+    public boolean isOfUser() {
+      return directory == 0;
+    }
+  }
+
+  private final MetadataClient metadata;
+
+  public Quotas(SandstoreClient client) {
+    this.metadata = client.metadata();
+  }
+
+  /**
+   * Replaces the limits of a directory. They may be below its usage.
+   *
+   * @throws PosixException E2BIG if it gets its first quota and has more than 100,000 entries
+   */
+  public void setForDirectory(String directory, long bytesMax, long filesMax) throws IOException {
+    set(SetQuota.newBuilder().setDirectory(location(directory)), bytesMax, filesMax);
+  }
+
+  /** Replaces the limits of a user. */
+  public void setForUser(int uid, long bytesMax, long filesMax) throws IOException {
+    set(SetQuota.newBuilder().setUid(uid), bytesMax, filesMax);
+  }
+
+  private void set(SetQuota.Builder op, long bytesMax, long filesMax) throws IOException {
+    metadata.mutate(
+        Command.newBuilder().setSetQuota(op.setBytesMax(bytesMax).setFilesMax(filesMax)));
+  }
+
+  /**
+   * Returns the quotas of the directories at and above a path, nearest first, then the caller's.
+   */
+  public List<Quota> at(String path) throws IOException {
+    return describe(query(StatFs.newBuilder().setLocation(location(path))));
+  }
+
+  /** Returns all quotas, those of directories first. */
+  public List<Quota> list() throws IOException {
+    List<Quota> all = new ArrayList<>();
+    ListQuotas.Builder op = ListQuotas.newBuilder();
+    while (true) {
+      Answer page = metadata.query(Query.newBuilder().setListQuotas(op));
+      all.addAll(describe(page));
+      if (!page.getMore()) {
+        return all;
+      }
+      op.setAfter(page.getQuotasList().getLast().getQuota().getId());
+    }
+  }
+
+  /** Like {@link SandstoreClient#statfs}, but limited by the quotas {@link #at} a path. */
+  public FileSystemStats statfs(String path) throws IOException {
+    return limited(query(StatFs.newBuilder().setLocation(location(path))));
+  }
+
+  /** Like {@link #statfs(String)}, for an inode. */
+  public FileSystemStats statfs(long inode) throws IOException {
+    return limited(query(StatFs.newBuilder().setInode(inode)));
+  }
+
+  private Answer query(StatFs.Builder op) throws IOException {
+    return metadata.query(Query.newBuilder().setStatFs(op));
+  }
+
+  /** The size is that of the nearest limit; the free space is the least that any limit leaves. */
+  private static FileSystemStats limited(Answer answer) {
+    FileSystemStats.Builder stats = answer.getStats().toBuilder();
+    for (Quota quota : describe(answer).reversed()) {
+      if (quota.bytesMax != UNLIMITED) {
+        stats.setCapacityBytes(quota.bytesMax).setFileBytes(quota.bytes);
+        stats.setAvailableBytes(
+            Math.clamp(quota.bytesMax - quota.bytes, 0, stats.getAvailableBytes()));
+        stats.setQuota(true);
+      }
+      if (quota.filesMax != UNLIMITED) {
+        stats.setAvailableFiles(
+            Math.clamp(quota.filesMax - quota.files, 0, stats.getAvailableFiles()));
+      }
+      stats.setFiles(quota.files).setDirectories(0);
+    }
+    return stats.build();
+  }
+
+  private static List<Quota> describe(Answer answer) {
+    List<Quota> quotas = new ArrayList<>();
+    for (QuotaUsage usage : answer.getQuotasList()) {
+      QuotaRecord quota = usage.getQuota();
+      int uid = quota.getDirectory() == 0 ? (int) quota.getId() : 0;
+      quotas.add(
+          new Quota(
+              quota.getDirectory(),
+              quota.getPath(),
+              uid,
+              quota.getBytesMax(),
+              quota.getFilesMax(),
+              usage.getBytes(),
+              usage.getFiles()));
+    }
+    return quotas;
+  }
+}

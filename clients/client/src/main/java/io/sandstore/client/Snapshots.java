@@ -1,0 +1,127 @@
+package io.sandstore.client;
+
+import static io.sandstore.client.MetadataClient.location;
+
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.CreateSnapshot;
+import io.sandstore.wire.DeleteSnapshot;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.ListSnapshots;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.RestoreSnapshot;
+import io.sandstore.wire.TreeRecord;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Named, read-only, point-in-time copies of directories. A snapshot shares all blocks with its
+ * source and is readable at {@code DIRECTORY/.snapshots/NAME}. Listings omit {@code .snapshots},
+ * and changes below it fail with EROFS. A directory that has snapshots cannot be removed.
+ *
+ * <p>Every method is atomic, and fails with EPROTO below feature level 10. Thread-safe.
+ */
+public final class Snapshots {
+  /** The name of the hidden directory that holds a directory's snapshots. */
+  public static final String DIRECTORY = ".snapshots";
+
+  /**
+   * Describes a snapshot.
+   *
+   * @param expires the earliest time at which the cluster deletes it
+   * @param creator the uid that created it
+   * @param files the number of files and directories, including the top one
+   */
+  public record Snapshot(
+      String name,
+      Instant created,
+      Optional<Instant> expires,
+      int creator,
+      long bytes,
+      long files) {}
+
+  private final MetadataClient metadata;
+
+  public Snapshots(SandstoreClient client) {
+    this.metadata = client.metadata();
+  }
+
+  /** Returns the path at which a snapshot can be read. */
+  public static String path(String directory, String name) {
+    return directory + (directory.endsWith("/") ? "" : "/") + DIRECTORY + "/" + name;
+  }
+
+  /**
+   * Creates a snapshot. The caller must be able to change the directory and to read all of it.
+   *
+   * @throws PosixException EEXIST if the name is taken; E2BIG above 100,000 entries or 64 MiB of
+   *     metadata; EDQUOT if users' snapshots would exceed eight times a quota
+   */
+  public void create(String directory, String name) throws IOException {
+    create(directory, name, 0);
+  }
+
+  /** Creates a snapshot that the cluster deletes after a time of at least 1 ms. */
+  public void create(String directory, String name, Duration ttl) throws IOException {
+    long millis = TimeUnit.MILLISECONDS.convert(ttl);
+    if (millis <= 0) {
+      throw new PosixException(Errno.EINVAL, "the lifetime of a snapshot must be positive");
+    }
+    create(directory, name, millis);
+  }
+
+  private void create(String directory, String name, long ttlMs) throws IOException {
+    var op = CreateSnapshot.newBuilder().setDirectory(location(directory)).setName(name);
+    metadata.copyTree(Command.newBuilder().setCreateSnapshot(op.setTtlMs(ttlMs)));
+  }
+
+  /** Returns the snapshots of a directory, oldest first. */
+  public List<Snapshot> list(String directory) throws IOException {
+    List<Snapshot> all = new ArrayList<>();
+    var op = ListSnapshots.newBuilder().setDirectory(location(directory));
+    Answer page;
+    do {
+      op.setAfter(all.isEmpty() ? "" : all.getLast().name());
+      page = metadata.query(Query.newBuilder().setListSnapshots(op));
+      page.getTreesList().forEach(tree -> all.add(describe(tree)));
+    } while (page.getMore());
+    all.sort(Comparator.comparing(Snapshot::created));
+    return all;
+  }
+
+  private static Snapshot describe(TreeRecord tree) {
+    Instant created = Instant.ofEpochMilli(tree.getCreatedMs());
+    Optional<Instant> expires =
+        tree.getTtlMs() == 0 ? Optional.empty() : Optional.of(created.plusMillis(tree.getTtlMs()));
+    return new Snapshot(
+        tree.getName(), created, expires, tree.getCreator(), tree.getBytes(), tree.getFiles());
+  }
+
+  /**
+   * Makes the contents of a directory equal to a snapshot, which remains. Unchanged files and
+   * directories keep their inodes. The caller needs the permissions for each change.
+   *
+   * @throws PosixException ENOTEMPTY if it would remove a subdirectory that has snapshots
+   */
+  public void restore(String directory, String name) throws IOException {
+    var op = RestoreSnapshot.newBuilder().setDirectory(location(directory)).setName(name);
+    metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op));
+  }
+
+  /**
+   * Deletes a snapshot. Its open files become stale.
+   *
+   * @throws PosixException EPERM unless the caller created it or is root
+   */
+  public void delete(String directory, String name) throws IOException {
+    var op = DeleteSnapshot.newBuilder().setDirectory(location(directory)).setName(name);
+    metadata.mutate(Command.newBuilder().setDeleteSnapshot(op));
+  }
+}

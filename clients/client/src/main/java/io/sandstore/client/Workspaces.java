@@ -1,0 +1,180 @@
+package io.sandstore.client;
+
+import static io.sandstore.client.MetadataClient.location;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.CloneTree;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.DescribeTree;
+import io.sandstore.wire.DiscardClone;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.PromoteClone;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Writable clones of directories, which can be compared with their source and then promoted or
+ * discarded. A clone shares all blocks with its source.
+ *
+ * <p>Trees may have 100,000 entries and 64 MiB of metadata (E2BIG). Every method fails with EPROTO
+ * below feature level 10. Thread-safe.
+ */
+public final class Workspaces {
+  /**
+   * Describes a clone at the time of its creation.
+   *
+   * @param source the path of the cloned directory; for a snapshot, of the directory it was taken
+   *     of
+   * @param sourceVersion the {@link #version} of that directory
+   * @param files the number of files and directories, including the top one
+   */
+  public record Origin(
+      String source, String sourceVersion, Instant created, long bytes, long files) {}
+
+  private final SandstoreClient client;
+  private final MetadataClient metadata;
+
+  public Workspaces(SandstoreClient client) {
+    this.client = client;
+    this.metadata = client.metadata();
+  }
+
+  /**
+   * Copies a directory or snapshot atomically. The caller must be able to read all of it, and owns
+   * the copies. Root preserves the owners. Snapshots, quotas and the extended attributes of the top
+   * directory are not copied.
+   *
+   * @throws PosixException EEXIST if the target exists; EDQUOT if the copy exceeds a quota
+   */
+  public void clone(String source, String target) throws IOException {
+    metadata.copyTree(Command.newBuilder().setCloneTree(cloneOf(source, target)));
+  }
+
+  /** Creates a clone that belongs to another user. For root. */
+  public void clone(String source, String target, int uid, int gid) throws IOException {
+    metadata.copyTree(
+        Command.newBuilder().setCloneTree(cloneOf(source, target).setUid(uid).setGid(gid)));
+  }
+
+  private static CloneTree.Builder cloneOf(String source, String target) {
+    return CloneTree.newBuilder().setSource(location(source)).setTarget(location(target));
+  }
+
+  /** Returns the origin of a clone, or empty for any other directory. */
+  public Optional<Origin> origin(String workspace) throws IOException {
+    return describe(workspace, false).getTreesList().stream()
+        .filter(tree -> tree.getName().isEmpty())
+        .findFirst()
+        .map(
+            tree ->
+                new Origin(
+                    tree.getSourcePath(),
+                    hex(tree.getSourceVersion()),
+                    Instant.ofEpochMilli(tree.getCreatedMs()),
+                    tree.getBytes(),
+                    tree.getFiles()));
+  }
+
+  /**
+   * Returns the path of a clone's source.
+   *
+   * @throws PosixException EINVAL if the directory is not a clone
+   */
+  public String source(String workspace) throws IOException {
+    return origin(workspace)
+        .orElseThrow(() -> new PosixException(Errno.EINVAL, workspace + " is not a clone"))
+        .source();
+  }
+
+  /**
+   * Returns a string that changes whenever a name, a file's contents or a permission below the
+   * directory changes. Taking a snapshot does not change it.
+   */
+  public String version(String directory) throws IOException {
+    return hex(describe(directory, true).getValue());
+  }
+
+  private Answer describe(String directory, boolean version) throws IOException {
+    var op = DescribeTree.newBuilder().setDirectory(location(directory)).setVersion(version);
+    return metadata.query(Query.newBuilder().setDescribeTree(op));
+  }
+
+  private static String hex(ByteString bytes) {
+    return HexFormat.of().formatHex(bytes.toByteArray());
+  }
+
+  /** Returns all differences between two directories of any size. See {@link TreeDiff}. */
+  public List<TreeDiff.Entry> diff(String before, String now) throws IOException {
+    List<TreeDiff.Entry> all = new ArrayList<>();
+    TreeDiff diff = new TreeDiff(client, before, now, "");
+    while (diff.hasMore()) {
+      all.addAll(diff.nextPage());
+    }
+    return all;
+  }
+
+  /**
+   * Atomically applies a clone's changes to its source, and removes the clone with its snapshots.
+   * Unchanged files and directories of the source keep their inodes, owners, quotas and grants. The
+   * caller needs the permissions for each change.
+   *
+   * @throws PosixException ESTALE if the source has changed since the clone was created
+   */
+  public void promote(String workspace) throws IOException {
+    promote(workspace, source(workspace), false, Optional.empty());
+  }
+
+  /**
+   * Like {@link #promote(String)}, with options.
+   *
+   * @param source the current path of the source; EINVAL if that is another directory
+   * @param force overwrite the changes made to the source
+   * @param version fail with ESTALE unless the clone has this {@link #version}, such as a reviewed
+   *     one
+   */
+  public void promote(String workspace, String source, boolean force, Optional<String> version)
+      throws IOException {
+    var op =
+        PromoteClone.newBuilder()
+            .setWorkspace(location(workspace))
+            .setSource(location(source))
+            .setForce(force);
+    if (version.isPresent()) {
+      if (!version.get().matches("[0-9a-f]{32}")) {
+        throw new PosixException(Errno.EINVAL, "invalid version: expected 32 hexadecimal digits");
+      }
+      op.setVersion(ByteString.fromHex(version.get()));
+    }
+    metadata.copyTree(Command.newBuilder().setPromoteClone(op));
+  }
+
+  /**
+   * Removes a clone with its snapshots. This is atomic unless it has grown beyond 100,000 entries.
+   *
+   * @throws PosixException EINVAL if the directory is not a clone
+   */
+  public void discard(String workspace) throws IOException {
+    var command =
+        Command.newBuilder()
+            .setDiscardClone(DiscardClone.newBuilder().setWorkspace(location(workspace)));
+    try {
+      metadata.mutate(command);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.E2BIG) {
+        throw e;
+      }
+      Snapshots snapshots = new Snapshots(client);
+      for (Snapshots.Snapshot snapshot : snapshots.list(workspace)) {
+        snapshots.delete(workspace, snapshot.name());
+      }
+      TreeRemoval.remove(client, workspace);
+    }
+  }
+}

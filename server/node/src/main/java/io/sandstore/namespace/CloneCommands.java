@@ -1,0 +1,135 @@
+package io.sandstore.namespace;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.wire.CloneTree;
+import io.sandstore.wire.DiscardClone;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.PromoteClone;
+import io.sandstore.wire.TreeRecord;
+import java.util.List;
+
+/** Creates, promotes and discards writable clones of directories (decision 59). */
+final class CloneCommands {
+  private final NamespaceState state;
+  private final Tree tree;
+  private final Names names;
+
+  CloneCommands(NamespaceState state, Names names) {
+    this.state = state;
+    this.tree = state.tree;
+    this.names = names;
+  }
+
+  Outcome create(CloneTree op, long heapBytesMax) {
+    Inode source = TreeWalk.directory(state, op.getSource(), state.caller);
+    Tree.Place place = names.free(op.getTarget(), true);
+    state.caller.requireAdd(place.directory());
+    if (tree.isAbove(source, place.directory())) {
+      throw new Refused(Errno.EINVAL, "a directory cannot be cloned into itself");
+    }
+    if (op.hasUid() && !state.caller.isRoot()) {
+      throw new Refused(Errno.EPERM, "only root can create a clone for another user");
+    }
+    CopyRules rules =
+        op.hasUid()
+            ? new CopyRules(
+                CopyRules.Owner.USER, new Access.Checked(op.getUid(), op.getGid(), List.of()))
+            : CopyRules.of(state.caller);
+
+    TreeSync sync = new TreeSync(state, names, rules, heapBytesMax, tree.nextInode);
+    TreeRecord clone =
+        sync.planCopy(source, place.directory(), place.name())
+            .setReowned(!rules.preserves())
+            .mergeFrom(origin(source, op.getSource()))
+            .build();
+    sync.reserve(Weights.message(0L, clone));
+    sync.demand.require();
+
+    sync.apply();
+    state.xattrs.removeAll(clone.getRoot()); // Such as the public policy of a bucket.
+    state.copies.put(clone.getRoot(), clone);
+    return Outcomes.attributes(tree.inode(clone.getRoot()));
+  }
+
+  /** The clone of a snapshot is promoted over the directory that the snapshot was taken of. */
+  private TreeRecord origin(Inode source, Location location) {
+    TreeRecord snapshot = source.has(Inode.READ_ONLY) ? state.copies.get(source.id()) : null;
+    TreeRecord.Builder origin = TreeRecord.newBuilder();
+    return snapshot == null
+        ? origin
+            .setSource(source.id())
+            .setSourcePath(location.getPath())
+            .setSourceVersion(TreeVersion.of(state, source, state.caller))
+            .build()
+        : origin
+            .setSource(snapshot.getSource())
+            .setSourcePath(snapshot.getSourcePath())
+            .setSourceVersion(snapshot.getSourceVersion())
+            .build();
+  }
+
+  Outcome promote(PromoteClone op, long heapBytesMax) {
+    Tree.Place place = tree.resolve(op.getWorkspace(), false, state.caller);
+    TreeRecord clone = cloneAt(place);
+    Inode workspace = place.require();
+    Inode source = TreeCommands.directoryToChange(state, op.getSource(), state.caller);
+    if (source.id() != clone.getSource()) {
+      throw new Refused(
+          Errno.EINVAL, op.getSource().getPath() + " is not the directory that was cloned");
+    }
+    if (tree.isAbove(source, workspace) || tree.isAbove(workspace, source)) {
+      throw new Refused(Errno.EINVAL, "a clone and its source must not contain each other");
+    }
+    if (!op.getForce()) {
+      requireVersion(
+          source,
+          clone.getSourceVersion(),
+          op.getSource().getPath() + " has changed since it was cloned");
+    }
+    if (!op.getVersion().isEmpty()) {
+      requireVersion(workspace, op.getVersion(), "the clone has changed since the given version");
+    }
+
+    CopyRules rules =
+        state.caller.isRoot() && clone.getReowned() ? CopyRules.ADOPT : CopyRules.of(state.caller);
+    TreeSync sync = new TreeSync(state, names, rules, heapBytesMax, tree.nextInode);
+    sync.planOnto(workspace, source);
+    TreeDeletion deletion = planDeletion(place, sync.demand);
+    sync.demand.require();
+
+    sync.apply();
+    deletion.apply();
+    return Outcome.getDefaultInstance();
+  }
+
+  private void requireVersion(Inode directory, ByteString version, String otherwise) {
+    if (!TreeVersion.of(state, directory, state.caller).equals(version)) {
+      throw new Refused(Errno.ESTALE, "cannot promote: " + otherwise);
+    }
+  }
+
+  Outcome discard(DiscardClone op) {
+    Tree.Place place = tree.resolve(op.getWorkspace(), false, state.caller);
+    var _ = cloneAt(place);
+    planDeletion(place, new QuotaDemand(state.quotas)).apply();
+    return Outcome.getDefaultInstance();
+  }
+
+  private TreeRecord cloneAt(Tree.Place place) {
+    TreeRecord clone = state.copies.get(place.require().id());
+    if (place.isBase() || clone == null || !clone.getName().isEmpty()) {
+      throw new Refused(
+          Errno.EINVAL, (place.isBase() ? "the directory" : place.name()) + " is not a clone");
+    }
+    return clone;
+  }
+
+  private TreeDeletion planDeletion(Tree.Place place, QuotaDemand demand) {
+    TreeDeletion deletion =
+        new TreeDeletion(state, names, demand, new TreeWalk(tree, state.caller), true);
+    deletion.add(place.directory(), new TreeWalk.Entry(place.key(), place.require()));
+    return deletion;
+  }
+}

@@ -1,0 +1,156 @@
+package io.sandstore.namespace;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.DiffTrees;
+import io.sandstore.wire.PathDifference;
+import java.util.ArrayDeque;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Computes one page of the differences between two trees. The last path visited is the cursor. */
+final class DiffQuery {
+  static final int VISITS_MAX = 4096;
+  private static final int BYTES_MAX = 256 << 10;
+
+  /** A directory that one or both trees have. */
+  private static final class Level {
+    final String prefix;
+    final @Nullable Inode before;
+    final @Nullable Inode now;
+    String lastName = "";
+
+    Level(String prefix, @Nullable Inode before, @Nullable Inode now) {
+      this.prefix = prefix;
+      this.before = before;
+      this.now = now;
+    }
+  }
+
+  private final NamespaceState state;
+  private final Access caller;
+  private final ArrayDeque<Level> levels = new ArrayDeque<>();
+
+  private DiffQuery(NamespaceState state, Access caller) {
+    this.state = state;
+    this.caller = caller;
+  }
+
+  static Answer answer(NamespaceState state, DiffTrees op, Access caller) {
+    Tree.checkPath(op.getAfter());
+    DiffQuery diff = new DiffQuery(state, caller);
+    diff.descend(
+        "",
+        TreeWalk.directory(state, op.getBefore(), caller),
+        TreeWalk.directory(state, op.getNow(), caller));
+    diff.seek(op.getAfter());
+    return diff.page();
+  }
+
+  private void seek(String path) {
+    for (String name : path.split("/", -1)) {
+      Level level = levels.getLast();
+      level.lastName = name;
+      if (!descend(level.prefix + name + "/", child(level.before, name), child(level.now, name))) {
+        return;
+      }
+    }
+  }
+
+  private boolean descend(String prefix, @Nullable Inode before, @Nullable Inode now) {
+    Level level = new Level(prefix, listable(before, prefix), listable(now, prefix));
+    return (level.before != null || level.now != null) && levels.add(level);
+  }
+
+  private @Nullable Inode listable(@Nullable Inode inode, String path) {
+    if (inode == null || !inode.isDirectory()) {
+      return null;
+    }
+    TreeWalk.requireRead(caller, inode, path);
+    return inode;
+  }
+
+  private Answer page() {
+    Answer.Builder answer = Answer.newBuilder();
+    int visits = 0;
+    int bytes = 0;
+    while (!levels.isEmpty()) {
+      Level level = levels.getLast();
+      String name =
+          first(nextName(level.before, level.lastName), nextName(level.now, level.lastName));
+      if (name == null) {
+        levels.removeLast();
+        continue;
+      }
+      level.lastName = name;
+      String path = level.prefix + name;
+      if (path.length() > Tree.PATH_BYTES_MAX / 3) {
+        Tree.checkPath(path);
+      }
+      Inode before = child(level.before, name);
+      Inode now = child(level.now, name);
+      PathDifference difference = compare(path, before, now);
+      if (difference != null) {
+        answer.addDifferences(difference);
+        bytes += difference.getSerializedSize();
+      }
+      if (++visits == VISITS_MAX || bytes > BYTES_MAX) {
+        return answer.setMore(true).setTarget(path).build();
+      }
+      descend(path + "/", before, now);
+    }
+    return answer.build();
+  }
+
+  private @Nullable String nextName(@Nullable Inode directory, String after) {
+    if (directory == null) {
+      return null;
+    }
+    Keys.Dentry next = state.tree.dentries.live.higherKey(new Keys.Dentry(directory.id(), after));
+    return next == null || next.parent() != directory.id() ? null : next.name();
+  }
+
+  private static @Nullable String first(@Nullable String one, @Nullable String other) {
+    return one == null || (other != null && Keys.compareBytes(other, one) < 0) ? other : one;
+  }
+
+  private @Nullable Inode child(@Nullable Inode directory, String name) {
+    if (directory == null) {
+      return null;
+    }
+    Long id = state.tree.dentries.get(new Keys.Dentry(directory.id(), name));
+    Inode inode = id == null ? null : state.tree.inode(id);
+    return inode == null || inode.isHiddenIn(directory) ? null : inode;
+  }
+
+  private @Nullable PathDifference compare(
+      String path, @Nullable Inode before, @Nullable Inode now) {
+    PathDifference.Builder difference = PathDifference.newBuilder().setPath(path);
+    if (before == null) {
+      return now == null
+          ? null
+          : difference.setKind(PathDifference.Kind.ADDED).setNow(now.attributes()).build();
+    }
+    if (now == null) {
+      return difference.setKind(PathDifference.Kind.REMOVED).setBefore(before.attributes()).build();
+    }
+    if (!before.hasShapeOf(now)) {
+      difference.setKind(PathDifference.Kind.CHANGED);
+    } else {
+      TreeWalk.requireRead(caller, before, path);
+      TreeWalk.requireRead(caller, now, path);
+      difference.setCompareBytes(!state.extents.areEqual(before.id(), now.id()));
+      if (before.mode() != now.mode() || !userXattrs(before).equals(userXattrs(now))) {
+        difference.setKind(PathDifference.Kind.ATTRIBUTES);
+      } else if (!difference.getCompareBytes()) {
+        return null;
+      }
+    }
+    return difference.setBefore(before.attributes()).setNow(now.attributes()).build();
+  }
+
+  private Map<String, ByteString> userXattrs(Inode inode) {
+    return state.xattrs.matching(
+        inode.id(), (name, _) -> name.startsWith("user.") && !name.startsWith("user.sandstore."));
+  }
+}

@@ -1,0 +1,132 @@
+package io.sandstore.namespace;
+
+import io.sandstore.wire.QuotaRecord;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The quotas, and the usage of every user and project. A project is a directory with a quota; each
+ * inode has the number of the nearest one. Usage follows every change to the inode table and is
+ * never stored, so it cannot drift from it.
+ */
+final class QuotaTable {
+  static final int PROJECTS_MAX = 65_535;
+  private static final long FIRST_USER = 1L << 32;
+
+  /** By {@code QuotaRecord.id}. A project remains until its last inode is reaped. */
+  final FrozenMap<Long, QuotaRecord> records = new FrozenMap<>(Weights::message);
+
+  /** By the same IDs. That of a project includes the projects inside it. */
+  private final Map<Long, Usage> usage = new HashMap<>();
+
+  private boolean suspended;
+
+  static long idOfUser(int uid) {
+    return FIRST_USER + Integer.toUnsignedLong(uid);
+  }
+
+  static boolean isLimited(QuotaRecord quota) {
+    return quota.getBytesMax() != 0 || quota.getFilesMax() != 0;
+  }
+
+  static String name(QuotaRecord quota) {
+    return quota.getId() >= FIRST_USER ? "uid " + (quota.getId() - FIRST_USER) : quota.getPath();
+  }
+
+  boolean isEnforced() {
+    return !suspended && !records.live.isEmpty();
+  }
+
+  /** Applies a change whose demand was checked before. */
+  <T> T unenforced(Supplier<T> change) {
+    suspended = true;
+    try {
+      return change.get();
+    } finally {
+      suspended = false;
+    }
+  }
+
+  Usage usage(long id) {
+    return usage.getOrDefault(id, Usage.NONE);
+  }
+
+  /** Returns a project and those around it, nearest first. */
+  List<QuotaRecord> projects(int project) {
+    List<QuotaRecord> chain = new ArrayList<>();
+    for (QuotaRecord at = records.get((long) project);
+        at != null;
+        at = records.get((long) at.getParent())) {
+      chain.add(at);
+    }
+    return chain;
+  }
+
+  /** Returns the quotas that limit a user in a project. */
+  List<QuotaRecord> limits(int project, int uid) {
+    return Stream.concat(projects(project).stream(), Stream.ofNullable(records.get(idOfUser(uid))))
+        .filter(QuotaTable::isLimited)
+        .toList();
+  }
+
+  /** Returns the project whose top directory this is. */
+  Optional<QuotaRecord> projectAt(Inode inode) {
+    return Optional.ofNullable(records.get((long) inode.project()))
+        .filter(project -> project.getDirectory() == inode.id());
+  }
+
+  void inodeChanged(@Nullable Inode before, @Nullable Inode after) {
+    if (before != null
+        && after != null
+        && before.uid() == after.uid()
+        && before.project() == after.project()
+        && Usage.of(before).equals(Usage.of(after))) {
+      return;
+    }
+    if (after != null) {
+      count(after, Usage.of(after)); // First, so that its project never looks empty.
+    }
+    if (before != null) {
+      count(before, Usage.of(before).negated());
+    }
+  }
+
+  void setParent(QuotaRecord project, int parent) {
+    records.put(project.getId(), project.toBuilder().setParent(parent).build());
+    countInProjects(parent, usage(project.getId()));
+    countInProjects(project.getParent(), usage(project.getId()).negated());
+  }
+
+  void recount(Iterable<Inode> inodes) {
+    usage.clear();
+    inodes.forEach(inode -> inodeChanged(null, inode));
+  }
+
+  private void count(Inode inode, Usage change) {
+    add(idOfUser(inode.uid()), change);
+    if (inode.project() != 0) {
+      countInProjects(inode.project(), change);
+    }
+  }
+
+  private void countInProjects(int innermost, Usage change) {
+    for (QuotaRecord project : projects(innermost)) {
+      add(project.getId(), change);
+      if (!usage.containsKey(project.getId())) {
+        records.remove(project.getId());
+      }
+    }
+  }
+
+  private void add(long id, Usage change) {
+    if (usage.merge(id, change, Usage::plus).heldFiles() == 0) {
+      usage.remove(id);
+    }
+  }
+}

@@ -1,0 +1,80 @@
+package io.sandstore.namespace;
+
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.TreeRecord;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Finds and deletes the snapshots in a directory's hidden {@code .snapshots}. */
+final class SnapshotDirectories {
+  private final NamespaceState state;
+  private final Tree tree;
+
+  SnapshotDirectories(NamespaceState state) {
+    this.state = state;
+    this.tree = state.tree;
+  }
+
+  static Refused inTheWay(String directory) {
+    return new Refused(Errno.ENOTEMPTY, directory + " has snapshots: delete them first");
+  }
+
+  static Refused nameTaken() {
+    return new Refused(
+        Errno.EEXIST,
+        "a directory cannot have both snapshots and an ordinary entry named .snapshots: rename that");
+  }
+
+  /** Returns the snapshots whose names sort after the given one. */
+  Stream<TreeRecord> of(Inode directory, String after) {
+    return tree.snapshotsOf(directory).stream()
+        .flatMap(
+            hidden ->
+                tree
+                    .entries(hidden.id())
+                    .tailMap(new Keys.Dentry(hidden.id(), after), false)
+                    .values()
+                    .stream())
+        .map(root -> Objects.requireNonNull(state.copies.get(root)));
+  }
+
+  Optional<TreeRecord> find(Inode directory, String name) {
+    return tree.snapshotsOf(directory)
+        .map(hidden -> tree.dentries.get(new Keys.Dentry(hidden.id(), name)))
+        .map(state.copies::get);
+  }
+
+  /**
+   * The owner of a directory cannot destroy the snapshot that someone else took to undo its
+   * changes.
+   */
+  void requireDelete(Inode directory, TreeRecord snapshot) {
+    Access caller = state.caller;
+    if (!caller.owns(directory)) {
+      caller.requireAdd(directory);
+    }
+    if (!caller.isRoot() && Callers.ids(caller).uid() != snapshot.getCreator()) {
+      throw new Refused(
+          Errno.EPERM,
+          "cannot delete snapshot " + snapshot.getName() + ": another user created it");
+    }
+  }
+
+  /** Removes the name. The {@link OrphanReaper} deletes the contents. */
+  void delete(TreeRecord snapshot) {
+    long nowMs = state.time.dateMs();
+    Inode root = tree.inode(snapshot.getRoot());
+    long hidden = root.parent();
+    tree.dentries.remove(new Keys.Dentry(hidden, snapshot.getName()));
+    tree.touch(hidden, -1, nowMs);
+    tree.inodes.put(root.id(), root.movedTo(Inode.ROOT, nowMs).withLinks(0, nowMs));
+    state.orphans.put(root.id(), 0L);
+    state.copies.remove(root.id());
+    if (tree.isEmpty(tree.inode(hidden))) {
+      tree.dentries.remove(new Keys.Dentry(snapshot.getSource(), Tree.SNAPSHOTS));
+      state.remove(hidden);
+      tree.directories--;
+    }
+  }
+}

@@ -1,0 +1,53 @@
+package io.sandstore.namespace;
+
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.DescribeTree;
+import io.sandstore.wire.ListSnapshots;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.TreeRecord;
+import java.util.List;
+import java.util.Optional;
+
+/** Answers the queries about snapshots, clones and quotas. */
+final class TreeQueries {
+  private static final int PAGE = 200;
+
+  private TreeQueries() {}
+
+  static Answer answer(NamespaceState state, Query query, Access caller) {
+    if (!state.level.includes(FeatureLevel.RELEASE_0_3)) {
+      throw Refused.levelTooLow(state.level, FeatureLevel.RELEASE_0_3);
+    }
+    return switch (query.getOpCase()) {
+      case LIST_SNAPSHOTS -> listSnapshots(state, query.getListSnapshots(), caller);
+      case DESCRIBE_TREE -> describe(state, query.getDescribeTree(), caller);
+      case DIFF_TREES -> DiffQuery.answer(state, query.getDiffTrees(), caller);
+      case LIST_QUOTAS -> new QuotaCommands(state).list(query.getListQuotas(), caller);
+      default -> throw new IllegalArgumentException("not a tree query: " + query.getOpCase());
+    };
+  }
+
+  private static Answer listSnapshots(NamespaceState state, ListSnapshots op, Access caller) {
+    Inode directory = readable(state, op.getDirectory(), caller);
+    List<TreeRecord> page =
+        new SnapshotDirectories(state).of(directory, op.getAfter()).limit(PAGE).toList();
+    return Answer.newBuilder().addAllTrees(page).setMore(page.size() == PAGE).build();
+  }
+
+  private static Answer describe(NamespaceState state, DescribeTree op, Access caller) {
+    Inode directory = readable(state, op.getDirectory(), caller);
+    Answer.Builder answer = Answer.newBuilder();
+    Optional.ofNullable(state.copies.get(directory.id())).ifPresent(answer::addTrees);
+    if (op.getVersion()) {
+      answer.setValue(TreeVersion.of(state, directory, caller));
+    }
+    return answer.build();
+  }
+
+  private static Inode readable(NamespaceState state, Location location, Access caller) {
+    Inode directory = TreeWalk.directory(state, location, caller);
+    TreeWalk.requireRead(caller, directory, location.getPath());
+    return directory;
+  }
+}

@@ -1,0 +1,271 @@
+package io.sandstore.namespace;
+
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.TreeRecord;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes one tree equal to another, sharing its blocks. Snapshots, clones, restores and promotions
+ * all use it. Planning checks permissions and limits and changes nothing; {@link #apply} cannot
+ * fail.
+ */
+final class TreeSync {
+  /** The most heap that the copies of one command may take. */
+  static final long HEAP_BYTES_MAX = 64L << 20;
+
+  /** A directory whose entries are yet to be planned. */
+  private record Pending(String name, Inode source, Inode target) {}
+
+  /** A new inode, or the new attributes of a directory. */
+  private record Copy(Keys.Dentry name, Inode source, Inode result) {}
+
+  private record HardLink(Keys.Dentry name, long inode) {}
+
+  final QuotaDemand demand;
+
+  private final NamespaceState state;
+  private final Tree tree;
+  private final CopyRules rules;
+  private final long heapBytesMax;
+  private final long firstInode;
+  private final TreeWalk sources;
+  private final TreeWalk targets;
+  private final TreeDeletion deletion;
+
+  private final ArrayDeque<Pending> pending = new ArrayDeque<>();
+  private final List<Copy> copies = new ArrayList<>();
+  private final List<Copy> updates = new ArrayList<>();
+  private final List<HardLink> hardLinks = new ArrayList<>();
+
+  /** For each source file with hard links, its counterpart in the target. */
+  private final Map<Long, Inode> counterparts = new HashMap<>();
+
+  /** Target files with hard links that stand for a source file already. */
+  private final Set<Long> claimed = new HashSet<>();
+
+  private long heapBytes;
+  private long fileBytes;
+
+  /**
+   * Starts an empty plan.
+   *
+   * @param firstInode the number of the first copy; all from it on must be unused
+   */
+  TreeSync(NamespaceState state, Names names, CopyRules rules, long heapBytesMax, long firstInode) {
+    this.state = state;
+    this.tree = state.tree;
+    this.rules = rules;
+    this.heapBytesMax = heapBytesMax;
+    this.firstInode = firstInode;
+    this.demand = new QuotaDemand(state.quotas);
+    this.sources = new TreeWalk(tree, state.caller);
+    this.targets = new TreeWalk(tree, state.caller);
+    this.deletion = new TreeDeletion(state, names, demand, targets, false);
+  }
+
+  /**
+   * Plans a copy of a tree under a new name, and describes it. In a read-only directory it is
+   * read-only.
+   */
+  TreeRecord.Builder planCopy(Inode source, Inode directory, String name) {
+    copy(source, directory, name, null);
+    planPending();
+    return TreeRecord.newBuilder()
+        .setRoot(firstInode)
+        .setCreatedMs(state.time.dateMs())
+        .setCreator(Callers.ids(state.caller).uid())
+        .setBytes(fileBytes)
+        .setFiles((long) copies.size() + hardLinks.size());
+  }
+
+  /** Plans the changes to the contents of an existing directory. Its own attributes stay. */
+  void planOnto(Inode source, Inode target) {
+    pending.add(new Pending("the directory", source, target));
+    planPending();
+  }
+
+  private void planPending() {
+    while (!pending.isEmpty()) {
+      Pending next = pending.removeFirst();
+      Map<String, TreeWalk.Entry> present = new LinkedHashMap<>();
+      if (!isNew(next.target.id())) {
+        targets.list(next.target, next.name).forEach(entry -> present.put(entry.name(), entry));
+      }
+      for (TreeWalk.Entry entry : sources.list(next.source, next.name)) {
+        plan(entry, next.target, present.remove(entry.name()));
+      }
+      present.values().forEach(entry -> deletion.add(next.target, entry));
+    }
+  }
+
+  private boolean isNew(long inode) {
+    return inode >= firstInode;
+  }
+
+  private void plan(TreeWalk.Entry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
+    Inode source = wanted.inode();
+    if (present != null && source.isDirectory() && present.inode().isDirectory()) {
+      planUpdate(source, present);
+      return;
+    }
+    if (present != null && keeps(source, present.inode())) {
+      return;
+    }
+    if (present != null) {
+      deletion.add(directory, present);
+    }
+    if (!isNew(directory.id())) {
+      requireAdd(directory, wanted.name());
+    }
+    Inode counterpart = source.links() > 1 ? counterparts.get(source.id()) : null;
+    if (counterpart == null) {
+      copy(source, directory, wanted.name(), present == null ? null : present.inode());
+    } else {
+      Keys.Dentry name = new Keys.Dentry(directory.id(), wanted.name());
+      reserve(Weights.dentry(name, 0L) + 2 * Weights.linked());
+      demand.add(counterpart, counterpart.has(Inode.EXEMPT) ? Usage.NONE : Usage.ONE_NAME);
+      hardLinks.add(new HardLink(name, counterpart.id()));
+    }
+  }
+
+  private void requireAdd(Inode directory, String name) {
+    if (!state.caller.owns(directory)) {
+      state.caller.require(directory, Access.WRITE | Access.EXECUTE, "the directory of " + name);
+    }
+    if (name.equals(Tree.SNAPSHOTS) && tree.snapshotsOf(directory).isPresent()) {
+      throw SnapshotDirectories.nameTaken();
+    }
+  }
+
+  private void planUpdate(Inode source, TreeWalk.Entry present) {
+    Inode target = present.inode();
+    if (!rules.haveSameAttributes(state.xattrs, source, target)) {
+      state.caller.requireOwner(target, present.name());
+      Inode owner = rules.preserves() ? source : target;
+      Inode result = target.withOwner(source.mode(), owner.uid(), owner.gid(), state.time.dateMs());
+      reserve(TreeCopies.weight(state, source));
+      demand.change(target, result);
+      updates.add(new Copy(present.key(), source, result));
+    }
+    pending.add(new Pending(present.name(), source, target));
+  }
+
+  /** Returns true if the present file can stand for the source, including its hard links. */
+  private boolean keeps(Inode source, Inode present) {
+    Inode counterpart = counterparts.get(source.id());
+    if (counterpart != null) {
+      return counterpart.id() == present.id();
+    }
+    boolean same =
+        source.hasShapeOf(present)
+            && source.mtimeMs() == present.mtimeMs()
+            && source.mtimeNs() == present.mtimeNs()
+            && rules.haveSameAttributes(state.xattrs, source, present)
+            && state.extents.areEqual(source.id(), present.id())
+            && (present.links() == 1 || claimed.add(present.id()));
+    if (same && source.links() > 1) {
+      counterparts.put(source.id(), present);
+    }
+    return same;
+  }
+
+  private void copy(Inode source, Inode directory, String name, @Nullable Inode replaced) {
+    TreeWalk.requireRead(state.caller, source, name);
+    boolean frozen = directory.has(Inode.READ_ONLY);
+    if (source.isDevice() && !frozen && !state.caller.isRoot()) {
+      throw new Refused(Errno.EPERM, "only root can copy device file " + name);
+    }
+    Inode result =
+        rules
+            .owned(source, directory, replaced, frozen ? source.ctimeMs() : state.time.dateMs())
+            .copied(
+                firstInode + copies.size(),
+                source.isDirectory() ? source.links() : 1,
+                directory.id())
+            .tagged(frozen ? Inode.SNAPSHOT : Inode.CLONED, directory.project());
+    Keys.Dentry key = new Keys.Dentry(directory.id(), name);
+    reserve(Weights.dentry(key, 0L) + TreeCopies.weight(state, source));
+    demand.change(null, result);
+    fileBytes = Usage.saturate(fileBytes + (source.isRegular() ? source.size() : 0));
+    copies.add(new Copy(key, source, result));
+    if (source.isDirectory()) {
+      pending.add(new Pending(name, source, result));
+    } else if (source.links() > 1) {
+      counterparts.put(source.id(), result);
+    }
+  }
+
+  /** Counts heap that the command will take. */
+  void reserve(long bytes) {
+    heapBytes += bytes;
+    if (heapBytes > heapBytesMax) {
+      throw new Refused(
+          Errno.E2BIG,
+          "the tree has more than "
+              + heapBytesMax
+              + " bytes of metadata: work on its subdirectories separately");
+    }
+  }
+
+  void apply() {
+    tree.nextInode = firstInode + copies.size();
+    updates.forEach(this::update);
+    copies.forEach(this::create);
+    deletion.apply();
+    copies.forEach(copy -> link(copy.name, copy.result));
+    hardLinks.forEach(this::addHardLink);
+  }
+
+  private void update(Copy update) {
+    long id = update.result.id();
+    tree.inodes.put(id, update.result);
+    rules
+        .xattrs(state.xattrs, update.result)
+        .keySet()
+        .forEach(name -> state.xattrs.drop(new Keys.Xattr(id, name)));
+    copyXattrs(update);
+    state.changes.attributes(update.result);
+  }
+
+  private void create(Copy copy) {
+    tree.inodes.put(copy.result.id(), copy.result);
+    tree.directories += copy.result.isDirectory() ? 1 : 0;
+    if (copy.result.isRegular()) {
+      state.extents.copyAll(copy.source.id(), copy.result.id());
+    }
+    copyXattrs(copy);
+  }
+
+  private void copyXattrs(Copy copy) {
+    rules
+        .xattrs(state.xattrs, copy.source)
+        .forEach((name, value) -> state.xattrs.keep(new Keys.Xattr(copy.result.id(), name), value));
+  }
+
+  private void addHardLink(HardLink link) {
+    Inode file = tree.inode(link.inode);
+    state.linked.follow(file);
+    state.linked.count(file.id(), link.name.parent(), 1);
+    tree.inodes.put(file.id(), file.withLinks(file.links() + 1, file.ctimeMs()));
+    link(link.name, file);
+  }
+
+  /** Watchers see only the top of each new tree appear, as in a rename. */
+  private void link(Keys.Dentry name, Inode inode) {
+    tree.link(name, inode.id());
+    if (!isNew(name.parent())) {
+      tree.touch(name.parent(), inode.isDirectory() ? 1 : 0, state.time.dateMs());
+      if (!inode.has(Inode.READ_ONLY)) {
+        state.changes.added(name, inode);
+      }
+    }
+  }
+}

@@ -1,0 +1,68 @@
+package io.sandstore.namespace;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+
+/**
+ * Hashes the names, contents and permissions below a directory. An inode's number, size and count
+ * of overwrites identify its contents, so neither compaction nor the clock affects the result.
+ * Clones store the version of their source: the encoding must never change.
+ */
+final class TreeVersion {
+  static final int BYTES = 16;
+
+  private final Xattrs xattrs;
+  private final Packed.Out buffer = new Packed.Out();
+  private final MessageDigest digest;
+
+  private TreeVersion(Xattrs xattrs) {
+    this.xattrs = xattrs;
+    try {
+      digest = MessageDigest.getInstance("SHA-256");
+    } catch (NoSuchAlgorithmException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  static ByteString of(NamespaceState state, Inode top, Access caller) {
+    TreeVersion version = new TreeVersion(state.xattrs);
+    version.buffer.unsigned(top.id());
+    version.flush();
+    new TreeWalk(state.tree, caller).forEach(top, (_, entry) -> version.add(entry));
+    return ByteString.copyFrom(version.digest.digest(), 0, BYTES);
+  }
+
+  private void add(TreeWalk.Entry entry) {
+    Inode inode = entry.inode();
+    buffer.unsigned(entry.key().parent());
+    add(entry.name().getBytes(UTF_8));
+    buffer.unsigned(inode.id());
+    buffer.unsigned(inode.size());
+    buffer.unsigned(inode.overwrites());
+    buffer.unsigned(inode.mode());
+    buffer.signed(inode.uid());
+    buffer.signed(inode.gid());
+    xattrs
+        .of(inode.id())
+        .forEach(
+            (key, value) -> {
+              add(key.name().getBytes(UTF_8));
+              add(value.toByteArray());
+            });
+    buffer.unsigned(0);
+    flush();
+  }
+
+  private void add(byte[] bytes) {
+    buffer.unsigned(bytes.length);
+    buffer.raw(bytes, 0, bytes.length);
+  }
+
+  private void flush() {
+    digest.update(buffer.bytes(), 0, buffer.length());
+    buffer.clear();
+  }
+}

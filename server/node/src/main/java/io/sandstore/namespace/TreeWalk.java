@@ -1,0 +1,88 @@
+package io.sandstore.namespace;
+
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+
+/** Lists the directories of one tree for one request, and bounds the work that this takes. */
+final class TreeWalk {
+  /** Of one tree. All other commands wait while it is walked. */
+  static final int ENTRIES_MAX = 100_000;
+
+  record Entry(Keys.Dentry key, Inode inode) {
+    String name() {
+      return key.name();
+    }
+  }
+
+  private final Tree tree;
+  private final Access caller;
+  private int entries;
+
+  TreeWalk(Tree tree, Access caller) {
+    this.tree = tree;
+    this.caller = caller;
+  }
+
+  /** Resolves the top of a tree, which must not be part of a backup's copy. */
+  static Inode directory(NamespaceState state, Location location, Access caller) {
+    Inode inode = state.tree.find(location, true, caller);
+    if (!inode.isDirectory()) {
+      throw new Refused(Errno.ENOTDIR, location.getPath() + " is not a directory");
+    }
+    if (new TreeCopies(state).isInCopy(inode.id())) {
+      throw new Refused(Errno.ESTALE, "the directory has no name");
+    }
+    return inode;
+  }
+
+  /** An owner needs no permission bits, because it could set them. */
+  static void requireRead(Access caller, Inode inode, String name) {
+    if ((inode.isDirectory() || inode.isRegular()) && !caller.owns(inode)) {
+      caller.require(inode, Access.READ, name);
+      if (inode.isDirectory()) {
+        caller.require(inode, Access.EXECUTE, name);
+      }
+    }
+  }
+
+  /** Returns the entries of a directory in name order, without its snapshots. */
+  List<Entry> list(Inode directory, String name) {
+    requireRead(caller, directory, name);
+    List<Entry> found = new ArrayList<>();
+    for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(directory.id()).entrySet()) {
+      Inode inode = tree.inode(entry.getValue());
+      if (inode.isHiddenIn(directory)) {
+        continue;
+      }
+      if (++entries > ENTRIES_MAX) {
+        throw new Refused(
+            Errno.E2BIG,
+            "the tree has more than "
+                + ENTRIES_MAX
+                + " entries: work on its subdirectories separately");
+      }
+      found.add(new Entry(entry.getKey(), inode));
+    }
+    return found;
+  }
+
+  /** Passes each entry below the top to the visitor, with its directory. Parents come first. */
+  void forEach(Inode top, BiConsumer<Inode, Entry> visitor) {
+    ArrayDeque<Entry> pending = new ArrayDeque<>();
+    pending.add(new Entry(new Keys.Dentry(top.parent(), "the directory"), top));
+    while (!pending.isEmpty()) {
+      Entry directory = pending.removeFirst();
+      for (Entry entry : list(directory.inode, directory.name())) {
+        visitor.accept(directory.inode, entry);
+        if (entry.inode.isDirectory()) {
+          pending.add(entry);
+        }
+      }
+    }
+  }
+}
