@@ -237,8 +237,9 @@ final class Journal {
       bytes = 0;
       callerChanges = 0;
       lossErrno =
-          failure instanceof PosixException e && e.errno() == Errno.ENOSPC
-              ? Errno.ENOSPC
+          failure instanceof PosixException e
+                  && (e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT)
+              ? e.errno()
               : Errno.EIO;
       lossReason = Failures.describe(failure);
       loseUncommitted();

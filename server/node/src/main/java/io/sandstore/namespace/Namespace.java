@@ -322,11 +322,19 @@ public final class Namespace implements StateMachine, Catalog {
     return reading(n -> TreeCommands.denial(n, command));
   }
 
-  /** Returns true if this is a directory with snapshots. */
-  public boolean hasSnapshots(long inode) {
+  /**
+   * Returns false where a client cannot predict the results of a user's commands: under a quota, or
+   * next to a hidden entry. One rejected change would take all later ones of that mount with it.
+   */
+  public boolean allowsWriteBack(long directory, int uid) {
     return reading(
-        n ->
-            Optional.ofNullable(n.tree.inodes.get(inode)).flatMap(n.tree::snapshotsOf).isPresent());
+        n -> {
+          Inode inode = n.tree.inodes.get(directory);
+          return inode != null
+              && inode.project() == 0
+              && n.quotas.limits(0, uid).isEmpty()
+              && n.tree.snapshotsOf(inode).isEmpty();
+        });
   }
 
   /** Returns commands that delete snapshots which have expired at a cluster age. */

@@ -47,11 +47,15 @@ final class ProjectMove {
                 + TreeWalk.ENTRIES_MAX
                 + " entries across the boundary of a directory quota");
       }
-      if (namesLeft.values().stream().anyMatch(left -> left > 0)) {
-        throw hardLinkAcrossProjects();
-      }
+      requireNoSplitLinks();
     }
     return this;
+  }
+
+  void requireNoSplitLinks() {
+    if (namesLeft.values().stream().anyMatch(left -> left > 0)) {
+      throw hardLinkAcrossProjects();
+    }
   }
 
   /** Adds an inode and what is below it in the same project. Returns false if that is too much. */

@@ -61,6 +61,7 @@ final class QuotaCommands {
                 + TreeWalk.ENTRIES_MAX
                 + " entries at once: set quotas on large subdirectories first");
       }
+      move.requireNoSplitLinks();
       quotas.records.put(
           (long) project, quota.setId(project).setParent(directory.project()).build());
       move.apply();

@@ -48,6 +48,8 @@ public final class TreeCommands {
     return switch (command.getOpCase()) {
       case CREATE_SNAPSHOT -> List.of(command.getCreateSnapshot().getDirectory());
       case CLONE_TREE -> List.of(command.getCloneTree().getSource());
+      case SET_QUOTA -> List.of(command.getSetQuota().getDirectory()); // For a user, the root.
+
       default -> List.of();
     };
   }
@@ -100,7 +102,6 @@ public final class TreeCommands {
           checkRange(
               "version length", command.getPromoteClone().getVersion().size(), TreeVersion.BYTES);
       case SET_QUOTA -> {
-        checkLocation.accept(command.getSetQuota().getDirectory());
         checkRange("byte limit", command.getSetQuota().getBytesMax(), Limits.FILE_BYTES_MAX);
         checkRange("file limit", command.getSetQuota().getFilesMax(), Limits.FILE_BYTES_MAX);
       }

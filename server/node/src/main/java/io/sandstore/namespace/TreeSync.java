@@ -29,6 +29,13 @@ final class TreeSync {
 
   private record HardLink(Keys.Dentry name, long inode) {}
 
+  /** A source file with hard links. It gets one counterpart in each project. */
+  private record Linked(long source, int project) {
+    Linked(Inode source, Inode target) {
+      this(source.id(), target.project());
+    }
+  }
+
   final QuotaDemand demand;
 
   private final NamespaceState state;
@@ -46,7 +53,7 @@ final class TreeSync {
   private final List<HardLink> hardLinks = new ArrayList<>();
 
   /** For each source file with hard links, its counterpart in the target. */
-  private final Map<Long, Inode> counterparts = new HashMap<>();
+  private final Map<Linked, Inode> counterparts = new HashMap<>();
 
   /** Target files with hard links that stand for a source file already. */
   private final Set<Long> claimed = new HashSet<>();
@@ -125,7 +132,7 @@ final class TreeSync {
     if (!isNew(directory.id())) {
       requireAdd(directory, wanted.name());
     }
-    Inode counterpart = source.links() > 1 ? counterparts.get(source.id()) : null;
+    Inode counterpart = source.links() > 1 ? counterparts.get(new Linked(source, directory)) : null;
     if (counterpart == null) {
       copy(source, directory, wanted.name(), present == null ? null : present.inode());
     } else {
@@ -160,7 +167,7 @@ final class TreeSync {
 
   /** Returns true if the present file can stand for the source, including its hard links. */
   private boolean keeps(Inode source, Inode present) {
-    Inode counterpart = counterparts.get(source.id());
+    Inode counterpart = counterparts.get(new Linked(source, present));
     if (counterpart != null) {
       return counterpart.id() == present.id();
     }
@@ -172,7 +179,7 @@ final class TreeSync {
             && state.extents.areEqual(source.id(), present.id())
             && (present.links() == 1 || claimed.add(present.id()));
     if (same && source.links() > 1) {
-      counterparts.put(source.id(), present);
+      counterparts.put(new Linked(source, present), present);
     }
     return same;
   }
@@ -199,7 +206,7 @@ final class TreeSync {
     if (source.isDirectory()) {
       pending.add(new Pending(name, source, result));
     } else if (source.links() > 1) {
-      counterparts.put(source.id(), result);
+      counterparts.put(new Linked(source, result), result);
     }
   }
 

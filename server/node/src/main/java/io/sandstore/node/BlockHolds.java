@@ -4,6 +4,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -22,10 +23,24 @@ final class BlockHolds {
   /** A hold that is not repeated ends: its client is dead, or cut off. */
   static final Duration LIFE = Duration.ofSeconds(60);
 
+  static final int HOLDERS_PER_USER_MAX = 256;
+
+  /** The holds of users delay the floor by at most this many times the grace. */
+  static final int USER_GRACES_MAX = 5;
+
+  /** The user is empty for an admin. */
+  private record Holder(String user, long id) {}
+
+  private record Floor(long block, long atNanos) {}
+
   private record Hold(long lowest, long atNanos) {}
 
   private final Clock clock;
-  private final Map<Long, Hold> holds = new HashMap<>();
+  private final Map<Holder, Hold> holds = new HashMap<>();
+  private final ArrayDeque<Floor> dueFloors = new ArrayDeque<>();
+
+  /** No user holds a block below this one. */
+  private long userFloor;
 
   BlockHolds(Clock clock) {
     this.clock = clock;
@@ -35,12 +50,23 @@ final class BlockHolds {
    * Keeps the floor at or below a block for {@link #LIFE}, instead of what the holder said before.
    *
    * @param lowest a block; 0: the holder has none any more
-   * @throws PosixException EAGAIN if {@link #HOLDERS_MAX} others hold blocks
+   * @throws PosixException EAGAIN if {@link #HOLDERS_MAX} others hold blocks, ENOLCK if too many of
+   *     the user's clients do
    */
-  synchronized void hold(long holder, long lowest) throws PosixException {
+  synchronized void hold(String user, long id, long lowest) throws PosixException {
+    Holder holder = new Holder(user, id);
     if (lowest <= 0) {
       holds.remove(holder);
       return;
+    }
+    if (!user.isEmpty() && !holds.containsKey(holder)) {
+      dropDead();
+      if (holds.keySet().stream().filter(other -> other.user.equals(user)).count()
+          >= HOLDERS_PER_USER_MAX) {
+        throw new PosixException(
+            Errno.ENOLCK,
+            "too many clients of this user hold blocks: the limit is " + HOLDERS_PER_USER_MAX);
+      }
     }
     if (holds.size() >= HOLDERS_MAX && !holds.containsKey(holder)) {
       dropDead();
@@ -52,10 +78,23 @@ final class BlockHolds {
     holds.put(holder, new Hold(lowest, clock.nanos()));
   }
 
+  /** Records where the floor would be without any holds. */
+  synchronized void floorIsDue(long block, Duration grace) {
+    long now = clock.nanos();
+    dueFloors.addLast(new Floor(block, now));
+    while (now - dueFloors.getFirst().atNanos >= USER_GRACES_MAX * grace.toNanos()) {
+      userFloor = dueFloors.removeFirst().block;
+    }
+  }
+
   /** The lowest block that somebody holds; {@link Long#MAX_VALUE} if nobody holds any. */
   synchronized long lowest() {
     dropDead();
-    return holds.values().stream().mapToLong(Hold::lowest).min().orElse(Long.MAX_VALUE);
+    return holds.entrySet().stream()
+        .mapToLong(
+            hold -> Math.max(hold.getValue().lowest, hold.getKey().user.isEmpty() ? 0 : userFloor))
+        .min()
+        .orElse(Long.MAX_VALUE);
   }
 
   private void dropDead() {

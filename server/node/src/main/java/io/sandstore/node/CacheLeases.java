@@ -107,12 +107,10 @@ final class CacheLeases {
         answersAllQueries
             && acceptsCompounds()
             && ask.hasCredentials()
-            && access.getMask() == WRITE_AND_SEARCH
-            // The owner would not know of the hidden entry.
-            && !namespace.hasSnapshots(access.getInode());
+            && access.getMask() == WRITE_AND_SEARCH;
     return namespace
         .identity(ask.getCredentials())
-        .filter(_ -> possible && leases.own(ask.getCache(), access.getInode()));
+        .filter(ids -> possible && leases.own(ask.getCache(), access.getInode(), ids.getUid()));
   }
 
   private boolean acceptsCompounds() {

@@ -137,6 +137,7 @@ final class Housekeeping {
     Sample oldest = samples.getFirst();
     if (now - oldest.atNanos() >= config.blockGrace().toNanos()) {
       samples.removeFirst();
+      holds.floorIsDue(oldest.nextBlock(), config.blockGrace());
       long floor = Math.min(oldest.nextBlock(), holds.lowest());
       if (floor > namespace.blockFloor()) {
         propose(

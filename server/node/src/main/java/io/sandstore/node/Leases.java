@@ -112,6 +112,9 @@ final class Leases {
    */
   private Set<Long> fence = Set.of();
 
+  /** A quota is being set, so no exclusive lease is granted. */
+  private boolean settingQuota;
+
   private boolean awaited;
   private CompletableFuture<Boolean> moved = new CompletableFuture<>();
 
@@ -172,6 +175,7 @@ final class Leases {
   private void liftFence() {
     lock.lock();
     try {
+      settingQuota = false;
       fence = Set.of();
       move();
     } finally {
@@ -233,7 +237,9 @@ final class Leases {
   private Begun begin(Command command, Mutate from, Deadline deadline)
       throws IOException, InterruptedException {
     boolean onTree = TreeCommands.includes(command);
+    boolean caughtUp = false;
     while (true) {
+      boolean guessed = false;
       CompletableFuture<Boolean> next;
       lock.lock();
       try {
@@ -245,16 +251,26 @@ final class Leases {
         Optional<CacheHolder.Wait> recalled = Optional.empty();
         if (isClear() && !(onTree && table.anyChangeIn(fence))) {
           Touched touched = namespace.touched(command);
-          recalled = recallFor(command, touched, from.getCache(), at);
+          // A user's command touches everything only if it names a directory that does not exist
+          // yet.
+          guessed =
+              touched.everything()
+                  && !command.getCredentials().getUser().isEmpty()
+                  && !command.hasSetAccount()
+                  && !command.hasCopyTree();
+          recalled = guessed ? Optional.empty() : recallFor(command, touched, from.getCache(), at);
           if (onTree) { // A recalled client must be able to commit its changes.
             fence = recalled.isPresent() ? Set.of() : touched.wholeDirectories();
+            settingQuota = command.hasSetQuota();
           }
           boolean fenced =
               onTree
                   ? table.anyChangeIn(fence)
                   : LeaseTable.anyIn(fence, touched.looked(), touched.changed());
           Optional<LeaseTable.Change> change =
-              recalled.isPresent() || fenced ? Optional.empty() : table.begin(touched, at);
+              guessed || recalled.isPresent() || fenced
+                  ? Optional.empty()
+                  : table.begin(touched, at);
           if (change.isPresent()) {
             watching =
                 at - wantedAt < IDLE.toNanos() || table.anyLive(at) || cacheTable.anyLive(at);
@@ -272,7 +288,14 @@ final class Leases {
       if (!(log.commands() instanceof Route.Here)) {
         throw new PosixException(Errno.NOT_PRIMARY, "this node does not accept commands");
       }
-      await(next, deadline, onTree ? TREE_PAUSE : PAUSE);
+      if (!guessed) {
+        await(next, deadline, onTree ? TREE_PAUSE : PAUSE);
+      } else if (caughtUp) {
+        throw new PosixException(Errno.ESTALE, "no such directory");
+      } else {
+        log.readBarrier(deadline); // Another node may have applied its creation first.
+        caughtUp = true;
+      }
     }
   }
 
@@ -448,11 +471,13 @@ final class Leases {
   }
 
   /** Grants an exclusive lease on a directory in which no other client has cached anything. */
-  boolean own(CacheRequest request, long directory) {
+  boolean own(CacheRequest request, long directory, int uid) {
     lock.lock();
     try {
       long at = clock.nanos();
-      return !table.mayHaveLeased(
+      return !settingQuota
+          && namespace.allowsWriteBack(directory, uid)
+          && !table.mayHaveLeased(
               file -> namespace.scopes(file, 1).equals(List.of(directory)), FILE_LEASES_CHECKED, at)
           && cacheTable.own(request, directory, at);
     } finally {

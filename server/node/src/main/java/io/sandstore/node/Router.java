@@ -243,7 +243,7 @@ final class Router implements Cluster {
       requirePrimary(); // who only follows is not asked what blocks are held
       RetainOrphans retain = command.getRetainOrphans();
       if (retain.getHolder() != 0) {
-        holds.hold(retain.getHolder(), retain.getLowestBlock());
+        holds.hold(mutate.getCredentials().getUser(), retain.getHolder(), retain.getLowestBlock());
       }
       uses.open(retain.getInodesList());
       List<Long> orphans = namespace.orphansAmong(retain.getInodesList());

@@ -239,6 +239,13 @@ class CommandCheckTest {
             .build(),
         Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(1)).build(),
         AccountsTest.add(AccountsTest.user("ann", "user")).build(),
+        TestTrees.snapshot("/", "s"),
+        TestTrees.restore("/t", "s"),
+        TestTrees.deleteSnapshot("/t", "s"),
+        TestTrees.cloneOf("/t", "/d/w"),
+        TestTrees.promote("/w", "/t", false),
+        TestTrees.discard("/w"),
+        TestTrees.quota("/", 20, 7),
         Command.newBuilder()
             .setRaiseLevel(RaiseLevel.newBuilder().setLevel(1).addMembers(7))
             .build(),
@@ -317,6 +324,9 @@ class CommandCheckTest {
                     .setSession(1)
                     .setSequence(9)
                     .setReserveInodes(ReserveInodes.newBuilder().setCount(2)))
+            .addCommands(TestTrees.mkdir("/t"))
+            .addCommands(TestTrees.snapshot("/t", "s"))
+            .addCommands(TestTrees.cloneOf("/t", "/w"))
             .build();
     assertThat(namespace.apply(1, batch)).noneMatch(Outcome::hasFault);
     return namespace;

@@ -55,20 +55,34 @@ class FormatLevelsTest {
   /** Every later version, with the format by which its writer checks the level. */
   private static final Map<String, Format> LATER_VERSIONS =
       Map.of(
-          "SnapshotStore 3", Format.SNAPSHOT_FILE_V3,
-          "NamespaceSnapshot 3", Format.NAMESPACE_V3,
-          "NamespaceSnapshot 4", Format.NAMESPACE_V4);
+          "SnapshotStore 3",
+          Format.SNAPSHOT_FILE_V3,
+          "NamespaceSnapshot 3",
+          Format.NAMESPACE_V3,
+          "NamespaceSnapshot 4",
+          Format.NAMESPACE_V4,
+          "NamespaceSnapshot 5",
+          Format.NAMESPACE_V5);
 
   /** The first level of each format. Clusters depend on these: add entries, but change none. */
   private static final Map<Format, FeatureLevel> FIRST_LEVELS =
       Map.of(
-          Format.SNAPSHOT_FILE_V3, FeatureLevel.BASE,
-          Format.NAMESPACE_V3, FeatureLevel.BASE,
-          Format.NAMESPACE_V4, FeatureLevel.POSIX,
-          Format.ELAPSED_TIME, FeatureLevel.BASE,
-          Format.DOWNTIME, FeatureLevel.RELEASE_0_3,
-          Format.SNAPSHOT_TURNS, FeatureLevel.BASE,
-          Format.TRAILING_RESET_MARKER, FeatureLevel.BASE);
+          Format.SNAPSHOT_FILE_V3,
+          FeatureLevel.BASE,
+          Format.NAMESPACE_V3,
+          FeatureLevel.BASE,
+          Format.NAMESPACE_V4,
+          FeatureLevel.POSIX,
+          Format.NAMESPACE_V5,
+          FeatureLevel.RELEASE_0_3,
+          Format.ELAPSED_TIME,
+          FeatureLevel.BASE,
+          Format.DOWNTIME,
+          FeatureLevel.RELEASE_0_3,
+          Format.SNAPSHOT_TURNS,
+          FeatureLevel.BASE,
+          Format.TRAILING_RESET_MARKER,
+          FeatureLevel.BASE);
 
   private static final Pattern VERSION_CONSTANT =
       Pattern.compile("static final (?:byte|short|int|long) \\w*VERSION\\w* = (\\d+);");

@@ -82,6 +82,11 @@ class QueryCheckTest {
             .setGetAccounts(GetAccounts.newBuilder().setLike(AccountsTest.user("ann", "user")))
             .build(),
         Query.newBuilder().setStatFs(StatFs.getDefaultInstance()).build(),
+        TestTrees.query("stat_fs { location { path: '/d' } }"),
+        TestTrees.query("list_snapshots { directory { path: '/t' } after: 'a' }"),
+        TestTrees.query("describe_tree { directory { path: '/w' } version: true }"),
+        TestTrees.query("diff_trees { before { path: '/' } now { path: '/d' } after: 'd/a' }"),
+        TestTrees.query("list_quotas { after: 1 }"),
         Query.newBuilder()
             .setGetXattr(GetXattr.newBuilder().setLocation(at("/f")).setName("user.a"))
             .build(),

@@ -11,6 +11,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.Link;
 import io.sandstore.wire.Location;
@@ -275,15 +276,42 @@ class SnapshotFormatTest {
   @Test
   void reservationAndSharedBlockAreReadAndWrittenAtLevelTen() throws IOException {
     byte[] fixture = fixture("namespace-v4-reservation");
-    assertThat(written(withReservation())).isEqualTo(fixture);
+
     for (boolean two : new boolean[] {false, true}) {
       Namespace namespace = read(fixture, two);
       assertThat(namespace.level()).isEqualTo(FeatureLevel.RELEASE_0_3);
       assertThat(namespace.state.sessions.reserved(1)).isEqualTo(new Keys.Reserved(4, 10));
       assertThat(namespace.state.tree.nextInode).isEqualTo(10);
       assertThat(namespace.state.blocks.blocks.get(1L)).isEqualTo(new Keys.Block(7, 2, 1));
-      assertThat(written(namespace)).isEqualTo(fixture);
+      assertThat(written(namespace)).isEqualTo(written(withReservation()));
     }
+  }
+
+  private static Namespace withTrees() {
+    TestTrees trees = new TestTrees();
+    trees.ok(
+        TestTrees.mkdir("/a"),
+        TestTrees.put("/a/f", "data"),
+        TestTrees.put("/a/gone", "x"),
+        TestTrees.quota("/a", 100, 10),
+        TestTrees.userQuota(7, 50, 0),
+        TestTrees.snapshot("/a", "s"),
+        TestTrees.unlink("/a/gone"),
+        TestTrees.cloneOf("/a", "/w"));
+    return trees.namespace;
+  }
+
+  @Test
+  void snapshotsClonesAndQuotasAreReadAndWrittenAsVersionFive() throws IOException {
+
+    byte[] fixture = fixture("namespace-v5");
+    assertThat(written(withTrees())).isEqualTo(fixture);
+    TestTrees trees = new TestTrees();
+    trees.namespace.restore(new ByteArrayInputStream(fixture));
+    assertThat(written(trees.namespace)).isEqualTo(fixture);
+    assertThat(trees.usage("/a")).isEqualTo(new Usage(4, 2, 5, 3));
+    trees.fails(Errno.EROFS, TestTrees.unlink("/a/.snapshots/s/gone"));
+    trees.ok(TestTrees.promote("/w", "/a", false));
   }
 
   @Test
@@ -313,8 +341,8 @@ class SnapshotFormatTest {
   @Test
   void aLaterVersionIsRefused() throws IOException {
     byte[] later = fixture(3);
-    later[1] = 5;
-    assertThatThrownBy(() -> read(later, false)).hasMessageContaining("version 5");
+    later[1] = 6;
+    assertThatThrownBy(() -> read(later, false)).hasMessageContaining("version 6");
   }
 
   private static Batch creates(int files) {

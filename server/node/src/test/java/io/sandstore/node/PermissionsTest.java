@@ -72,6 +72,10 @@ class PermissionsTest {
       ask.access                  x      x      x       -        -     x      x      -
       ask.get_lock                x      x      x       -        -     x      x      -
       ask.watch                   x      x      x       -        -     x      x      -
+      ask.list_snapshots          x      x      x       -        -     x      x      -
+      ask.describe_tree           x      x      x       -        -     x      x      -
+      ask.diff_trees              x      x      x       -        -     x      x      -
+      ask.list_quotas             x      x      x       -        -     x      x      -
 
       mutate.open_session         x      x      x       -        -     x      x      -
       mutate.keep_session         x      x      x       -        -     x      x      -
@@ -97,8 +101,15 @@ class PermissionsTest {
       mutate.copy_range           x      x      x       -        -     x      -      -
       mutate.compound             x      x      x       -        -     x      -      -
       mutate.reserve_inodes       x      x      x       -        -     x      -      -
+      mutate.create_snapshot      x      x      x       -        -     x      -      -
+      mutate.delete_snapshot      x      x      x       -        -     x      -      -
+      mutate.restore_snapshot     x      x      x       -        -     x      -      -
+      mutate.clone_tree           x      x      x       -        -     x      -      -
+      mutate.promote_clone        x      x      x       -        -     x      -      -
+      mutate.discard_clone        x      x      x       -        -     x      -      -
       mutate.copy_tree            x      x      x       -        -     -      -      -
       mutate.set_account          x      x      x       -        -     -      -      -
+      mutate.set_quota            x      x      x       -        -     -      -      -
       ask.get_accounts            x      x      x       -        -     -      -      -
 
       mutate.allocate_blocks      x      -      -       -        -     -      -      -
