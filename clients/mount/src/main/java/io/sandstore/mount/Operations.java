@@ -5,6 +5,7 @@ import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -133,7 +134,7 @@ final class Operations implements FuseSession.Handler {
       case Fuse.RMDIR -> remove(request, true);
       case Fuse.RENAME -> rename(request, request.nextNode(), 0);
       case Fuse.RENAME2 -> rename2(request);
-      case Fuse.STATFS -> statFileSystem();
+      case Fuse.STATFS -> statFileSystem(request);
       case Fuse.OPENDIR -> openDirectory(request);
       case Fuse.READDIR -> readDirectory(request);
       case Fuse.RELEASEDIR -> {
@@ -398,14 +399,30 @@ final class Operations implements FuseSession.Handler {
     }
   }
 
-  private ByteBuffer statFileSystem() throws IOException {
-    FileSystemStats stats = client.statfs();
+  private FileSystemStats statsAt(FuseRequest request) throws IOException {
+    try {
+      return new Quotas(callers.of(request)).statfs(request.node());
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ESTALE && e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      return client.statfs(); // The file is removed, not yet committed, or out of the user's reach.
+    }
+  }
+
+  private ByteBuffer statFileSystem(FuseRequest request) throws IOException {
+    FileSystemStats stats = statsAt(request);
+    // A quota may be larger than the space that the cluster has available.
+    long unused =
+        stats.getQuota()
+            ? Math.max(0, stats.getCapacityBytes() - stats.getFileBytes())
+            : stats.getAvailableBytes();
     // A total of 0 means that the limit is unknown, as it is with nodes of release 0.2.0.
     long free = stats.getAvailableFiles();
     long total = stats.hasAvailableFiles() ? stats.getFiles() + stats.getDirectories() + free : 0;
     ByteBuffer out = Replies.buffer(80);
     out.putLong(stats.getCapacityBytes() / STATFS_BLOCK)
-        .putLong(stats.getAvailableBytes() / STATFS_BLOCK)
+        .putLong(unused / STATFS_BLOCK)
         .putLong(stats.getAvailableBytes() / STATFS_BLOCK)
         .putLong(total)
         .putLong(free)

@@ -128,6 +128,36 @@ final class Commands {
                       "sandstore watch -r /inbox",
                       "sandstore watch --json --after 4711.1 /inbox"))),
           new Group(
+              "Snapshots, workspaces and quotas",
+              List.of(
+                  new Entry(
+                      "snapshot",
+                      "Create, list, restore and delete snapshots of a directory.",
+                      "sandstore snapshot create /data monday --ttl 7d",
+                      "sandstore snapshot restore /data monday"),
+                  new Entry(
+                      "clone",
+                      "Create a writable copy of a directory without copying data.",
+                      "sandstore clone /repo /clones/fix --owner agent --max-bytes 1GiB"),
+                  new Entry(
+                      "diff",
+                      "List the paths that differ between two directories.",
+                      "sandstore diff /clones/fix",
+                      "sandstore diff --json /data/.snapshots/monday /data"),
+                  new Entry(
+                      "promote",
+                      "Apply the changes in a clone to its source.",
+                      "sandstore promote /clones/fix"),
+                  new Entry(
+                      "discard",
+                      "Remove a clone and its snapshots.",
+                      "sandstore discard /clones/fix"),
+                  new Entry(
+                      "quota",
+                      "Limit the bytes and files of a directory or a user.",
+                      "sandstore quota set /data --max-bytes 10GiB",
+                      "sandstore quota set --user ann --max-files 100000"))),
+          new Group(
               "Change files",
               List.of(
                   new Entry(
@@ -279,6 +309,12 @@ final class Commands {
       case "truncate" -> new FileCommands.Truncate();
       case "find" -> new WalkCommands.Find();
       case "du" -> new WalkCommands.Du();
+      case "snapshot" -> new SnapshotCommands();
+      case "clone" -> new WorkspaceCommands.Clone();
+      case "diff" -> new WorkspaceCommands.Diff();
+      case "promote" -> new WorkspaceCommands.Promote();
+      case "discard" -> new WorkspaceCommands.Discard();
+      case "quota" -> new QuotaCommands();
       case "watch" -> new WatchCommand();
       case "mount" -> new MountCommand();
       case "s3" -> new S3Command();

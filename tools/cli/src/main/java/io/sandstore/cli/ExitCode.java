@@ -66,9 +66,9 @@ enum ExitCode {
   private static ExitCode of(Errno errno) {
     return switch (errno) {
       case ENOENT -> NOT_FOUND;
-      case EPERM, EACCES -> NOT_PERMITTED;
+      case EPERM, EACCES, EROFS -> NOT_PERMITTED;
       case EEXIST, EISDIR, ENOTDIR, ENOTEMPTY -> NOT_CREATED;
-      case EIO, ENOSPC, EFBIG -> IO;
+      case EIO, ENOSPC, EDQUOT, EFBIG -> IO;
       case ETIMEDOUT -> UNAVAILABLE;
       case EAGAIN -> TRY_AGAIN;
       default -> REFUSED;

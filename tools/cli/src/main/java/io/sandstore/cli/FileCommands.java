@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
@@ -22,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -299,12 +301,19 @@ final class FileCommands {
 
   @Command(name = "df", mixinStandardHelpOptions = true)
   static final class Df extends FileCommand {
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "PATH",
+        description = "show the quota that applies to this path")
+    @Nullable String path;
+
     @Option(names = "--json", description = "print JSON")
     boolean json;
 
     @Override
     void run(SandstoreClient client) throws IOException {
-      FileSystemStats s = client.statfs();
+      FileSystemStats s =
+          path == null ? client.statfs() : new Quotas(client).statfs(absolute(path));
       if (json) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("capacity_bytes", s.getCapacityBytes());

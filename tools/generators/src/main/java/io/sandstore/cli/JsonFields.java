@@ -43,6 +43,7 @@ final class JsonFields {
     json.sampleFiles();
     json.sampleImports();
     json.sampleAccounts();
+    json.sampleWorkspaces();
     json.sampleOperations();
     for (CommandSpec command : CommandTree.all()) {
       String name = command.qualifiedName().replaceFirst("^sandstore ", "");
@@ -95,6 +96,17 @@ final class JsonFields {
     for (String kind : Set.of("user", "group", "token", "key")) {
       add(kind + " list", cluster.run(kind, "list", "--json"));
     }
+  }
+
+  private void sampleWorkspaces() throws IOException {
+    cluster.run("snapshot", "create", "/synced", "first", "--ttl", "1h");
+    cluster.run("clone", "/synced", "/clone", "--max-bytes", "1GiB");
+    cluster.run("quota", "set", "--user", "ann", "--max-files", "1000");
+    cluster.run("touch", "/clone/new");
+    add("snapshot list", cluster.run("snapshot", "list", "--json", "/synced"));
+    add("diff", cluster.run("diff", "--json", "/clone"));
+    add("quota show", cluster.run("quota", "show", "--json", "/clone"));
+    add("quota list", cluster.run("quota", "list", "--json"));
   }
 
   private void sampleOperations() throws IOException {
