@@ -12,7 +12,8 @@ import java.util.Random;
  * runs some that lock the same files, in a fifth one that changes things and one that watches it,
  * in half of those where clients have leases some that keep a file open, or list a directory, while
  * others change it, in a seventh one that copies the tree, in an eleventh some that cache as mounts
- * do, in a thirteenth one that writes back, and in a seventeenth one that uses batches.
+ * do, in a thirteenth one that writes back, in a seventeenth one that uses batches, and in a
+ * nineteenth one that clones.
  */
 final class Guests {
 
@@ -38,6 +39,9 @@ final class Guests {
 
   /** Seeds that it divides have a client that writes and reads batches. */
   static final int BATCHING = 17;
+
+  /** Seeds that it divides have a client that uses snapshots, clones and a quota. */
+  static final int CLONING = 19;
 
   private static final int LOCKERS = 4;
   private static final int KEEPERS = 2;
@@ -97,6 +101,11 @@ final class Guests {
     if (seed % BATCHING == 0) {
       SimProcess process = process(simulation, "batcher");
       loads.add(new BatchLoad(simulation, process, new Random(random.nextLong())));
+    }
+    if (seed % CLONING == 0) {
+      loads.add(
+          new WorkspaceLoad(
+              simulation, process(simulation, "cloner"), new Random(random.nextLong())));
     }
     if (seed % CACHING == 0) {
       CachingClient.Registers registers = new CachingClient.Registers(simulation);

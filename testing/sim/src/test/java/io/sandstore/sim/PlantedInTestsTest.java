@@ -28,6 +28,47 @@ import org.junit.platform.launcher.core.LauncherFactory;
 class PlantedInTestsTest {
 
   enum Bug {
+    A_COPY_DOES_NOT_REFERENCE_ITS_BLOCKS(
+        "namespace.TreeModelTest",
+        edit(
+            "node",
+            "namespace/Extents",
+            "blocks.reference(entry.getValue().block());",
+            "// unreferenced")),
+    A_SNAPSHOT_IS_WRITABLE(
+        "namespace.TreeModelTest",
+        edit("node", "namespace/Inode", "if (has(READ_ONLY)) {", "if (id < 0) {")),
+    A_DELETED_SNAPSHOT_KEEPS_ITS_SPACE(
+        "namespace.TreeModelTest",
+        edit(
+            "node",
+            "namespace/SnapshotDirectories",
+            "state.orphans.put(root.id(), 0L);",
+            "// leaked")),
+    QUOTAS_ARE_NOT_RECOUNTED_AT_START(
+        "namespace.TreeModelTest",
+        edit(
+            "node",
+            "namespace/SnapshotLoader",
+            "namespace.quotas.recount(namespace.tree.inodes.live.values());",
+            "// uncounted")),
+    A_PROMOTION_MISSES_AN_OVERWRITE(
+        "namespace.TreeRulesTest",
+        edit(
+            "node", "namespace/TreeVersion", "buffer.unsigned(inode.overwrites());", "// ignored")),
+    A_CLONE_READS_WITHOUT_PERMISSION(
+        "namespace.TreeRulesTest",
+        edit(
+            "node",
+            "namespace/TreeSync",
+            "TreeWalk.requireRead(state.caller, source, name);",
+            "// unchecked")),
+    A_CLONE_MISSES_PENDING_WRITE_BACK(
+        "sim.WorkspaceTest",
+        edit("node", "node/Leases", "namespace.consultedTrees(command)", "Set.of()")),
+    A_RESTORE_DOES_NOT_FENCE_ITS_TREE(
+        "sim.WorkspaceTest", edit("node", "node/Leases", "touched.wholeDirectories()", "Set.of()")),
+
     A_REFUSED_BATCH_CREATES_ITS_OTHER_FILES(
         "sim.BatchWriteTest",
         edit(
