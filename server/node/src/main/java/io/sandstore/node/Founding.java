@@ -21,6 +21,7 @@ import io.sandstore.wire.Member;
 import io.sandstore.wire.Probe;
 import io.sandstore.wire.ProbeReply;
 import java.io.IOException;
+import java.io.SyncFailedException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -243,7 +244,13 @@ final class Founding {
   }
 
   private void save(Identity next) throws IOException {
-    Identities.save(disk, next);
+    try {
+      Identities.save(disk, next);
+    } catch (SyncFailedException e) {
+      // A second fsync could succeed without making the file durable.
+      host.halt().halt(String.valueOf(e.getMessage()), e);
+      throw e;
+    }
     identity = next;
   }
 

@@ -7,6 +7,7 @@ import io.sandstore.host.NoRoomException;
 import io.sandstore.replication.Profile;
 import io.sandstore.wire.Identity;
 import java.io.IOException;
+import java.io.SyncFailedException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
@@ -153,7 +154,14 @@ public final class Identities {
       file.force();
     }
     disk.rename(TEMPORARY, FILE);
-    disk.forceDirectory("");
+    try {
+      disk.forceDirectory("");
+    } catch (IOException e) {
+      SyncFailedException failed =
+          new SyncFailedException("cannot fsync the data directory: " + e.getMessage());
+      failed.initCause(e);
+      throw failed;
+    }
   }
 
   private static int crc(ByteBuffer bytes) {

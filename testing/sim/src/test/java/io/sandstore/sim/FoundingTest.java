@@ -19,8 +19,10 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -38,6 +40,23 @@ class FoundingTest {
 
   private static long memberId(SimCluster cluster, String name) {
     return cluster.node(name).inspect().map(Inspection::memberId).orElseThrow();
+  }
+
+  @Test
+  void failedFsyncOfTheIdentityStopsTheNode() throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of());
+    SimDisk disk = cluster.disk("sandstore-2");
+    AtomicInteger syncs = new AtomicInteger();
+    // The first two belong to the start, and the third records the cluster.
+    disk.observer =
+        (change, path) ->
+            disk.forceFailure =
+                change == SimDisk.Change.FORCE && path.isEmpty() && syncs.incrementAndGet() == 3
+                    ? 1
+                    : 0;
+    cluster.run(host -> host.clock().sleep(A_WHILE));
+    assertThat(syncs).hasValue(3);
+    assertThat(cluster.haltedBy("sandstore-2")).contains("cannot fsync the data directory");
   }
 
   /** The one that is missing may know of a cluster. */
