@@ -118,7 +118,8 @@ public final class Snapshots {
   /**
    * Deletes a snapshot. Its open files become stale.
    *
-   * @throws PosixException EPERM unless the caller created it or is root
+   * @throws PosixException EPERM unless the caller created it, is root, or owns the directory and
+   *     root did not create it
    */
   public void delete(String directory, String name) throws IOException {
     var op = DeleteSnapshot.newBuilder().setDirectory(location(directory)).setName(name);

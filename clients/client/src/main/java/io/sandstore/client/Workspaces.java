@@ -12,6 +12,7 @@ import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -69,9 +70,7 @@ public final class Workspaces {
 
   /** Returns the origin of a clone, or empty for any other directory. */
   public Optional<Origin> origin(String workspace) throws IOException {
-    return describe(workspace, false).getTreesList().stream()
-        .filter(tree -> tree.getName().isEmpty())
-        .findFirst()
+    return cloneAt(workspace)
         .map(
             tree ->
                 new Origin(
@@ -85,12 +84,24 @@ public final class Workspaces {
   /**
    * Returns the path of a clone's source.
    *
-   * @throws PosixException EINVAL if the directory is not a clone
+   * @throws PosixException EINVAL if the directory is not a clone; ESTALE if the path now leads to
+   *     another directory
    */
   public String source(String workspace) throws IOException {
-    return origin(workspace)
-        .orElseThrow(() -> new PosixException(Errno.EINVAL, workspace + " is not a clone"))
-        .source();
+    TreeRecord clone =
+        cloneAt(workspace)
+            .orElseThrow(() -> new PosixException(Errno.EINVAL, workspace + " is not a clone"));
+    if (client.stat(clone.getSourcePath()).inode() != clone.getSource()) {
+      throw new PosixException(
+          Errno.ESTALE, clone.getSourcePath() + " is no longer the directory that was cloned");
+    }
+    return clone.getSourcePath();
+  }
+
+  private Optional<TreeRecord> cloneAt(String workspace) throws IOException {
+    return describe(workspace, false).getTreesList().stream()
+        .filter(copy -> copy.getName().isEmpty())
+        .findFirst();
   }
 
   /**

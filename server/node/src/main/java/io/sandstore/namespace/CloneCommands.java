@@ -48,7 +48,13 @@ final class CloneCommands {
     sync.demand.require();
 
     sync.apply();
-    state.xattrs.removeAll(clone.getRoot()); // Such as the public policy of a bucket.
+    // Such as the public policy of a bucket.
+    state
+        .xattrs
+        .matching(
+            clone.getRoot(), (name, _) -> name.startsWith("user.") && !name.equals(Keys.CACHE_MARK))
+        .keySet()
+        .forEach(name -> state.xattrs.drop(new Keys.Xattr(clone.getRoot(), name)));
     state.copies.put(clone.getRoot(), clone);
     return Outcomes.attributes(tree.inode(clone.getRoot()));
   }

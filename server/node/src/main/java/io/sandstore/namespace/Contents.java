@@ -306,7 +306,11 @@ final class Contents {
     if (end <= from) {
       return Outcomes.attributes(target);
     }
-    requireWrite(target, op.getPrepaid() ? 0 : to + end - from);
+    long size = Math.max(target.size(), to + end - from);
+    requireWrite(target, op.getPrepaid() ? 0 : size);
+    if (op.getPrepaid()) {
+      new QuotaDemand(namespace.quotas).change(target, resized(target, size)).requireWithinTwice();
+    }
     long copied = namespace.extents.copy(source.id(), from, end, target.id(), to);
     Inode written = changed(target, to, Math.max(target.size(), to + copied));
     return Outcome.newBuilder().setAttributes(written.attributes()).setValue(copied).build();
@@ -317,6 +321,9 @@ final class Contents {
     Inode inode = namespace.tree.open(op.getInode());
     namespace.blocks.checkNew(op.getBlock(), op.getWhere());
     List<Extents.Range> ranges = namespace.extents.unchanged(inode.id(), op.getPiecesList());
+    if (inode.has(Inode.CLONED)) {
+      throw new Refused(Errno.EAGAIN, "the extents to merge are shared with a copy");
+    }
     if (ranges.isEmpty()) {
       throw new Refused(Errno.EAGAIN, "the extents to merge were overwritten");
     }

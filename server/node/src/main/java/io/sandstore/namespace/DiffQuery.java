@@ -94,12 +94,18 @@ final class DiffQuery {
         answer.addDifferences(difference);
         bytes += difference.getSerializedSize();
       }
-      if (++visits == VISITS_MAX || bytes > BYTES_MAX) {
+      visits += 1 + repeatedWork(before) + repeatedWork(now);
+      if (visits >= VISITS_MAX || bytes > BYTES_MAX) {
         return answer.setMore(true).setTarget(path).build();
       }
       descend(path + "/", before, now);
     }
     return answer.build();
+  }
+
+  /** The extents and attributes of a file with hard links are compared for each of its names. */
+  private int repeatedWork(@Nullable Inode inode) {
+    return inode == null || inode.links() == 1 ? 0 : (int) (TreeCopies.weight(state, inode) >> 10);
   }
 
   private @Nullable String nextName(@Nullable Inode directory, String after) {
@@ -149,8 +155,11 @@ final class DiffQuery {
     return difference.setBefore(before.attributes()).setNow(now.attributes()).build();
   }
 
+  /** Returns those that a promotion would apply, without the gateway's bookkeeping. */
   private Map<String, ByteString> userXattrs(Inode inode) {
-    return state.xattrs.matching(
-        inode.id(), (name, _) -> name.startsWith("user.") && !name.startsWith("user.sandstore."));
+    Map<String, ByteString> xattrs = CopyRules.ADOPT.xattrs(state.xattrs, inode);
+    xattrs.remove(Xattrs.SUMS);
+    xattrs.remove(ObjectRules.IMPLICIT);
+    return xattrs;
   }
 }

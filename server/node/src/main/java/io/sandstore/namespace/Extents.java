@@ -212,7 +212,7 @@ final class Extents {
 
   boolean hasAtMost(long inode, int count) {
     int seen = 0;
-    for (var _ : touching(inode, 0, Long.MAX_VALUE).keySet()) {
+    for (var _ : of(inode).keySet()) {
       if (++seen > count) {
         return false;
       }

@@ -47,7 +47,9 @@ record Inode(
   /** Flag: has no name, and no client has reported it open since. */
   static final int DELETED = 1 << 14;
 
-  /** Flag: not written since it was cloned, so merging its extents would duplicate its data. */
+  /**
+   * Flag: has the extents of a copy or source, which merging would duplicate. A write clears it.
+   */
   static final int CLONED = 1 << 15;
 
   static final int SNAPSHOT = READ_ONLY | EXEMPT | CLONED;

@@ -303,7 +303,8 @@ final class Names {
     if (file.links() > 0 && file.project() != project) {
       throw ProjectMove.hardLinkAcrossProjects();
     }
-    Inode named = file.withLinks(file.links() + 1, nowMs()).tagged(0, project);
+    Inode named =
+        file.withLinks(file.links() + 1, nowMs()).tagged(file.bits() & Inode.CLONED, project);
     boolean moves = file.links() == 0 && namespace.level.includes(FeatureLevel.ACCOUNTS);
     return moves ? named.movedTo(place.directory().id(), nowMs()) : named;
   }

@@ -288,7 +288,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns the files that a command may change if it is applied to the current state. */
   public Touched touched(Command command) {
-    return reading(n -> Touched.by(command, n.tree));
+    return reading(n -> Touched.by(command, n));
   }
 
   /** Returns the directories on whose names and files a query's answer depends. */
@@ -337,12 +337,21 @@ public final class Namespace implements StateMachine, Catalog {
         });
   }
 
+  /** Returns true if a directory quota covers this inode. */
+  public boolean isUnderQuota(long inode) {
+    return reading(
+        n ->
+            Optional.ofNullable(n.tree.inodes.get(inode))
+                .filter(found -> found.project() != 0)
+                .isPresent());
+  }
+
   /** Returns commands that delete snapshots which have expired at a cluster age. */
   public List<DeleteSnapshot> expiredSnapshots(long ageMs) {
     return reading(n -> SnapshotCommands.expired(n, ageMs));
   }
 
-  /** Returns true for a file of a snapshot, or of a clone that has not written to it. */
+  /** Returns true for a file that shares its extents with a snapshot or clone. */
   public boolean isCloned(long inode) {
     return reading(
         n ->

@@ -70,6 +70,7 @@ final class ObjectRules {
   boolean isImplicit(Inode directory) {
     var xattrs = state.xattrs.of(directory.id());
     return xattrs.size() == 1
+        && state.quotas.projectAt(directory).isEmpty()
         && mark(directory).equals(xattrs.get(new Keys.Xattr(directory.id(), IMPLICIT)));
   }
 

@@ -58,6 +58,15 @@ final class ProjectMove {
     }
   }
 
+  /**
+   * Rejects a cycle, which a directory that counts toward the quota of another one makes possible.
+   */
+  void requireOutside(int project) {
+    if (quotas.projects(project).stream().anyMatch(outer -> nested.containsKey(outer.getId()))) {
+      throw new Refused(Errno.EXDEV, "cannot move a directory quota into itself");
+    }
+  }
+
   /** Adds an inode and what is below it in the same project. Returns false if that is too much. */
   boolean addTree(Inode top, int project) {
     ArrayDeque<Inode> pending = new ArrayDeque<>(List.of(top));
@@ -96,10 +105,7 @@ final class ProjectMove {
       return false;
     }
     nested.put(project.getId(), new Nested(project, parent));
-    // Possible in a directory that counts toward the quota of another one.
-    if (quotas.projects(parent).stream().anyMatch(outer -> nested.containsKey(outer.getId()))) {
-      throw new Refused(Errno.EXDEV, "cannot move a directory quota into itself");
-    }
+    requireOutside(parent);
 
     demand.addToProjects(project.getParent(), quotas.usage(project.getId()).negated());
     demand.addToProjects(parent, quotas.usage(project.getId()));

@@ -62,6 +62,7 @@ final class QuotaCommands {
                 + " entries at once: set quotas on large subdirectories first");
       }
       move.requireNoSplitLinks();
+      move.requireOutside(directory.project());
       quotas.records.put(
           (long) project, quota.setId(project).setParent(directory.project()).build());
       move.apply();

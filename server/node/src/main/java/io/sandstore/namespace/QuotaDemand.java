@@ -64,6 +64,22 @@ final class QuotaDemand {
         });
   }
 
+  /** Rejects growth beyond twice a byte limit. */
+  void requireWithinTwice() {
+    changes.forEach(
+        (id, change) -> {
+          QuotaRecord quota = quotas.records.get(id);
+          if (quota != null) {
+            requireRoom(
+                quota,
+                "bytes with uploads",
+                quotas.usage(id).bytes(),
+                change.bytes(),
+                2 * quota.getBytesMax());
+          }
+        });
+  }
+
   private static void require(QuotaRecord quota, Usage used, Usage change) {
     requireRoom(quota, "bytes", used.bytes(), change.bytes(), quota.getBytesMax());
     requireRoom(quota, "files", used.files(), change.files(), quota.getFilesMax());

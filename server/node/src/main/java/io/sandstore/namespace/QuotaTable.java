@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 final class QuotaTable {
   static final int PROJECTS_MAX = 65_535;
   private static final long FIRST_USER = 1L << 32;
+  private static final int SHOWN_PATH_MAX = 80;
 
   /** By {@code QuotaRecord.id}. A project remains until its last inode is reaped. */
   final FrozenMap<Long, QuotaRecord> records = new FrozenMap<>(Weights::message);
@@ -35,8 +36,14 @@ final class QuotaTable {
     return quota.getBytesMax() != 0 || quota.getFilesMax() != 0;
   }
 
+  /** Shortens a long path, because errors are stored and count toward a command's {@link Cost}. */
   static String name(QuotaRecord quota) {
-    return quota.getId() >= FIRST_USER ? "uid " + (quota.getId() - FIRST_USER) : quota.getPath();
+    if (quota.getId() >= FIRST_USER) {
+      return "uid " + (quota.getId() - FIRST_USER);
+    }
+    String path = quota.getPath();
+    int excess = path.codePointCount(0, path.length()) - SHOWN_PATH_MAX;
+    return excess <= 0 ? path : "..." + path.substring(path.offsetByCodePoints(0, excess));
   }
 
   boolean isEnforced() {

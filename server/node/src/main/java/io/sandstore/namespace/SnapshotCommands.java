@@ -56,6 +56,11 @@ final class SnapshotCommands {
             .setSourceVersion(TreeVersion.of(state, directory, state.caller))
             .setName(op.getName())
             .setTtlMs(op.getTtlMs())
+            .setQuotaDirectory(
+                state.quotas.projects(directory.project()).stream()
+                    .mapToLong(QuotaRecord::getDirectory)
+                    .findFirst()
+                    .orElse(0))
             .setExpiresAgeMs(op.getTtlMs() == 0 ? 0 : state.time.ageMs() + op.getTtlMs())
             .build();
     sync.reserve(Weights.message(0L, snapshot));
@@ -89,10 +94,7 @@ final class SnapshotCommands {
     for (TreeRecord other : state.copies.live.values()) {
       if (!other.getName().isEmpty()
           && other.getCreator() != 0
-          && state
-              .quotas
-              .limits(tree.inode(other.getSource()).project(), other.getCreator())
-              .contains(quota)) {
+          && state.quotas.limits(chargedProject(other), other.getCreator()).contains(quota)) {
         bytes = Usage.saturate(bytes + other.getBytes());
         files += other.getFiles();
       }
@@ -101,6 +103,13 @@ final class SnapshotCommands {
         quota, "bytes for snapshots", bytes, wanted.getBytes(), allowance(quota.getBytesMax()));
     QuotaDemand.requireRoom(
         quota, "files for snapshots", files, wanted.getFiles(), allowance(quota.getFilesMax()));
+  }
+
+  /** Moving a directory away does not free the allowance that its snapshots have used. */
+  private int chargedProject(TreeRecord snapshot) {
+    Inode charged = tree.inodes.get(snapshot.getQuotaDirectory());
+    Inode directory = charged == null ? tree.inodes.get(snapshot.getSource()) : charged;
+    return directory == null ? 0 : directory.project();
   }
 
   private static long allowance(long limit) {

@@ -46,15 +46,15 @@ final class SnapshotDirectories {
   }
 
   /**
-   * The owner of a directory cannot destroy the snapshot that someone else took to undo its
-   * changes.
+   * The owner of a directory cannot destroy the snapshot that an admin took to undo its changes.
    */
   void requireDelete(Inode directory, TreeRecord snapshot) {
     Access caller = state.caller;
     if (!caller.owns(directory)) {
       caller.requireAdd(directory);
     }
-    if (!caller.isRoot() && Callers.ids(caller).uid() != snapshot.getCreator()) {
+    boolean byOwner = caller.owns(directory) && snapshot.getCreator() != 0;
+    if (!caller.isRoot() && !byOwner && Callers.ids(caller).uid() != snapshot.getCreator()) {
       throw new Refused(
           Errno.EPERM,
           "cannot delete snapshot " + snapshot.getName() + ": another user created it");

@@ -9,6 +9,7 @@ import io.sandstore.wire.Publish;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.SetXattr;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -40,8 +41,9 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
         .collect(Collectors.toSet());
   }
 
-  static Touched by(Command command, Tree tree) {
-    return new Builder(tree).of(command);
+  static Touched by(Command command, NamespaceState state) {
+    boolean repeatedOnTree = TreeCommands.includes(command) && state.sessions.hasAnswered(command);
+    return repeatedOnTree ? NOTHING : new Builder(state).of(command);
   }
 
   /** What a command does to a name. One that adds it leaves an existing name as it is. */
@@ -52,14 +54,16 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
   }
 
   private static final class Builder {
+    private final NamespaceState state;
     private final Tree tree;
     private boolean everything;
     private final Set<Long> inodes = new HashSet<>();
     private final Set<Name> looked = new HashSet<>();
     private final Set<Name> changed = new HashSet<>();
 
-    Builder(Tree tree) {
-      this.tree = tree;
+    Builder(NamespaceState state) {
+      this.state = state;
+      this.tree = state.tree;
     }
 
     Touched of(Command command) {
@@ -98,15 +102,7 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
         case CREATE_SNAPSHOT -> snapshot(command.getCreateSnapshot().getDirectory());
         case DELETE_SNAPSHOT -> snapshot(command.getDeleteSnapshot().getDirectory());
         case CLONE_TREE -> newName(command.getCloneTree().getTarget());
-        case RESTORE_SNAPSHOT -> subtree(command.getRestoreSnapshot().getDirectory());
-        case PROMOTE_CLONE -> {
-          name(command.getPromoteClone().getWorkspace());
-          TreeCommands.changed(command).forEach(this::subtree);
-        }
-        case DISCARD_CLONE -> {
-          name(command.getDiscardClone().getWorkspace());
-          subtree(command.getDiscardClone().getWorkspace());
-        }
+        case RESTORE_SNAPSHOT, PROMOTE_CLONE, DISCARD_CLONE -> subtrees(command);
         case SET_QUOTA -> content(0, command.getSetQuota().getDirectory());
         case PUBLISH -> publish(command.getPublish());
         case COMPOUND -> command.getCompound().getStepsList().forEach(this::step);
@@ -157,8 +153,18 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
               });
     }
 
+    private void subtrees(Command command) {
+      List<Location> tops = TreeCommands.changed(command);
+      tops.forEach(top -> place(top, Effect.NONE));
+      if (TreeCommands.namesItsCopy(state, command)) {
+        if (!command.hasRestoreSnapshot()) {
+          name(tops.getFirst()); // the clone
+        }
+        tops.forEach(this::subtree);
+      }
+    }
+
     private void subtree(Location location) {
-      place(location, Effect.NONE);
       try {
         Inode top = tree.find(location, true, Access.unchecked());
         wholeDirectory(top);

@@ -4,6 +4,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.TreeRecord;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -52,6 +53,29 @@ public final class TreeCommands {
 
       default -> List.of();
     };
+  }
+
+  /**
+   * Returns false if a restore, promotion or discard will fail for lack of its snapshot or clone.
+   */
+  static boolean namesItsCopy(NamespaceState state, Command command) {
+    try {
+      List<Inode> tops =
+          changed(command).stream()
+              .map(top -> state.tree.find(top, true, Access.unchecked()))
+              .toList();
+      if (command.hasRestoreSnapshot()) {
+        return new SnapshotDirectories(state)
+            .find(tops.getFirst(), command.getRestoreSnapshot().getName())
+            .isPresent();
+      }
+      TreeRecord clone = state.copies.get(tops.getFirst().id());
+      return clone != null
+          && clone.getName().isEmpty()
+          && (command.hasDiscardClone() || clone.getSource() == tops.getLast().id());
+    } catch (Refused missing) {
+      return false;
+    }
   }
 
   static Inode directoryToChange(NamespaceState state, Location location, Access caller) {

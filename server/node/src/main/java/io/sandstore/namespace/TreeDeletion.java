@@ -54,7 +54,8 @@ final class TreeDeletion {
     demand.unlink(inode);
     if (inode.isDirectory()) {
       for (TreeRecord snapshot : snapshots.of(inode, "").toList()) {
-        if (!withSnapshots) {
+        boolean overrules = state.caller.isRoot() && snapshot.getCreator() != 0;
+        if (!withSnapshots && !overrules) {
           throw SnapshotDirectories.inTheWay(entry.name());
         }
         snapshots.requireDelete(inode, snapshot);

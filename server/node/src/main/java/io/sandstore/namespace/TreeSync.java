@@ -55,7 +55,10 @@ final class TreeSync {
   /** For each source file with hard links, its counterpart in the target. */
   private final Map<Linked, Inode> counterparts = new HashMap<>();
 
-  /** Target files with hard links that stand for a source file already. */
+  /**
+   * Target files with hard links that were compared already. Each stands for one source file at
+   * most.
+   */
   private final Set<Long> claimed = new HashSet<>();
 
   private long heapBytes;
@@ -175,9 +178,9 @@ final class TreeSync {
         source.hasShapeOf(present)
             && source.mtimeMs() == present.mtimeMs()
             && source.mtimeNs() == present.mtimeNs()
+            && (present.links() == 1 || claimed.add(present.id()))
             && rules.haveSameAttributes(state.xattrs, source, present)
-            && state.extents.areEqual(source.id(), present.id())
-            && (present.links() == 1 || claimed.add(present.id()));
+            && state.extents.areEqual(source.id(), present.id());
     if (same && source.links() > 1) {
       counterparts.put(new Linked(source, present), present);
     }
@@ -247,6 +250,9 @@ final class TreeSync {
     tree.directories += copy.result.isDirectory() ? 1 : 0;
     if (copy.result.isRegular()) {
       state.extents.copyAll(copy.source.id(), copy.result.id());
+      if (!state.extents.hasAtMost(copy.source.id(), 1)) {
+        tree.inodes.put(copy.source.id(), copy.source.with(Inode.CLONED, true));
+      }
     }
     copyXattrs(copy);
   }

@@ -5,6 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.protobuf.ByteString;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.HashSet;
+import java.util.Set;
 
 /**
  * Hashes the names, contents and permissions below a directory. An inode's number, size and count
@@ -17,6 +19,7 @@ final class TreeVersion {
   private final Xattrs xattrs;
   private final Packed.Out buffer = new Packed.Out();
   private final MessageDigest digest;
+  private final Set<Long> linked = new HashSet<>();
 
   private TreeVersion(Xattrs xattrs) {
     this.xattrs = xattrs;
@@ -45,13 +48,15 @@ final class TreeVersion {
     buffer.unsigned(inode.mode());
     buffer.signed(inode.uid());
     buffer.signed(inode.gid());
-    xattrs
-        .of(inode.id())
-        .forEach(
-            (key, value) -> {
-              add(key.name().getBytes(UTF_8));
-              add(value.toByteArray());
-            });
+    if (inode.links() == 1 || linked.add(inode.id())) {
+      xattrs
+          .of(inode.id())
+          .forEach(
+              (key, value) -> {
+                add(key.name().getBytes(UTF_8));
+                add(value.toByteArray());
+              });
+    }
     buffer.unsigned(0);
     flush();
   }

@@ -23,6 +23,7 @@ final class BlockHolds {
   /** A hold that is not repeated ends: its client is dead, or cut off. */
   static final Duration LIFE = Duration.ofSeconds(60);
 
+  /** Further clients of a user must commit their blocks within the grace. */
   static final int HOLDERS_PER_USER_MAX = 256;
 
   /** The holds of users delay the floor by at most this many times the grace. */
@@ -50,8 +51,7 @@ final class BlockHolds {
    * Keeps the floor at or below a block for {@link #LIFE}, instead of what the holder said before.
    *
    * @param lowest a block; 0: the holder has none any more
-   * @throws PosixException EAGAIN if {@link #HOLDERS_MAX} others hold blocks, ENOLCK if too many of
-   *     the user's clients do
+   * @throws PosixException EAGAIN if {@link #HOLDERS_MAX} others hold blocks
    */
   synchronized void hold(String user, long id, long lowest) throws PosixException {
     Holder holder = new Holder(user, id);
@@ -63,9 +63,7 @@ final class BlockHolds {
       dropDead();
       if (holds.keySet().stream().filter(other -> other.user.equals(user)).count()
           >= HOLDERS_PER_USER_MAX) {
-        throw new PosixException(
-            Errno.ENOLCK,
-            "too many clients of this user hold blocks: the limit is " + HOLDERS_PER_USER_MAX);
+        return; // An error would keep the request from retaining its open files.
       }
     }
     if (holds.size() >= HOLDERS_MAX && !holds.containsKey(holder)) {

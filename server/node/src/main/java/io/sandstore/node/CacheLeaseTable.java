@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -99,7 +100,7 @@ final class CacheLeaseTable {
    * @param changesPermissions whether it may change who can search a directory that it touches
    */
   synchronized Change begin(
-      Touched touched, boolean changesPermissions, CacheRequest from, long at) {
+      Touched touched, LongPredicate changesPermissions, CacheRequest from, long at) {
     boolean moves = touched.changed().stream().anyMatch(CacheLeaseTable::isMove);
     touched.inodes().forEach(inode -> changing.merge(inode, 1, Integer::sum));
     moving += moves ? 1 : 0;
@@ -130,7 +131,7 @@ final class CacheLeaseTable {
               holder,
               chain,
               names.getOrDefault(inode, List.of()),
-              changesPermissions);
+              changesPermissions.test(inode));
         }
       }
     }
@@ -340,6 +341,12 @@ final class CacheLeaseTable {
         .filter(owned -> !Collections.disjoint(trees, scopes.of(owned, Integer.MAX_VALUE)))
         .forEach(all::add);
     return all;
+  }
+
+  /** Recalls the exclusive leases on matching directories, without waiting for them. */
+  synchronized void recallWhere(LongPredicate matches, long at) {
+    var _ =
+        owners.recall(owners.directories().stream().filter(matches::test).sorted().toList(), 0, at);
   }
 
   /** See {@link DirectoryOwners#recall(Collection, long, long)}. */

@@ -2,6 +2,7 @@ package io.sandstore.node;
 
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
@@ -92,11 +93,11 @@ final class Housekeeping {
         if (commands.coordinates()) {
           commands.readBarrier(clock.deadline(LIMIT)); // alone it would only count the time
           raiseFloor();
-          expireSnapshots();
           reapOrphans();
           expireSessions();
           expireLocks();
           level.step();
+          expireSnapshots();
         } else {
           samples.clear();
           level.forget();
@@ -147,7 +148,11 @@ final class Housekeeping {
   }
 
   private void expireSnapshots() throws IOException, InterruptedException {
+    Deadline budget = clock.deadline(EVERY);
     for (DeleteSnapshot expired : namespace.expiredSnapshots(age.millis())) {
+      if (budget.passed()) {
+        return; // The other tasks are due.
+      }
       propose(Command.newBuilder().setDeleteSnapshot(expired));
     }
   }

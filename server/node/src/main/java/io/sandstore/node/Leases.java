@@ -16,6 +16,7 @@ import io.sandstore.wire.Ask;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.Header;
@@ -41,6 +42,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 
 /**
  * Lets clients keep what they were answered about files, and calls it back before that changes: a
@@ -195,6 +197,9 @@ final class Leases {
       over = false; // from here on it may be in the log
       Outcome outcome = log.propose(command, deadline);
       over = true;
+      if (begun.cached.moves() && (command.hasRename() || command.hasExchange())) {
+        cacheTable.recallWhere(namespace::isUnderQuota, clock.nanos());
+      }
       return outcome;
     } catch (PosixException e) {
       over = true; // it was not taken
@@ -277,7 +282,7 @@ final class Leases {
             current++;
             CacheLeaseTable.Change cached =
                 cacheTable.begin(
-                    change.get().touched, changesPermissions(command), from.getCache(), at);
+                    change.get().touched, permissionsChangedBy(command), from.getCache(), at);
             return new Begun(change.get(), cached, period);
           }
         }
@@ -310,6 +315,16 @@ final class Leases {
             cacheTable.withOwnedIn(namespace.consultedTrees(command), namespace.consulted(command)),
             from,
             at);
+  }
+
+  /** A user's attempt on the directory of another fails, and must not end the leases on it. */
+  private LongPredicate permissionsChangedBy(Command command) {
+    boolean changes = changesPermissions(command);
+    if (!changes || !command.getCredentials().getItself()) {
+      return _ -> changes;
+    }
+    Optional<Integer> uid = namespace.identity(command.getCredentials()).map(Credentials::getUid);
+    return directory -> uid.equals(Optional.of(namespace.attributesOf(directory).getUid()));
   }
 
   private static boolean changesPermissions(Command command) {

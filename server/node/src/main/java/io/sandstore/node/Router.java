@@ -245,7 +245,7 @@ final class Router implements Cluster {
       if (retain.getHolder() != 0) {
         holds.hold(mutate.getCredentials().getUser(), retain.getHolder(), retain.getLowestBlock());
       }
-      uses.open(retain.getInodesList());
+      uses.open(retain.getClosed() ? List.of() : retain.getInodesList());
       List<Long> orphans = namespace.orphansAmong(retain.getInodesList());
       if (orphans.isEmpty()) {
         return Header.newBuilder().setOutcome(Outcome.getDefaultInstance());

@@ -137,6 +137,48 @@ class QuotaTest {
   }
 
   @Test
+  void prepaidCopyMayReachTwiceTheLimit() {
+    long file = trees.inode("/q/a").id();
+    String copy = "copy_range { source: %d target: %d target_offset: %d length: 5 prepaid: true }";
+    trees.ok(command(copy, file, file, 10));
+    trees.fails(Errno.EDQUOT, command(copy, file, file, 11));
+  }
+
+  @Test
+  void gatewayDoesNotPruneAPrefixWithAQuota() {
+    trees.ok(command("mkdir { location { path: '/p' } implicit: true }"), quota("/p", 1, 0));
+    trees.fails(Errno.EEXIST, command("rmdir { location { path: '/p' } only_implicit: true }"));
+  }
+
+  @Test
+  void snapshotsStayChargedWhereTheyWereTaken() {
+    trees.ok(quota("/q", 10, 0), mkdir("/q/d"), rename("/q/a", "/q/d/a"), rename("/q/b", "/q/d/b"));
+    for (int i = 0; i < SnapshotCommands.QUOTA_MULTIPLE; i++) {
+      trees.ok(as(7, snapshot("/q/d", "s" + i)));
+    }
+    trees.ok(rename("/q/d", "/free/d"), put("/q/a", "1"));
+    trees.fails(Errno.EDQUOT, as(7, snapshot("/q", "more")));
+  }
+
+  @Test
+  void errorOfALongPathStaysWithinTheCommandsCost() {
+    trees.ok(quota("/".repeat(4000) + "q", 10, 0), command("open_session { nonce: 1 }"));
+    trees.fails(Errno.EDQUOT, put("/q/c", "1").toBuilder().setSession(1).setSequence(1).build());
+  }
+
+  @Test
+  void projectsCannotFormACycle() {
+    trees.ok(
+        quota("/q", 99, 0),
+        command("mkdir { location { path: '/d' } quota_of: %d }", trees.inode("/q").id()),
+        command("mkdir { location { path: '/d/x' } quota_of: 1 }"),
+        quota("/d/x", 99, 0));
+    trees.fails(Errno.EXDEV, rename("/q", "/d/q"));
+    trees.ok(rename("/q", "/d/x/q"));
+    trees.fails(Errno.EXDEV, quota("/d", 99, 0));
+  }
+
+  @Test
   void userCannotRetainFilesOutsideItsTrees() {
     trees.addUser("ann", 7, "/free");
     long file = trees.inode("/q/a").id();

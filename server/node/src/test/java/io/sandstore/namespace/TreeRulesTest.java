@@ -23,6 +23,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.PathDifference;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -136,7 +137,7 @@ class TreeRulesTest {
   }
 
   @Test
-  void ownerCannotDestroyTheSnapshotOfAnotherUser() {
+  void ownerCannotDestroyTheSnapshotOfAnAdmin() {
     trees.ok(
         as(7, cloneOf("/src", "/home/w")),
         as(7, snapshot("/home/w", "empty")),
@@ -144,6 +145,46 @@ class TreeRulesTest {
         snapshot("/home/w/e", "s"));
     trees.fails(Errno.EPERM, as(7, deleteSnapshot("/home/w/e", "s")), as(7, discard("/home/w")));
     trees.fails(Errno.ENOTEMPTY, as(7, rmdir("/home/w/e")), as(7, restore("/home/w", "empty")));
+  }
+
+  @Test
+  void snapshotOfAUserObstructsNeitherTheOwnerNorAnAdmin() {
+    trees.ok(
+        snapshot("/home", "empty"),
+        as(7, mkdir("/home/e")),
+        as(8, snapshot("/home/e", "s")),
+        as(7, deleteSnapshot("/home/e", "s")),
+        as(7, snapshot("/home/e", "s")),
+        restore("/home", "empty"));
+  }
+
+  @Test
+  void cloneKeepsItsPinAndTheDiffShowsARemovedOne() {
+    trees.ok(
+        xattr("/home", Keys.CACHE_MARK, ""),
+        xattr("/src", Keys.CACHE_MARK, "pin"),
+        cloneOf("/src", "/home/w"),
+        xattr("/src/g", Keys.CACHE_MARK, "pin"));
+    assertThat(trees.namespace.cacheFiles(CacheFiles.Position.BEGIN, 100).files()).isEmpty();
+    assertThat(trees.diff("/src", "/home/w"))
+        .extracting(PathDifference::getPath)
+        .containsExactly("g");
+  }
+
+  @Test
+  void commandsThatCannotChangeATreeRecallNoLeasesInIt() {
+    trees.ok(cloneOf("/home", "/w"), command("open_session { nonce: 1 }"));
+    List<Command> futile =
+        List.of(discard("/src"), restore("/src", "s"), promote("/w", "/src", true));
+    assertThat(futile)
+        .noneMatch(
+            command ->
+                trees.namespace.touched(command).inodes().contains(trees.inode("/src/g").id()));
+    trees.ok(snapshot("/src", "s").toBuilder().setSession(1).setSequence(1).build());
+    assertThat(
+            trees.namespace.touched(
+                restore("/src", "s").toBuilder().setSession(1).setSequence(1).build()))
+        .isEqualTo(Touched.NOTHING);
   }
 
   @Test

@@ -58,7 +58,7 @@ class CacheLeaseTableTest {
   private CacheLeaseTable.Change begin(CacheRequest from, long inode, String name) {
     Touched touched =
         new Touched(false, Set.of(inode), Set.of(), Set.of(new Touched.Name(inode, name)));
-    return table.begin(touched, false, from, 0);
+    return table.begin(touched, _ -> false, from, 0);
   }
 
   private static CacheRenewal.Builder renewal() {

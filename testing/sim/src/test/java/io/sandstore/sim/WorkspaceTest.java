@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.Identity;
 import io.sandstore.client.InodeCache;
@@ -68,6 +69,7 @@ class WorkspaceTest {
           workspaces = new Workspaces(admin);
           quotas = new Quotas(admin);
           admin.mkdirs("/src/d");
+          admin.mkdir("/home", 0777);
           write("/src/d/f", "old");
           action.run();
         });
@@ -88,7 +90,10 @@ class WorkspaceTest {
   }
 
   private KernelCalls mount(String name, boolean writesBack) throws Exception {
-    SandstoreClient client = CalmCluster.client(cluster.begin(name));
+    return mount(CalmCluster.client(cluster.begin(name)), writesBack);
+  }
+
+  private KernelCalls mount(SandstoreClient client, boolean writesBack) throws Exception {
     InodeCache cache = InodeCache.enable(client, InodeCache.Listener.NONE);
     if (writesBack) {
       WriteBack.enable(client, ByteBuffer.allocateDirect(WriteBack.memoryBytes()), _ -> {});
@@ -97,14 +102,14 @@ class WorkspaceTest {
         new KernelCalls(cache, client.as(Identity.of(0, 0)), admin.stat("/src").inode());
     mount.list("");
     sleep(1);
+    client.inode(1).stat();
     return mount;
   }
 
-  private SandstoreClient user() throws IOException {
-    admin.mkdir("/home", 0777);
-    new AccountBook(admin).addUser("ann", Account.User.newBuilder().setRole("user").setUid(501));
+  private SandstoreClient user(String name) throws IOException {
+    new AccountBook(admin).addUser(name, Account.User.newBuilder().setRole("user"));
     return CalmCluster.client(
-        cluster.begin("ann", new Proof.Certified(new Subject("sand", Subject.Role.USER, "ann"))));
+        cluster.begin(name, new Proof.Certified(new Subject("sand", Subject.Role.USER, name))));
   }
 
   private static void assertFails(Errno errno, Action action) {
@@ -177,6 +182,19 @@ class WorkspaceTest {
   }
 
   @Test
+  void writeBackEndsInATreeThatMovesUnderAQuota() throws Exception {
+    run(
+        () -> {
+          quotas.setForDirectory("/home", 0, 5);
+          KernelCalls mount = mount("mount", true);
+          mount.mkdir("d/a", 0755);
+          admin.rename("/src", "/home/src");
+          sleep(1);
+          assertFails(Errno.EDQUOT, () -> mount.mkdir("d/b", 0755));
+        });
+  }
+
+  @Test
   void busyWritersNeitherStarveARestoreNorKeepStaleEntries() throws Exception {
     run(
         () -> {
@@ -217,8 +235,8 @@ class WorkspaceTest {
   void userCannotSuspendTheLeasesOfOthers() throws Exception {
     run(
         () -> {
-          SandstoreClient ann = user();
-          KernelCalls mount = mount("mount", false);
+          SandstoreClient ann = user("ann");
+          KernelCalls mount = mount(user("mount"), false);
           mount.stat("d/f");
           AtomicInteger queries = new AtomicInteger();
           cluster.observe(
@@ -229,6 +247,7 @@ class WorkspaceTest {
           new Workspaces(ann).clone("/src", "/home/w");
           new Workspaces(ann).discard("/home/w");
           assertFails(Errno.EACCES, () -> new Snapshots(ann).restore("/", "s"));
+          assertFails(Errno.EPERM, () -> ann.setattr("/", AttributeChange.NONE.withMode(0)));
           assertFails(Errno.ESTALE, () -> ann.directory(1L << 40).mkdir("x", 0755));
 
           mount.stat("d/f");
@@ -241,7 +260,7 @@ class WorkspaceTest {
     run(
         Map.of("SANDSTORE_BLOCK_GRACE_S", "120"),
         () -> {
-          SandstoreClient ann = user();
+          SandstoreClient ann = user("ann");
           Namespace namespace = cluster.inspect(cluster.primary(host)).namespace();
           for (int seconds = 0; seconds < 900; seconds += 10) {
             RawCommands.holdBlocks(ann, 1, 1);
@@ -251,13 +270,6 @@ class WorkspaceTest {
             }
           }
           assertThat(namespace.blockFloor()).isGreaterThan(1);
-
-          for (int holder = 1; holder <= 256; holder++) {
-            RawCommands.holdBlocks(ann, holder, 1);
-          }
-          assertThatThrownBy(() -> RawCommands.holdBlocks(ann, 257, 1))
-              .hasMessageContaining("the limit is 256");
-          RawCommands.holdBlocks(admin, 257, 1);
         });
   }
 
@@ -273,7 +285,10 @@ class WorkspaceTest {
           write("/src/sparse", "y".repeat(64 << 10));
           admin.truncate("/src/sparse", 10);
           snapshots.create("/src", "s", Duration.ofMinutes(3));
-          sleep(60); // The source is merged, and the sparse block is compacted.
+          sleep(60); // The sparse block is compacted.
+          long inode = admin.stat("/src/log").inode();
+          snapshots.restore("/src", "s");
+          assertThat(admin.stat("/src/log").inode()).isEqualTo(inode);
           assertThat(workspaces.diff("/src/.snapshots/s", "/src")).isEmpty();
           for (String name : List.of("log", "sparse", "d/f")) {
             admin.unlink("/src/" + name);

@@ -77,7 +77,7 @@ final class WorkspaceCommands {
       description = {
         "Prints A (added), D (deleted), M (modified) or P (permissions or extended",
         "attributes) and the path. Owners and timestamps are ignored. With one argument,",
-        "compares a clone with its source."
+        "compares a clone with its source, and prints its version on standard error."
       })
   static final class Diff extends FileCommand {
     @Parameters(
@@ -96,6 +96,9 @@ final class WorkspaceCommands {
           directories.size() == 2
               ? absolute(directories.getFirst())
               : new Workspaces(client).source(now);
+      if (directories.size() == 1) {
+        System.err.println("version " + new Workspaces(client).version(now));
+      }
       TreeDiff diff = new TreeDiff(client, before, now, "");
       if (json) {
         printJson(diff);
@@ -160,11 +163,17 @@ final class WorkspaceCommands {
     @Option(names = "--force", description = "overwrite the changes made to the source")
     boolean force;
 
+    @Option(
+        names = "--if-version",
+        paramLabel = "VERSION",
+        description = "fail if the clone has changed since 'sandstore diff CLONE' printed this")
+    @Nullable String version;
+
     @Override
     void run(SandstoreClient client) throws IOException {
       Workspaces workspaces = new Workspaces(client);
       String onto = source == null ? workspaces.source(absolute(clone)) : absolute(source);
-      workspaces.promote(absolute(clone), onto, force, Optional.empty());
+      workspaces.promote(absolute(clone), onto, force, Optional.ofNullable(version));
       System.out.println(Escapes.value("promoted " + absolute(clone) + " to " + onto));
     }
   }
