@@ -77,11 +77,14 @@ final class FileOpener {
   SandFile createUnnamed(MetadataClient metadata, Location directory, int mode) throws IOException {
     CreateUnnamed.Builder op =
         CreateUnnamed.newBuilder().setDirectory(directory).setMode(metadata.applyUmask(mode));
-    return openFiles.open(
-        metadata,
-        "an unnamed file",
-        EnumSet.of(OpenFlag.O_RDWR),
-        () -> metadata.create(Command.newBuilder().setCreateUnnamed(op)));
+    SandFile file =
+        openFiles.open(
+            metadata,
+            "an unnamed file",
+            EnumSet.of(OpenFlag.O_RDWR),
+            () -> metadata.create(Command.newBuilder().setCreateUnnamed(op)));
+    file.setNameless(true);
+    return file;
   }
 
   /**

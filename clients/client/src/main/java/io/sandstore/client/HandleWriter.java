@@ -93,6 +93,9 @@ final class HandleWriter {
   private volatile @Nullable IOException failure;
   private boolean uninterruptible;
 
+  /** Whether the file had no name at its creation or its last commit. */
+  private volatile boolean nameless;
+
   /** {@link Journal#losses} before this file first wrote back; negative if it never has. */
   private volatile long lossesBefore = -1;
 
@@ -544,9 +547,15 @@ final class HandleWriter {
   private Outcome send(Command.Builder command, long bytes) throws IOException {
     layouts.recordLocalChange();
     try {
-      return runBlocking(
-          () ->
-              metadata.mutate(command, locks.session(), handoverRecord, bytes, context.deadline()));
+      Outcome outcome =
+          runBlocking(
+              () ->
+                  metadata.mutate(
+                      command, locks.session(), handoverRecord, bytes, context.deadline()));
+      if (outcome.hasAttributes()) {
+        nameless = outcome.getAttributes().getLinks() == 0;
+      }
+      return outcome;
     } catch (IOException e) {
       fail(e);
       throw e;
@@ -573,6 +582,15 @@ final class HandleWriter {
   }
 
   // --- Failure and close ---
+
+  /** Returns whether the file is known to have no name. Needs no lock. */
+  boolean isNameless() {
+    return nameless;
+  }
+
+  void setNameless(boolean nameless) {
+    this.nameless = nameless;
+  }
 
   /** Returns whether accepted data was lost. Needs no lock. */
   boolean hasFailed() {
@@ -623,9 +641,10 @@ final class HandleWriter {
   private void checkNotFailed(String operation) throws PosixException {
     IOException earlier = failure();
     if (earlier != null) {
+      boolean overQuota = earlier instanceof PosixException e && e.errno() == Errno.EDQUOT;
       PosixException error =
           new PosixException(
-              Errno.EIO,
+              overQuota ? Errno.EDQUOT : Errno.EIO,
               "cannot "
                   + operation
                   + " inode "

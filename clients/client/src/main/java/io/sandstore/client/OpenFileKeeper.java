@@ -29,10 +29,11 @@ final class OpenFileKeeper {
    */
   private static final Duration RETAIN_INTERVAL = COMMIT_INTERVAL.plus(COMMIT_INTERVAL);
 
-  private static final int INODES_PER_REQUEST = 4096;
+  static final int INODES_PER_REQUEST = 4096;
 
   private final ClientContext context;
   private final Collection<SandFile> files;
+  private final ClosedFileReporter closedFiles;
   private final Set<Long> pinnedInodes = new ConcurrentSkipListSet<>();
 
   /** Identifies this client's uncommitted blocks to the primary. Never 0. */
@@ -44,7 +45,9 @@ final class OpenFileKeeper {
   /**
    * @param files a live, thread-safe view of the open files
    */
-  OpenFileKeeper(ClientContext context, Collection<SandFile> files) {
+  OpenFileKeeper(
+      ClientContext context, Collection<SandFile> files, ClosedFileReporter closedFiles) {
+    this.closedFiles = closedFiles;
     this.context = context;
     this.files = files;
     this.holderId = context.host().random().nextLong() | 1;
@@ -112,15 +115,14 @@ final class OpenFileKeeper {
    */
   private void retainAll() {
     try {
+      List<Long> open = files.stream().map(SandFile::inode).toList();
       List<Long> inodes =
-          Stream.concat(files.stream().map(SandFile::inode), pinnedInodes.stream())
-              .distinct()
-              .sorted()
-              .toList();
+          Stream.concat(open.stream(), pinnedInodes.stream()).distinct().sorted().toList();
       for (int from = 0; from < inodes.size() && !context.isClosed(); from += INODES_PER_REQUEST) {
         int to = Math.min(inodes.size(), from + INODES_PER_REQUEST);
         retain(inodes.subList(from, to));
       }
+      open.forEach(closedFiles::retained);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {

@@ -39,6 +39,7 @@ final class OpenFileTable implements BufferReclaimer {
       new ConcurrentSkipListSet<>(Comparator.comparingLong(SandFile::id));
 
   private final OpenFileKeeper keeper;
+  private final ClosedFileReporter closedFiles;
 
   /**
    * @param handover records the open files for a successor process; null if there will be none
@@ -48,7 +49,8 @@ final class OpenFileTable implements BufferReclaimer {
     this.lockKeeper = lockKeeper;
     this.handover = handover;
     this.lastId = new AtomicLong(handover == null ? 0 : handover.serial());
-    this.keeper = new OpenFileKeeper(context, Collections.unmodifiableSet(files));
+    this.closedFiles = new ClosedFileReporter(context);
+    this.keeper = new OpenFileKeeper(context, Collections.unmodifiableSet(files), closedFiles);
   }
 
   OpenFileKeeper keeper() {
@@ -87,6 +89,7 @@ final class OpenFileTable implements BufferReclaimer {
       Handover.Open record =
           handover == null ? null : handover.open(id, stat.inode(), readable, writable, append);
       SandFile file = new SandFile(metadata, this, id, stat, readable, writable, append, record);
+      closedFiles.opened(file.inode());
       files.add(file);
       keeper.start();
       opened = true;
@@ -112,6 +115,7 @@ final class OpenFileTable implements BufferReclaimer {
             record);
     permits.acquireUninterruptibly(); // The predecessor had the same limit.
     file.inherit();
+    closedFiles.opened(file.inode());
     files.add(file);
     return file;
   }
@@ -123,6 +127,7 @@ final class OpenFileTable implements BufferReclaimer {
         record.close();
       }
       permits.release();
+      closedFiles.closed(file.inode(), file.isNameless());
     }
   }
 

@@ -440,6 +440,14 @@ public final class SandFile implements Closeable {
    */
   public long copyFrom(SandFile source, long sourceOffset, long offset, long length)
       throws IOException {
+    return copyFrom(source, sourceOffset, offset, length, false);
+  }
+
+  /**
+   * @param prepaid see {@link StagedFiles#copyPrepaid}
+   */
+  long copyFrom(SandFile source, long sourceOffset, long offset, long length, boolean prepaid)
+      throws IOException {
     if (source.context != context) {
       throw error(
           Errno.EXDEV, "copy to", "source inode " + source.inode + " was opened by another client");
@@ -458,7 +466,8 @@ public final class SandFile implements Closeable {
                 .setSourceOffset(sourceOffset + copied)
                 .setTarget(inode)
                 .setTargetOffset(offset + copied)
-                .setLength(wanted - copied);
+                .setLength(wanted - copied)
+                .setPrepaid(prepaid);
         long more = changeLayout(Command.newBuilder().setCopyRange(range)).getValue();
         if (more == 0) {
           break;
@@ -726,6 +735,15 @@ public final class SandFile implements Closeable {
     } finally {
       lock.unlock();
     }
+  }
+
+  boolean isNameless() {
+    return writer.isNameless();
+  }
+
+  /** Records that the file was created without a name, or has got one. */
+  void setNameless(boolean nameless) {
+    writer.setNameless(nameless);
   }
 
   boolean hasPendingBlocks() {

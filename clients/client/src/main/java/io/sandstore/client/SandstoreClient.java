@@ -268,6 +268,7 @@ public final class SandstoreClient implements Closeable {
   void link(SandFile file, Location name) throws IOException {
     file.fsync();
     metadata.link(file.inode(), name);
+    file.setNameless(false);
   }
 
   /** Creates a symbolic link at {@code path} that points to {@code target}. */

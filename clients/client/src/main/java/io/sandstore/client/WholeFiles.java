@@ -318,7 +318,10 @@ public final class WholeFiles {
   FileStat publish(SandFile file, Location to, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
     file.fsync();
-    return publish(Publish.newBuilder().setInode(file.inode()), to, xattrs, condition);
+    FileStat published =
+        publish(Publish.newBuilder().setInode(file.inode()), to, xattrs, condition);
+    file.setNameless(false);
+    return published;
   }
 
   private FileStat publish(
