@@ -129,7 +129,8 @@ final class BatchUpload {
   private static S3Exception rejection(Upload upload, PosixException reason) {
     S3Error error =
         switch (reason.errno()) {
-          case EACCES, EPERM -> S3Error.ACCESS_DENIED;
+          case EACCES, EPERM, EROFS -> S3Error.ACCESS_DENIED;
+          case EDQUOT -> S3Error.QUOTA_EXCEEDED;
           case EINVAL -> S3Error.INVALID_ARGUMENT;
           default -> S3Error.CONFLICT;
         };

@@ -44,6 +44,11 @@ final class BucketRemoval {
   }
 
   private void walk(String path, FileStat directory, boolean removes) throws IOException {
+    if (!removes && SnapshotKeys.existIn(store, path)) {
+      throw S3Error.BUCKET_NOT_EMPTY.with(
+          "cannot delete the bucket: %s has snapshots; delete them first"
+              .formatted(path.substring(store.path("").length())));
+    }
     WholeFiles.Page page;
     String after = "";
     do {

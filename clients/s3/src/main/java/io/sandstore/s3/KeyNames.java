@@ -91,6 +91,22 @@ final class KeyNames {
     }
   }
 
+  /**
+   * Returns the key of a relative path. That of a directory ends with a slash, unless its part
+   * continues.
+   */
+  static String keyOf(List<String> names, boolean directory) {
+    StringBuilder key = new StringBuilder();
+    for (int i = 0; i < names.size(); i++) {
+      String name = names.get(i);
+      key.append(isMarked(name) ? name.substring(OBJECT.length()) : name);
+      if ((directory || i < names.size() - 1) && !name.startsWith(CONTINUED)) {
+        key.append('/');
+      }
+    }
+    return key.toString();
+  }
+
   /** As many characters as fit behind a prefix. */
   private static String beginning(String text) {
     int end = 0;

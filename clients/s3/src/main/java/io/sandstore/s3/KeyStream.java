@@ -1,5 +1,8 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.rpc.PosixException;
@@ -45,6 +48,7 @@ final class KeyStream {
   private final PriorityQueue<Node> nodes =
       new PriorityQueue<>(
           Comparator.comparing(Node::from, KeyNames.ORDER).thenComparingInt(KeyStream::rank));
+  private final SandstoreClient client;
   private final WholeFiles files;
   private final KeyDirectories directories;
   private final String prefix;
@@ -59,6 +63,7 @@ final class KeyStream {
    */
   KeyStream(ObjectStore store, String bucket, Listing.Query query, int page, String... xattrs)
       throws IOException {
+    this.client = store.client();
     this.files = store.files();
     this.directories = store.directories();
     this.prefix = query.prefix();
@@ -207,11 +212,18 @@ final class KeyStream {
     // What comes right after a key is that key and a NUL, which none has.
     boolean possible = !name.isEmpty() && name.indexOf('\0') < 0;
     if (possible && KeyNames.bytes(name) <= KeyNames.NAME_BYTES_MAX) {
-      files
-          .findNoFollow(directory.path + "/" + name, xattrs)
-          .map(found -> new Described(name, found.stat(), found.xattrs()))
-          .ifPresent(found -> add(directory, mark, found));
+      Optional<Described> found = files.findNoFollow(directory.path + "/" + name, xattrs);
+      if (found.isPresent() && !isOmitted(directory, name, found.get().stat())) {
+        add(directory, mark, new Described(name, found.get().stat(), found.get().xattrs()));
+      }
     }
+  }
+
+  /** Snapshots are listed only if the prefix leads into them, and never because a marker does. */
+  private boolean isOmitted(Below directory, String name, FileStat entry) throws IOException {
+    return name.equals(Snapshots.DIRECTORY)
+        && !(links && prefix.startsWith(directory.from + name + "/"))
+        && SnapshotKeys.isHidden(client, directory.path, entry);
   }
 
   private void read(Rest rest) throws IOException {

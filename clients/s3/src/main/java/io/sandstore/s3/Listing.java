@@ -19,7 +19,8 @@ record Listing(
    * @param start the first key that may come
    * @param delimiter empty: keys as they are
    * @param most keys and prefixes together
-   * @param links whether symbolic links to files are objects
+   * @param links whether symbolic links to files are objects, and the prefix may lead into
+   *     snapshots
    */
   record Query(String prefix, String start, String delimiter, int most, boolean links) {
 

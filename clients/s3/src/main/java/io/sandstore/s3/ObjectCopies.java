@@ -138,9 +138,7 @@ final class ObjectCopies {
 
   private StoredObject copy(Exchange exchange, Source from, Conditions conditions)
       throws IOException {
-    if (from.publisher.isPresent()) {
-      WriteAccess.require(store, exchange.bucket(), exchange.key());
-    }
+
     StoredObject source = from.object;
     Attributes given = Objects.attributes(exchange);
     Attributes old = source.attributes();
@@ -155,7 +153,11 @@ final class ObjectCopies {
     Optional<Sum> added =
         Sum.ofAlgorithm(exchange.header(Sum.ALGORITHM))
             .filter(sum -> !old.sums().containsKey(sum.header()));
-    try (SandFile file = store.unnamed()) {
+    // Shared blocks take no space, so the directory quota is checked when the copy gets its name.
+    try (SandFile file =
+        from.publisher.isEmpty()
+            ? store.unnamed()
+            : new Staging(store, exchange.bucket(), exchange.key()).privateFile()) {
       copyRange(from, 0, source.file().size(), file);
       if (added.isPresent()) {
         attributes = attributes.withOnlyChecksums(digests(file, Set.of(added.get())));

@@ -21,7 +21,7 @@ final class ObjectLists {
   private final boolean links;
 
   /**
-   * @param links whether to list symbolic links to files, which public reads do not follow
+   * @param links whether to list symbolic links to files and snapshots, which are never public
    */
   ObjectLists(ObjectStore store, boolean links) {
     this.links = links;

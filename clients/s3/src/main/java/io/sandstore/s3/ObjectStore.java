@@ -28,13 +28,14 @@ final class ObjectStore {
   /** Beside the buckets, none of which can have this name. */
   private static final String SCRATCH = ".s3-uploads";
 
-  private static final int FILE_MODE = 0644;
+  static final int FILE_MODE = 0644;
 
   private final SandstoreClient client;
   private final WholeFiles files;
   private final KeyDirectories directories;
   private final String root;
   private final String scratch;
+  private final boolean hidesSnapshots;
 
   /**
    * @param root directory of the buckets
@@ -47,10 +48,16 @@ final class ObjectStore {
    * @param scratch directory for what is no object yet
    */
   ObjectStore(SandstoreClient client, String root, String scratch) {
-    this(client, new WholeFiles(client), root, scratch);
+    this(client, new WholeFiles(client), root, scratch, false);
   }
 
-  private ObjectStore(SandstoreClient client, WholeFiles files, String root, String scratch) {
+  private ObjectStore(
+      SandstoreClient client,
+      WholeFiles files,
+      String root,
+      String scratch,
+      boolean hidesSnapshots) {
+    this.hidesSnapshots = hidesSnapshots;
     this.scratch = scratch;
     this.client = client;
     this.files = files;
@@ -58,9 +65,13 @@ final class ObjectStore {
     this.root = root.equals("/") ? "" : root;
   }
 
-  /** Returns a view for one request that reads only in a bucket and follows no symbolic link. */
+  /**
+   * Returns a view for one request that reads only in a bucket, without its snapshots, and follows
+   * no symbolic link.
+   */
   ObjectStore confinedTo(String bucket, long directory) {
-    return new ObjectStore(client, files.readingBeneath(path(bucket), directory), root(), scratch);
+    return new ObjectStore(
+        client, files.readingBeneath(path(bucket), directory), root(), scratch, true);
   }
 
   SandstoreClient client() {
@@ -121,14 +132,25 @@ final class ObjectStore {
       String path = path(bucket, names);
       Optional<StoredObject> found = findFile(path).map(file -> object(path, file));
       if (found.isPresent()) {
-        return found;
+        return visible(found);
       }
     }
     if (!key.endsWith("/")) {
       return Optional.empty();
     }
     String directory = path(bucket, name.directories());
-    return directories.findEmpty(directory, Attributes.ALL).map(empty -> object(directory, empty));
+    return visible(
+        directories.findEmpty(directory, Attributes.ALL).map(empty -> object(directory, empty)));
+  }
+
+  private Optional<StoredObject> visible(Optional<StoredObject> found) throws IOException {
+    return found.isPresent() && isHidden(found.get().path(), found.get().file())
+        ? Optional.empty()
+        : found;
+  }
+
+  private boolean isHidden(String path, FileStat file) throws IOException {
+    return hidesSnapshots && SnapshotKeys.contains(client, path, file);
   }
 
   private Optional<Described> findFile(String path) throws IOException {
@@ -175,8 +197,18 @@ final class ObjectStore {
       try {
         WholeFiles.Opened opened = files.open(path, Attributes.ALL);
         FileStat stat = opened.file().statWhenOpened();
-        return new OpenObject(
-            new StoredObject(path, stat, Attributes.of(opened.xattrs())), opened.file());
+        boolean visible = false;
+        try {
+          visible = !isHidden(path, stat);
+        } finally {
+          if (!visible) {
+            opened.file().close();
+          }
+        }
+        if (visible) {
+          return new OpenObject(
+              new StoredObject(path, stat, Attributes.of(opened.xattrs())), opened.file());
+        }
       } catch (PosixException e) {
         if (!isMissing(e) && e.errno() != Errno.EISDIR && e.errno() != Errno.ENXIO) {
           throw e;
@@ -308,15 +340,31 @@ final class ObjectStore {
           case EISDIR -> path = path(bucket, name.beside());
           case ENOENT, ENOTDIR -> {
             requireBucket(bucket);
-            directories.create(path(bucket), parents(path, bucket));
+            createDirectories(bucket, parents(path, bucket));
           }
           // Another file has the name by now, or a link, which is then replaced itself.
           case EEXIST -> link = directories.lstat(path).filter(FileStat::isSymlink);
+          case EDQUOT -> {
+            directories.prune(path(bucket), parents(path, bucket));
+            throw e;
+          }
           default -> throw e;
         }
       }
     }
     throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
+  }
+
+  /** Leaves no empty directories behind to use up a quota. */
+  private void createDirectories(String bucket, List<String> names) throws IOException {
+    try {
+      directories.create(path(bucket), names);
+    } catch (PosixException e) {
+      if (e.errno() == Errno.EDQUOT) {
+        directories.prune(path(bucket), names);
+      }
+      throw e;
+    }
   }
 
   private List<String> parents(String path, String bucket) {
@@ -339,6 +387,7 @@ final class ObjectStore {
   /** As {@link #delete}. It removes only the version of the object that passed the check. */
   void deleteIf(String bucket, String key, Precondition precondition) throws IOException {
     ObjectName name = ObjectName.of(key);
+    SnapshotKeys.requireOutside(this, path(bucket, name.path()));
     Optional<FileStat> link = Optional.empty();
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       Optional<StoredObject> now = find(bucket, key);
@@ -369,6 +418,10 @@ final class ObjectStore {
       } catch (PosixException e) {
         if (!isMissing(e) && e.errno() != Errno.EEXIST && e.errno() != Errno.ENOTEMPTY) {
           throw e;
+        }
+        if (e.errno() == Errno.ENOTEMPTY && SnapshotKeys.existIn(this, object.path())) {
+          throw S3Error.ACCESS_DENIED.with(
+              "cannot delete " + key + ": it has snapshots; delete them first");
         }
         link = directories.lstat(object.path()).filter(FileStat::isSymlink); // not its target
       }

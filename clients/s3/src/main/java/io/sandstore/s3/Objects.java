@@ -28,6 +28,7 @@ final class Objects {
 
   static final long BYTES_MAX = 5L << 40;
   private static final int META_BYTES_MAX = 8 << 10;
+  private static final long DRAINED_BYTES_MAX = 1L << 30;
 
   /** How often a GET starts again because the file was overwritten before its first byte. */
   private static final int GET_ATTEMPTS_MAX = 3;
@@ -250,7 +251,9 @@ final class Objects {
     Optional<Range> part = asked(exchange, object);
     Range range = part.orElse(new Range(0, size));
     describe(exchange, object);
-    expiration.accept(exchange, object);
+    if (!SnapshotKeys.contains(store.client(), object.path(), object.file())) {
+      expiration.accept(exchange, object);
+    }
     if (exchange.header("x-amz-checksum-mode").equalsIgnoreCase("ENABLED")) {
       setChecksums(exchange, object, part.isPresent());
     }
@@ -333,8 +336,7 @@ final class Objects {
         made = store.put(exchange.bucket(), exchange.key(), bytes, attributes, conditions);
       }
     } else {
-      WriteAccess.require(store, exchange.bucket(), exchange.key());
-      try (SandFile file = store.unnamed()) {
+      try (SandFile file = new Staging(store, exchange.bucket(), exchange.key()).file()) {
         attributes = attributes.withSums(receive(body, file));
         made = store.put(exchange.bucket(), exchange.key(), file, attributes, conditions);
       }
@@ -351,10 +353,32 @@ final class Objects {
       throw S3Error.ENTITY_TOO_LARGE.with("the object exceeds the limit of 5 TiB");
     }
     byte[] buffer = new byte[RECEIVED_BYTES];
-    for (int count; (count = body.readFully(buffer)) > 0; ) {
-      file.write(ByteBuffer.wrap(buffer, 0, count));
+    try {
+      for (int count; (count = body.readFully(buffer)) > 0; ) {
+        file.write(ByteBuffer.wrap(buffer, 0, count));
+      }
+    } catch (PosixException e) {
+      if (e.errno() == Errno.EDQUOT) {
+        try {
+          file.close(); // Frees the quota first.
+        } finally {
+          drain(body, buffer);
+        }
+      }
+      throw e;
     }
     return body.verified();
+  }
+
+  /**
+   * Most clients read no response until they have sent the body, and retry if the connection
+   * closes.
+   */
+  private static void drain(Body body, byte[] buffer) throws IOException {
+    long left = DRAINED_BYTES_MAX;
+    while (left > 0 && body.readFully(buffer) > 0) {
+      left -= buffer.length;
+    }
   }
 
   void delete(Exchange exchange) throws IOException {

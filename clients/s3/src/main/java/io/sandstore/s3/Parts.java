@@ -72,7 +72,7 @@ final class Parts {
       wanted.remove(Sum.MD5);
     }
     wanted.forEach(exchange.body()::compute);
-    try (SandFile file = store.unnamed()) {
+    try (SandFile file = uploads.unnamed(exchange.bucket(), id)) {
       Map<Sum, byte[]> sums = objects.receive(exchange.body(), file);
       Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);
       exchange.set("ETag", '"' + part.etag() + '"');
@@ -100,7 +100,7 @@ final class Parts {
         missing.add(sum);
       }
     }
-    try (SandFile file = store.unnamed()) {
+    try (SandFile file = uploads.unnamed(exchange.bucket(), id)) {
       copies.copyRange(from, range.start(), length, file);
       sums.putAll(ObjectCopies.digests(file, missing));
       PrivateCopies.restrict(file, List.of(source.file()));

@@ -3,6 +3,7 @@ package io.sandstore.s3;
 /** Why a request is refused, in the words of S3. */
 enum S3Error {
   ACCESS_DENIED("AccessDenied", 403),
+  ALREADY_EXISTS("AlreadyExists", 409),
   AUTHORIZATION_MALFORMED("AuthorizationHeaderMalformed", 400),
   BAD_DIGEST("BadDigest", 400),
   BUCKET_EXISTS("BucketAlreadyExists", 409),
@@ -42,7 +43,9 @@ enum S3Error {
   NOT_MODIFIED("NotModified", 304),
   ORIGIN_REJECTED("OriginRejected", 424),
   ORIGIN_UNAVAILABLE("OriginUnavailable", 503),
+  OUTCOME_UNKNOWN("OutcomeUnknown", 504),
   PRECONDITION_FAILED("PreconditionFailed", 412),
+  QUOTA_EXCEEDED("QuotaExceeded", 403),
   REQUEST_TIMEOUT("RequestTimeout", 400),
   REQUEST_EXPIRED("AccessDenied", 403),
   SIGNATURE_DOES_NOT_MATCH("SignatureDoesNotMatch", 403),

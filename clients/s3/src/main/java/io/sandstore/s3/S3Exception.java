@@ -25,6 +25,8 @@ final class S3Exception extends IOException {
           S3Error.SLOW_DOWN.with("the request to the cluster timed out: retry later");
       case ENAMETOOLONG -> S3Error.KEY_TOO_LONG.with("the key is too long");
       case EACCES, EPERM -> S3Error.ACCESS_DENIED.with("the cluster denied access");
+      case EDQUOT -> S3Error.QUOTA_EXCEEDED.with(e.fault().getMessage());
+      case EROFS -> SnapshotKeys.readOnly();
       default -> S3Error.INTERNAL.with(e.errno() + ": " + e.getMessage());
     };
   }

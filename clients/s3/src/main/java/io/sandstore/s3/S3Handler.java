@@ -35,6 +35,7 @@ final class S3Handler extends Handler.Abstract {
   private final Dispatcher dispatcher;
   private final FormUploads forms;
   private final Batches batches;
+  private final WorkspaceRoutes workspaces;
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
@@ -50,6 +51,7 @@ final class S3Handler extends Handler.Abstract {
     this.dispatcher = new Dispatcher(store, settings, bucketMode, attached);
     this.forms = new FormUploads(signatures, dispatcher);
     this.batches = new Batches(store, attached);
+    this.workspaces = new WorkspaceRoutes(store, settings, bucketMode, attached);
     this.signatures = signatures;
     this.options = options;
   }
@@ -158,7 +160,7 @@ final class S3Handler extends Handler.Abstract {
       }
       boolean presigned = Signatures.isPresigned(parameters);
       if (!presigned && message.header("authorization").isEmpty()) {
-        if (Batches.isAddressed(target)) {
+        if (Batches.isAddressed(target) || WorkspaceRoutes.isAddressed(target)) {
           throw PublicReads.denied();
         }
         if (!PublicReads.isRead(message, target)) {
@@ -180,6 +182,13 @@ final class S3Handler extends Handler.Abstract {
             route.action(),
             exchange(message, route.target(), parameters, Body.of(message, seal, in)),
             seal.user());
+        return;
+      }
+      if (WorkspaceRoutes.isAddressed(target)) {
+        WorkspaceRoutes.Action action = WorkspaceRoutes.Action.of(message.method(), target);
+        title = action.title;
+        workspaces.answer(
+            action, exchange(message, target, parameters, Body.of(message, seal, in)), seal.user());
         return;
       }
       target.requireValidBucket(message.method());

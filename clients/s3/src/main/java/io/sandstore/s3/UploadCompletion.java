@@ -1,6 +1,5 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.UploadChecksums.Claims;
@@ -11,7 +10,6 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Base64;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -88,8 +86,10 @@ final class UploadCompletion {
     Attributes attributes =
         new Attributes(upload.attributes().headers(), sums, upload.attributes().tags())
             .withEtag(UploadChecksums.etag(wanted));
-    try (SandFile target = store.unnamed()) {
-      if (concatenate(parts, target) != size) {
+    try (SandFile target = uploads.unnamed(bucket, upload.id())) {
+      if (new PartJoiner(store.client(), uploads.directory(bucket, upload.id()), parts)
+              .copyTo(target)
+          != size) {
         throw S3Error.INVALID_PART.with("a part was replaced while the upload was being completed");
       }
       // Once the upload is completed or aborted, the key may have a newer object. The cluster
@@ -104,19 +104,6 @@ final class UploadCompletion {
           fenced,
           parts.stream().map(Part::file).toList());
     }
-  }
-
-  private long concatenate(List<Part> parts, SandFile target) throws IOException {
-    long size = 0;
-    for (Part part : parts) {
-      if (part.file().size() > 0) {
-        try (SandFile source =
-            store.client().open(part.file().inode(), EnumSet.of(OpenFlag.O_RDONLY))) {
-          size += target.copyFrom(source, 0, size, part.file().size());
-        }
-      }
-    }
-    return size;
   }
 
   private List<Part> chosen(String bucket, String id, List<Wanted> wanted) throws IOException {

@@ -74,7 +74,7 @@ final class Uploads {
   }
 
   /** That of an upload, if its id can be one. */
-  private String directory(String bucket, String id) throws S3Exception {
+  String directory(String bucket, String id) throws S3Exception {
     if (!id.matches(ID)) {
       throw noSuchUpload();
     }
@@ -89,38 +89,50 @@ final class Uploads {
    * @param type COMPOSITE or FULL_OBJECT; empty: as the parts come
    */
   String begin(String bucket, String key, Attributes attributes, String type) throws IOException {
-    WriteAccess.require(store, bucket, key);
     String inode = requireInode(bucket);
-    // The time comes first, so that the uploads of a key are listed in the order of their creation.
-    HexFormat hex = HexFormat.of();
-    String id =
-        hex.toHexDigits(System.currentTimeMillis(), 12)
-            + hex.toHexDigits(random.nextInt(), 4)
-            + hex.toHexDigits(random.nextLong());
+    String id = newId(random);
     String directory = directory(bucket, id);
-    try {
-      store.client().mkdir(directory, 0755);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-      store.makeScratch();
-      store.client().mkdirs(directory);
-    }
+    new Staging(store, bucket, key).mkdir(directory);
     Attributes kept = attributes.withSum(Checksums.TYPE, type).withSum(BUCKET, inode);
-    store
-        .files()
-        .publish(
-            directory + "/" + META,
-            key.getBytes(StandardCharsets.UTF_8),
-            0600,
-            kept.xattrs(),
-            WholeFiles.NOTHING);
+    try {
+      store
+          .files()
+          .publish(
+              directory + "/" + META,
+              key.getBytes(StandardCharsets.UTF_8),
+              0600,
+              kept.xattrs(),
+              WholeFiles.NOTHING);
+    } catch (PosixException e) {
+      if (e.errno() == Errno.EDQUOT) {
+        removeTree(directory);
+      }
+      throw e;
+    }
     store
         .client()
         .xattrs(directory)
         .set(LABEL, (inode + " " + key).getBytes(StandardCharsets.UTF_8));
     return id;
+  }
+
+  /**
+   * The time comes first, so that the uploads of a key are listed in the order of their creation.
+   */
+  static String newId(RandomGenerator random) {
+    HexFormat hex = HexFormat.of();
+    return hex.toHexDigits(System.currentTimeMillis(), 12)
+        + hex.toHexDigits(random.nextInt(), 4)
+        + hex.toHexDigits(random.nextLong());
+  }
+
+  /** Returns an unnamed file that counts toward the same quotas as an upload's parts. */
+  SandFile unnamed(String bucket, String id) throws IOException {
+    try {
+      return store.client().createUnnamed(directory(bucket, id), ObjectStore.FILE_MODE);
+    } catch (PosixException e) {
+      throw e.errno() == Errno.ENOENT ? noSuchUpload() : e;
+    }
   }
 
   /** Returns the inode of a bucket as text; empty if there is no such bucket. */

@@ -14,10 +14,11 @@ final class WriteAccess {
   /**
    * Checks the deepest existing directory of the key; one request if that is the key's own.
    *
+   * @return the path of that directory
    * @throws PosixException EACCES
    * @throws S3Exception NoSuchBucket, or an invalid key
    */
-  static void require(ObjectStore store, String bucket, String key) throws IOException {
+  static String require(ObjectStore store, String bucket, String key) throws IOException {
     List<String> names = ObjectName.of(key).path();
     for (int depth = names.size() - 1; depth >= 0; depth--) {
       StringBuilder directory = new StringBuilder(store.path(bucket)).append('/');
@@ -26,7 +27,7 @@ final class WriteAccess {
         store
             .client()
             .access(directory.toString(), SandstoreClient.WRITE | SandstoreClient.EXECUTE);
-        return;
+        return directory.toString();
       } catch (PosixException e) {
         if (e.errno() != Errno.ENOENT && e.errno() != Errno.ENOTDIR) {
           throw e;

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.Snapshots;
 import io.sandstore.wire.Account;
 import java.io.IOException;
 import java.time.Duration;
@@ -67,6 +68,20 @@ class ExpiryTest {
           sweep(bucket);
           assertThat(bucket.keys(""))
               .containsExactly("off/x", "old/empty/", "old/link", "older", "untagged", "young/x");
+        });
+  }
+
+  @Test
+  void ruleWhosePrefixLeadsIntoASnapshotLeavesItAndLaterRulesRun() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.put("d/a", "e/.snapshots/ordinary");
+          new Snapshots(bucket.client()).create(path("d"), "s");
+          setRules(
+              bucket, "", ON + "<Prefix>d/.snapshots/</Prefix>" + PAST, ON + "<Filter/>" + PAST);
+          sweep(bucket);
+          assertThat(bucket.keys("")).isEmpty();
+          assertThat(bucket.store().find(NAME, "d/.snapshots/s/a")).isPresent();
         });
   }
 

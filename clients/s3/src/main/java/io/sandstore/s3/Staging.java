@@ -1,0 +1,109 @@
+package io.sandstore.s3;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.StagedFiles;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Optional;
+import java.util.random.RandomGenerator;
+
+/**
+ * Creates the files and directories of unfinished uploads so that they count toward the quotas of
+ * their key's directory. Every method first checks {@link WriteAccess}.
+ */
+final class Staging {
+
+  private static final int ATTEMPTS_MAX = 20;
+  private static final RandomGenerator RANDOM = new SecureRandom();
+
+  private final ObjectStore store;
+  private final String bucket;
+  private final String key;
+
+  Staging(ObjectStore store, String bucket, String key) {
+    this.store = store;
+    this.bucket = bucket;
+    this.key = key;
+  }
+
+  /**
+   * Returns an unnamed file for the object's bytes. Whoever can enter its directory could read it
+   * by its inode, so the successor of a private file is a {@link #privateFile}.
+   */
+  SandFile file() throws IOException {
+    return replacesPrivateFile()
+        ? privateFile()
+        : at(directory -> store.client().createUnnamed(directory, ObjectStore.FILE_MODE));
+  }
+
+  private boolean replacesPrivateFile() throws IOException {
+    for (List<String> names : ObjectName.of(key).candidates()) {
+      Optional<FileStat> file =
+          store.directories().lstat(store.path(bucket, names)).filter(FileStat::isFile);
+      if (file.isPresent()) {
+        return PrivateCopies.isPrivate(file.get());
+      }
+    }
+    return false;
+  }
+
+  /** Returns an unnamed file that only the caller can reach. */
+  SandFile privateFile() throws IOException {
+    String directory = store.scratch() + "/" + bucket + "/" + Uploads.newId(RANDOM);
+    mkdir(directory);
+    try {
+      return store.client().createUnnamed(directory, ObjectStore.FILE_MODE);
+    } finally {
+      try {
+        store.client().rmdir(directory);
+      } catch (IOException e) {
+        // The sweeper removes it as an abandoned upload.
+      }
+    }
+  }
+
+  /** Creates an upload's directory, and its parents in the caller's scratch directory. */
+  void mkdir(String path) throws IOException {
+    var _ =
+        at(
+            directory -> {
+              long destination = store.client().stat(directory).inode();
+              StagedFiles staged = new StagedFiles(store.client());
+              try {
+                staged.mkdir(path, 0755, destination);
+              } catch (PosixException e) {
+                if (e.errno() != Errno.ENOENT) {
+                  throw e;
+                }
+                store.makeScratch();
+                store.mkdirIfMissing(path.substring(0, path.lastIndexOf('/')), 0755);
+                staged.mkdir(path, 0755, destination);
+              }
+              return path;
+            });
+  }
+
+  private interface Creation<T> {
+    T in(String directory) throws IOException;
+  }
+
+  /** Uses the key's deepest existing directory, which a concurrent delete can remove. */
+  private <T> T at(Creation<T> creation) throws IOException {
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      String directory = WriteAccess.require(store, bucket, key);
+      try {
+        return creation.in(directory);
+      } catch (PosixException e) {
+        if (!ObjectStore.isMissing(e) && e.errno() != Errno.ESTALE) {
+          throw e;
+        }
+      }
+    }
+    throw S3Error.CONFLICT.with(
+        "the key's directory is being modified concurrently: retry the request");
+  }
+}
