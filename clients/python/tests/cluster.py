@@ -7,6 +7,9 @@ import socket
 import subprocess
 from pathlib import Path
 
+import boto3
+from botocore.config import Config
+
 from sandstore import Client
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -65,8 +68,18 @@ class Cluster:
             endpoints, **{"access_key": self.key, "secret_key": self.secret, "ca_bundle": self.ca, **options}
         )
 
-    def add_user(self, name):
-        self.run("user", "add", name)
+    def boto3(self, access_key=None, secret_key=None, **config):
+        return boto3.client(
+            "s3",
+            endpoint_url=self.plain,
+            region_name="us-east-1",
+            aws_access_key_id=access_key or self.key,
+            aws_secret_access_key=secret_key or self.secret,
+            config=Config(retries={"total_max_attempts": 1}, **config),
+        )
+
+    def add_user(self, name, *options):
+        self.run("user", "add", name, *options)
         key, secret = self.run("key", "add", name, "--keys", self.directory / "s3.keys").split()
         return {"access_key": key, "secret_key": secret}
 

@@ -38,3 +38,23 @@ def bucket(client):
     name = uuid.uuid4().hex
     client.create_bucket(name)
     return name
+
+
+@pytest.fixture(scope="session")
+def s3(cluster):
+    return cluster.boto3()
+
+
+@pytest.fixture(scope="session")
+def agent_keys(cluster):
+    """The keys of a user who may only write in the bucket `agents` and read in `library`."""
+    for bucket in ("agents", "library"):
+        cluster.client().create_bucket(bucket)
+    return cluster.add_user("agent", "--tree", "/agents=user", "--tree", "/library=reader")
+
+
+@pytest.fixture
+def home(client, bucket, agent_keys):
+    """An empty prefix in `agents` that belongs to that user."""
+    client.workspaces.clone(bucket, f"agents/{bucket}", owner="agent")
+    return bucket

@@ -6,19 +6,39 @@ Only `sandstore.torch` needs PyTorch. See docs/guides/python.md.
 from ._checkpoints import Checkpoint, Checkpoints
 from ._client import Client, Item, Member
 from ._dataset import BatchDataset, ResumableSampler
-from ._errors import AccessDenied, NotFound, PreconditionFailed, SandstoreError, Unavailable
+from ._errors import (
+    AccessDenied,
+    AlreadyExists,
+    NotFound,
+    OutcomeUnknown,
+    PreconditionFailed,
+    QuotaExceeded,
+    SandstoreError,
+    Unavailable,
+)
+from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Workspaces
 
 __all__ = [
     "AccessDenied",
+    "AlreadyExists",
     "BatchDataset",
+    "Change",
     "Checkpoint",
     "Checkpoints",
     "Client",
     "Item",
     "Member",
     "NotFound",
+    "Origin",
+    "OutcomeUnknown",
     "PreconditionFailed",
+    "Quota",
+    "QuotaExceeded",
+    "Quotas",
     "ResumableSampler",
     "SandstoreError",
+    "Snapshot",
+    "Snapshots",
     "Unavailable",
+    "Workspaces",
 ]

@@ -14,6 +14,7 @@ from ._errors import SandstoreError
 from ._signing import Credentials
 from ._streams import ObjectReader, ObjectWriter
 from ._transport import Backoff, Request, Transient, Transport
+from ._workspaces import Quotas, Snapshots, Workspaces
 
 # The gateway's limits for one request.
 _READ_ITEMS = 10_000
@@ -78,6 +79,9 @@ class Client:
             os.fspath(ca_bundle or os.environ.get("AWS_CA_BUNDLE", "")) or None,
             timeout,
         )
+        self.snapshots = Snapshots(self._transport)
+        self.workspaces = Workspaces(self._transport)
+        self.quotas = Quotas(self._transport)
 
     def get_batch(self, bucket: str, items: Iterable[str | Item]) -> list[bytes]:
         """Returns the data of all items in order, or raises the error of the first that fails."""

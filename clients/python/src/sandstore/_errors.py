@@ -19,14 +19,28 @@ class AccessDenied(SandstoreError, PermissionError):
 
 
 class PreconditionFailed(SandstoreError):
-    """A conditional write lost against another writer."""
+    """A conditional write or a promotion lost against another writer."""
 
 
 class Unavailable(SandstoreError):
     """No gateway completed the request in time. A write may or may not have taken effect."""
 
 
+class OutcomeUnknown(Unavailable):
+    """A request that is unsafe to repeat got no result. It may have taken effect, or still do so."""
+
+
+class AlreadyExists(SandstoreError, FileExistsError):
+    """The name of a new snapshot or clone is taken."""
+
+
+class QuotaExceeded(SandstoreError):
+    """A write would exceed the quota of a directory or a user."""
+
+
 _BY_CODE: dict[str, type[SandstoreError]] = {
+    "AlreadyExists": AlreadyExists,
+    "QuotaExceeded": QuotaExceeded,
     "NoSuchKey": NotFound,
     "NoSuchBucket": NotFound,
     "AccessDenied": AccessDenied,

@@ -15,7 +15,7 @@ from urllib.parse import quote, urlencode, urlsplit
 from xml.etree import ElementTree
 from zlib import crc32
 
-from ._errors import SandstoreError, Unavailable, error_for
+from ._errors import OutcomeUnknown, SandstoreError, Unavailable, error_for
 from ._signing import Credentials
 
 _IDLE_CONNECTIONS_MAX = 16
@@ -28,6 +28,10 @@ _random = random.SystemRandom()
 
 class Transient(Exception):
     """An attempt failed, and another may succeed."""
+
+
+class _SlowDown(Transient):
+    """The gateway answered SlowDown."""
 
 
 class Backoff:
@@ -105,6 +109,25 @@ class Transport:
                 with self.attempt(request) as response:
                     return response.read(), response.headers
             except Transient as failure:
+                backoff.wait(failure)
+
+    def call_at_most_once(self, request: Request) -> bytes:
+        """Calls a workspace route, and retries only if the request cannot have taken effect."""
+        backoff = Backoff(self.timeout)
+        while True:
+            sent = False
+            try:
+                # Skips dead gateways and stale connections, whose failure would be ambiguous.
+                with self.attempt(Request("GET", "/-/healthz")) as response:
+                    response.read()
+                sent = True
+                with self.attempt(request) as response:
+                    return response.read()
+            except Transient as failure:
+                if sent and not isinstance(failure.__cause__, _SlowDown | ConnectionRefusedError):
+                    raise OutcomeUnknown(
+                        f"OutcomeUnknown: check whether {request.path} took effect; {failure}"
+                    ) from failure
                 backoff.wait(failure)
 
     @contextmanager
@@ -191,5 +214,5 @@ def _rejection(response: HTTPResponse) -> Exception:
         document = ElementTree.fromstring(response.read(_ERROR_BYTES_MAX))
         code, message = document.findtext("{*}Code", code), document.findtext("{*}Message", message)
     if response.status in (500, 502, 503, 504) or code in ("OperationAborted", "RequestTimeout"):
-        return Transient(f"{code}: {message}")
+        return (_SlowDown if code == "SlowDown" else Transient)(f"{code}: {message}")
     return error_for(code, message)

@@ -1,0 +1,163 @@
+"""Snapshots, clones and quotas. A directory is ``BUCKET`` or ``BUCKET/PREFIX``."""
+
+import json
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+from typing import Any, Literal, NamedTuple, TypeVar
+
+from ._transport import Request, Transport
+
+
+class Snapshot(NamedTuple):
+    """A read-only copy of a directory. The creator is a uid, and directories count as files."""
+
+    name: str
+    created: datetime
+    expires: datetime | None
+    creator: int
+    bytes: int
+    files: int
+
+
+class Origin(NamedTuple):
+    """A clone at its creation. The source is None if it is outside the gateway's buckets."""
+
+    source: str | None
+    source_version: str
+    created: datetime
+    bytes: int
+    files: int
+
+
+class Change(NamedTuple):
+    """A key that differs, relative to the compared directories."""
+
+    key: str
+    kind: Literal["added", "removed", "changed", "attributes"]
+    type: str
+    size: int
+
+
+class Quota(NamedTuple):
+    """The limits (0: none) and usage of a directory or a user. One above the bucket has neither name."""
+
+    directory: str | None
+    uid: int | None
+    max_bytes: int
+    max_files: int
+    bytes: int
+    files: int
+
+
+_Record = TypeVar("_Record", Snapshot, Origin, Change, Quota)
+
+
+def _parse(record: type[_Record], fields: dict[str, Any]) -> _Record:
+    for name in ("created", "expires"):
+        if fields.get(name):
+            fields[name] = datetime.fromisoformat(fields[name].replace("Z", "+00:00"))
+    return record._make(fields[name] for name in record._fields)
+
+
+class _Routes:
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def _call(self, method: str, route: str, **parameters: str | int | None) -> Any:
+        query = {
+            name.replace("_", "-"): str(value) for name, value in parameters.items() if value is not None
+        }
+        request = Request(method, "/v1/workspace/" + route, query=query)
+        if method in ("GET", "PUT"):
+            return json.loads(self._transport.call(request)[0])
+        return json.loads(self._transport.call_at_most_once(request))
+
+
+class Snapshots(_Routes):
+    """`Client.snapshots`. A snapshot's objects are readable at ``PREFIX/.snapshots/NAME/KEY``."""
+
+    def create(self, directory: str, name: str, *, ttl: timedelta | None = None) -> None:
+        """Creates a snapshot, which the cluster deletes after `ttl`. Raises `AlreadyExists`."""
+        ttl_ms = None if ttl is None else ttl // timedelta(milliseconds=1)
+        self._call("POST", "snapshots", directory=directory, name=name, ttl_ms=ttl_ms)
+
+    def list(self, directory: str) -> list[Snapshot]:
+        """Returns the snapshots of a directory, oldest first."""
+        found = self._call("GET", "snapshots", directory=directory)["snapshots"]
+        return [_parse(Snapshot, each) for each in found]
+
+    def restore(self, directory: str, name: str) -> None:
+        """Atomically makes a directory's contents equal to its snapshot, which remains."""
+        self._call("POST", "restore", directory=directory, name=name)
+
+    def delete(self, directory: str, name: str) -> None:
+        """Deletes a snapshot. Only its creator or an admin may."""
+        self._call("DELETE", "snapshots", directory=directory, name=name)
+
+
+class Workspaces(_Routes):
+    """`Client.workspaces`: writable clones that share their source's blocks."""
+
+    def clone(self, source: str, target: str, *, owner: str | None = None) -> None:
+        """Copies a directory or snapshot to a new bucket or prefix. An admin can name the owner."""
+        self._call("POST", "clone", directory=target, source=source, owner=owner)
+
+    def origin(self, directory: str) -> Origin | None:
+        """Returns the origin of a clone, or None for any other directory."""
+        found = self._call("GET", "origin", directory=directory)["origin"]
+        return None if found is None else _parse(Origin, found)
+
+    def version(self, directory: str) -> str:
+        """Returns a string that changes with any name, content or permission below a directory."""
+        return str(self._call("GET", "version", directory=directory)["version"])
+
+    def diff(self, directory: str, *, base: str | None = None, page_size: int = 1000) -> Iterator[Change]:
+        """Yields how a directory differs from `base`, which for a clone defaults to its source."""
+        token = None
+        while True:
+            page = self._call(
+                "GET", "diff", directory=directory, base=base, max_entries=page_size, continuation_token=token
+            )
+            yield from (_parse(Change, each) for each in page["changes"])
+            token = page["next"]
+            if token is None:
+                return
+
+    def promote(
+        self, clone: str, *, version: str | None = None, force: bool = False, source: str | None = None
+    ) -> None:
+        """Atomically applies a clone to its source, and removes it.
+
+        Args:
+            version: Raise `PreconditionFailed` unless the clone still has this version.
+            force: Overwrite changes to the source, which otherwise raise `PreconditionFailed`.
+            source: The source's current name, if it was renamed.
+        """
+        self._call(
+            "POST", "promote", directory=clone, version=version, force=json.dumps(force), source=source
+        )
+
+    def discard(self, clone: str) -> None:
+        """Removes a clone with its snapshots. Any other directory is rejected."""
+        self._call("POST", "discard", directory=clone)
+
+
+class Quotas(_Routes):
+    """`Client.quotas`. Every method except `at` needs an admin's key."""
+
+    def at(self, directory: str) -> list[Quota]:
+        """Returns the quotas at and above a directory, nearest first, and then the caller's."""
+        return [_parse(Quota, each) for each in self._call("GET", "quota", directory=directory)["quotas"]]
+
+    def of_user(self, user: str) -> Quota | None:
+        """Returns the quota of a user, if it has one."""
+        found = self._call("GET", "user-quota", user=user)["quotas"]
+        return _parse(Quota, found[0]) if found else None
+
+    def set(self, directory: str, *, max_bytes: int = 0, max_files: int = 0) -> None:
+        """Replaces both limits of a directory. 0 means no limit."""
+        self._call("PUT", "quota", directory=directory, max_bytes=max_bytes, max_files=max_files)
+
+    def set_for_user(self, user: str, *, max_bytes: int = 0, max_files: int = 0) -> None:
+        """Replaces both limits of a user. 0 means no limit."""
+        self._call("PUT", "user-quota", user=user, max_bytes=max_bytes, max_files=max_files)
