@@ -1,0 +1,204 @@
+package io.sandstore.mcp;
+
+import io.sandstore.client.Snapshots;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/** Takes and rotates the expiring snapshots that precede destructive changes. Not thread-safe. */
+final class AutoSnapshots {
+  static final String PREFIX = "mcp-auto-";
+
+  /** Half of the eight full copies that a quota allows, which leaves space for named snapshots. */
+  private static final int PER_DIRECTORY_MAX = 4;
+
+  /** The entries in a directory's automatic snapshots: about 34 MB of each node's heap. */
+  private static final int FILES_MAX = 100_000;
+
+  private static final int PER_SERVER_MAX = 16;
+
+  /**
+   * The directory that a change affects.
+   *
+   * @param widen prefer the enclosing workspace, because a snapshot blocks the removal of its
+   *     directory
+   * @param needed the name of a snapshot that the change reads, or ""
+   */
+  record Scope(String directory, boolean widen, String needed) {
+    static Optional<Scope> containing(String path) {
+      return Optional.of(new Scope(Cluster.parent(path), true, ""));
+    }
+
+    static Optional<Scope> exactly(String directory, String needed) {
+      return Optional.of(new Scope(directory, false, needed));
+    }
+  }
+
+  record Taken(String directory, String name) {
+    String path() {
+      return Snapshots.path(directory, name);
+    }
+  }
+
+  private final Cluster cluster;
+  private final Duration ttl;
+
+  /** The snapshots of this process, oldest first. */
+  private final Deque<Taken> recent = new ArrayDeque<>();
+
+  AutoSnapshots(Cluster cluster, Duration ttl) {
+    this.cluster = cluster;
+    this.ttl = ttl;
+  }
+
+  static boolean isAutomatic(Snapshots.Snapshot snapshot) {
+    return snapshot.name().startsWith(PREFIX) && snapshot.expires().isPresent();
+  }
+
+  /** Takes a snapshot and runs an action. Without a snapshot the action does not run. */
+  Taken around(Scope scope, Change.Action action) throws IOException {
+    Taken taken = take(scope);
+    recent.addLast(taken);
+    try {
+      action.run();
+    } catch (IOException e) {
+      if (Tool.errno(e) != Errno.ETIMEDOUT && deleteIfUnchanged(taken)) {
+        throw e;
+      }
+      rotate(taken);
+      throw new PosixException(
+          Tool.errno(e), e.getMessage() + "; the previous state is in " + taken.path());
+    }
+    rotate(taken);
+    return taken;
+  }
+
+  private Taken take(Scope scope) throws IOException {
+    String name =
+        PREFIX + System.currentTimeMillis() + "-" + UUID.randomUUID().toString().substring(0, 8);
+    Deque<String> candidates = candidates(scope);
+    while (true) {
+      String directory = candidates.getFirst();
+      try {
+        withSpace(
+            directory, scope.needed(), () -> cluster.snapshots().create(directory, name, ttl));
+        return new Taken(directory, name);
+      } catch (PosixException e) {
+        candidates.removeFirst();
+        if (candidates.isEmpty()
+            || !List.of(Errno.EACCES, Errno.EPERM, Errno.E2BIG).contains(e.errno())) {
+          throw new PosixException(
+              e.errno(),
+              "nothing was changed, because the automatic snapshot of %s failed: %s"
+                  .formatted(directory, e.getMessage()));
+        }
+      }
+    }
+  }
+
+  /**
+   * Returns the directories from the nearest clone, the root or a top-level directory down to the
+   * scope.
+   */
+  private Deque<String> candidates(Scope scope) throws IOException {
+    String root = cluster.resolve("");
+    String at = scope.directory();
+    Deque<String> candidates = new ArrayDeque<>(List.of(at));
+    while (scope.widen()
+        && !at.equals(root)
+        && !Cluster.parent(at).equals("/")
+        && cluster.origin(at).isEmpty()) {
+      at = Cluster.parent(at);
+      candidates.addFirst(at);
+    }
+    return candidates;
+  }
+
+  /** Creates a snapshot, deleting automatic ones other than {@code needed} until it fits. */
+  void withSpace(String directory, String needed, Change.Action creation) throws IOException {
+    while (true) {
+      try {
+        creation.run();
+        return;
+      } catch (PosixException e) {
+        if (!List.of(Errno.EDQUOT, Errno.ENOSPC, Errno.EMLINK).contains(e.errno())
+            || !evictOldest(directory, needed)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private boolean evictOldest(String directory, String needed) throws IOException {
+    List<Taken> victims = new ArrayList<>();
+    automatic(directory).forEach(snapshot -> victims.add(new Taken(directory, snapshot.name())));
+    victims.addAll(recent);
+    for (Taken victim : victims) {
+      if (!victim.name().equals(needed) && delete(victim)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Keeps rejected changes from rotating useful snapshots out. */
+  private boolean deleteIfUnchanged(Taken taken) {
+    try {
+      return cluster.workspaces().diff(taken.path(), taken.directory()).isEmpty() && delete(taken);
+    } catch (IOException _) {
+      return false;
+    }
+  }
+
+  private void rotate(Taken newest) {
+    try {
+      int count = 0;
+      long files = 0;
+      for (Snapshots.Snapshot snapshot : automatic(newest.directory()).reversed()) {
+        count++;
+        files += snapshot.files();
+        if ((count > PER_DIRECTORY_MAX || files > FILES_MAX)
+            && !snapshot.name().equals(newest.name())) {
+          delete(new Taken(newest.directory(), snapshot.name()));
+        }
+      }
+      while (recent.size() > PER_SERVER_MAX) {
+        delete(recent.getFirst());
+      }
+    } catch (IOException _) {
+      // The caller needs the outcome of its change. The next rotation or the expiry deletes these.
+    }
+  }
+
+  /** Deletes the automatic snapshots of a directory that is about to be removed. */
+  void clear(String directory) throws IOException {
+    for (Snapshots.Snapshot snapshot : automatic(directory)) {
+      delete(new Taken(directory, snapshot.name()));
+    }
+  }
+
+  private List<Snapshots.Snapshot> automatic(String directory) throws IOException {
+    return cluster.snapshots().list(directory).stream().filter(AutoSnapshots::isAutomatic).toList();
+  }
+
+  /** Returns false if the snapshot is gone or belongs to another user. */
+  private boolean delete(Taken taken) throws IOException {
+    recent.remove(taken);
+    try {
+      cluster.snapshots().delete(taken.directory(), taken.name());
+      return true;
+    } catch (PosixException e) {
+      return switch (e.errno()) {
+        case ENOENT, ENOTDIR, EPERM, EACCES -> false;
+        default -> throw e;
+      };
+    }
+  }
+}

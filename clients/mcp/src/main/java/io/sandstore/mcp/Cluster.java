@@ -1,0 +1,159 @@
+package io.sandstore.mcp;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.WholeFiles;
+import io.sandstore.client.Workspaces;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Connects to the cluster on first use and resolves the paths of tool calls. Thread-safe. */
+final class Cluster implements Closeable {
+  private static final int PATH_BYTES_MAX = 4096;
+  private static final int LINKS_MAX = 40;
+
+  private final Supplier<SandstoreClient> connector;
+  private final String root;
+  private final Runnable onAdmin;
+  private @Nullable SandstoreClient client;
+  private volatile boolean roleChecked;
+
+  Cluster(Supplier<SandstoreClient> connector, String root, Runnable onAdmin) {
+    this.connector = connector;
+    this.root = root;
+    this.onAdmin = onAdmin;
+  }
+
+  /** Returns the client without sending a request, so it also works without a primary. */
+  synchronized SandstoreClient client() throws IOException {
+    if (client == null) {
+      try {
+        client = connector.get();
+      } catch (IllegalArgumentException | UncheckedIOException e) {
+        throw new IOException("the MCP server is misconfigured: " + e.getMessage(), e);
+      }
+    }
+    return client;
+  }
+
+  WholeFiles files() throws IOException {
+    return new WholeFiles(client());
+  }
+
+  Snapshots snapshots() throws IOException {
+    return new Snapshots(client());
+  }
+
+  Workspaces workspaces() throws IOException {
+    return new Workspaces(client());
+  }
+
+  /** Returns the origin of a clone, or empty if the directory is not one or is unreadable. */
+  Optional<Workspaces.Origin> origin(String directory) throws IOException {
+    try {
+      return workspaces().origin(directory);
+    } catch (PosixException e) {
+      return switch (e.errno()) {
+        case EACCES, EPROTO -> Optional.empty();
+        default -> throw e;
+      };
+    }
+  }
+
+  /** Describes a path, with its count of overwrites. Does not follow a final link. */
+  Optional<WholeFiles.Described> find(String path) throws IOException {
+    return files().findNoFollow(path, WholeFiles.OVERWRITES);
+  }
+
+  WholeFiles.Described require(String path) throws IOException {
+    return find(path)
+        .orElseThrow(() -> new PosixException(Errno.ENOENT, "no such file or directory: " + path));
+  }
+
+  /**
+   * Returns an absolute path without links, "." or "..", like {@code realpath -m}. This confines
+   * nothing: it makes plans and automatic snapshots refer to the directory that really changes.
+   */
+  String resolve(String path) throws IOException {
+    return walk(path, true);
+  }
+
+  /** Like {@link #resolve}, for an operation on a directory entry: a final link is not followed. */
+  String resolveEntry(String path) throws IOException {
+    return walk(path, false);
+  }
+
+  private String walk(String path, boolean followLast) throws IOException {
+    if (path.getBytes(UTF_8).length > PATH_BYTES_MAX) {
+      throw new PosixException(
+          Errno.ENAMETOOLONG, "a path may have at most " + PATH_BYTES_MAX + " bytes");
+    }
+    checkRole();
+    Deque<String> rest = new ArrayDeque<>(names(path.startsWith("/") ? path : child(root, path)));
+    String at = "/";
+    int links = 0;
+    while (!rest.isEmpty()) {
+      String name = rest.removeFirst();
+      String next = child(at, name);
+      if (name.equals("..")) {
+        at = parent(at);
+      } else if ((followLast || !rest.isEmpty())
+          && find(next).filter(found -> found.stat().isSymlink()).isPresent()) {
+        if (++links > LINKS_MAX) {
+          throw new PosixException(
+              Errno.ELOOP, "more than " + LINKS_MAX + " symbolic links in " + path);
+        }
+        String target = client().readlink(next);
+        names(target).reversed().forEach(rest::addFirst);
+        at = target.startsWith("/") ? "/" : at;
+      } else {
+        at = next;
+      }
+    }
+    return at;
+  }
+
+  private void checkRole() throws IOException {
+    if (!roleChecked) {
+      if (client().mayActForOthers()) {
+        onAdmin.run();
+      }
+      roleChecked = true;
+    }
+  }
+
+  static List<String> names(String path) {
+    return Arrays.stream(path.split("/", -1))
+        .filter(name -> !name.isEmpty() && !name.equals("."))
+        .toList();
+  }
+
+  static String child(String directory, String name) {
+    return directory.isEmpty() || directory.endsWith("/") || name.isEmpty()
+        ? directory + name
+        : directory + "/" + name;
+  }
+
+  static String parent(String path) {
+    return path.substring(0, Math.max(1, path.lastIndexOf('/')));
+  }
+
+  @Override
+  public synchronized void close() throws IOException {
+    if (client != null) {
+      client.close();
+    }
+  }
+}

@@ -1,0 +1,194 @@
+package io.sandstore.mcp;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.Workspaces;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/** The tools {@code snapshot}, {@code clone}, {@code promote} and {@code discard}. */
+final class WorkspaceTools {
+  private final Cluster cluster;
+  private final AutoSnapshots snapshots;
+
+  WorkspaceTools(Cluster cluster, AutoSnapshots snapshots) {
+    this.cluster = cluster;
+    this.snapshots = snapshots;
+  }
+
+  List<Tool> tools(Planner planner) {
+    Parameter clone = Parameter.text("path", "The clone");
+    return List.of(
+        planner.tool(
+            "snapshot",
+            "Create, restore or delete a read-only snapshot of a directory. Restore and delete"
+                + " return a plan first.",
+            this::snapshot,
+            Parameter.text("action", "Operation", "create", "restore", "delete"),
+            Parameter.text("path", "Directory (default: the root)").optional(),
+            Parameter.text("name", "Name of the snapshot"),
+            Parameter.number(
+                "ttl_seconds",
+                "For create: expire after this time (default: never)",
+                1,
+                Duration.ofDays(365).toSeconds())),
+        Tool.adding(
+            "clone",
+            "Create a writable copy of a directory or snapshot atomically, without copying data.",
+            this::createClone,
+            Parameter.text("source", "Directory or snapshot"),
+            Parameter.text("target", "New directory outside the source")),
+        planner.tool(
+            "promote",
+            "Apply a clone's changes to its source atomically and remove the clone. Fails if the"
+                + " source has changed. Returns a plan first.",
+            this::promote,
+            clone),
+        planner.tool(
+            "discard",
+            "Remove a clone with its changes and snapshots. Returns a plan first.",
+            this::discard,
+            clone));
+  }
+
+  private Change snapshot(Arguments arguments) throws IOException {
+    String directory = cluster.resolve(arguments.text("path"));
+    String name = arguments.text("name");
+    if (name.isEmpty() || name.contains("/")) {
+      throw Arguments.invalid("argument name must not be empty or contain '/'");
+    }
+    if (arguments.text("action").equals("create")) {
+      return new Change.Additive(
+          () -> createSnapshot(directory, name, arguments.number("ttl_seconds", 0)));
+    }
+    String path = Snapshots.path(directory, name);
+    String identity = path + "\0" + cluster.require(path).stat().inode() + "\0";
+    cluster.client().access(directory, SandstoreClient.WRITE);
+    if (arguments.text("action").equals("delete")) {
+      return new Change.Destructive(
+          identity,
+          () -> Change.summary("Delete snapshot " + path + ". This cannot be undone."),
+          Optional.empty(),
+          () -> cluster.snapshots().delete(directory, name));
+    }
+    String version = cluster.workspaces().version(directory);
+    return new Change.Destructive(
+        identity + version,
+        () -> preview("Restore " + directory + " to snapshot " + name + ".", directory, path),
+        AutoSnapshots.Scope.exactly(directory, name),
+        () ->
+            replaceTree(
+                directory, version, path, () -> cluster.snapshots().restore(directory, name)));
+  }
+
+  private void createSnapshot(String directory, String name, long ttlSeconds) throws IOException {
+    if (name.startsWith(AutoSnapshots.PREFIX)) {
+      throw Arguments.invalid(
+          "the prefix " + AutoSnapshots.PREFIX + " is reserved for automatic snapshots");
+    }
+    snapshots.withSpace(
+        directory,
+        "",
+        () -> {
+          if (ttlSeconds == 0) {
+            cluster.snapshots().create(directory, name);
+          } else {
+            cluster.snapshots().create(directory, name, Duration.ofSeconds(ttlSeconds));
+          }
+        });
+  }
+
+  private ObjectNode createClone(Arguments arguments) throws IOException {
+    cluster
+        .workspaces()
+        .clone(
+            cluster.resolve(arguments.text("source")),
+            cluster.resolveEntry(arguments.text("target")));
+    return Change.done();
+  }
+
+  private Change promote(Arguments arguments) throws IOException {
+    String path = Observed.toChange(cluster, cluster.resolve(arguments.text("path"))).path();
+    Workspaces workspaces = cluster.workspaces();
+    Workspaces.Origin origin =
+        workspaces.origin(path).orElseThrow(() -> Arguments.invalid(path + " is not a clone"));
+    String source = cluster.resolve(origin.source());
+    cluster.client().access(source, SandstoreClient.WRITE);
+    if (!workspaces.version(source).equals(origin.sourceVersion())) {
+      throw new PosixException(
+          Errno.ESTALE,
+          source + " has changed since it was cloned: clone it again and repeat the changes there");
+    }
+    String version = workspaces.version(path);
+    Change.Action promotion = () -> workspaces.promote(path, source, false, Optional.of(version));
+    String summary =
+        "Apply the changes to %s, and remove %s with its snapshots.".formatted(source, path);
+    return new Change.Destructive(
+        version + snapshotsOf(path),
+        () -> preview(summary, source, path),
+        AutoSnapshots.Scope.exactly(source, ""),
+        () -> replaceTree(source, origin.sourceVersion(), path, promotion));
+  }
+
+  private Change discard(Arguments arguments) throws IOException {
+    Observed clone = Observed.toChange(cluster, cluster.resolve(arguments.text("path")));
+    String path = clone.path();
+    String summary =
+        "Remove %s, a clone of %s, with its changes and snapshots."
+            .formatted(path, cluster.workspaces().source(path));
+    return new Change.Destructive(
+        clone.state(cluster) + snapshotsOf(path),
+        () -> Change.summary(summary),
+        AutoSnapshots.Scope.containing(path),
+        () -> cluster.workspaces().discard(path));
+  }
+
+  /** Identifies the named snapshots that are removed with a clone. Its version omits them. */
+  private String snapshotsOf(String clone) throws IOException {
+    return ":"
+        + cluster.snapshots().list(clone).stream()
+            .filter(snapshot -> !AutoSnapshots.isAutomatic(snapshot))
+            .toList()
+            .hashCode();
+  }
+
+  private ObjectNode preview(String summary, String before, String now) throws IOException {
+    return Change.summary(summary).set("changes", new DiffTool(cluster).preview(before, now));
+  }
+
+  /**
+   * Runs an action, and repeats it without the automatic snapshots that block it in removed
+   * subdirectories.
+   */
+  private void replaceTree(
+      String directory, String version, String replacement, Change.Action action)
+      throws IOException {
+    try {
+      action.run();
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOTEMPTY) {
+        throw e;
+      }
+      TreeWalker walker = new TreeWalker(cluster, directory, "");
+      for (var next = walker.next(); next.isPresent(); next = walker.next()) {
+        String path = next.get().path();
+        if (next.get().stat().isDirectory()
+            && cluster
+                .find(Cluster.child(replacement, path))
+                .filter(found -> found.stat().isDirectory())
+                .isEmpty()) {
+          snapshots.clear(Cluster.child(directory, path));
+        }
+      }
+      if (!cluster.workspaces().version(directory).equals(version)) {
+        throw new PosixException(Errno.ESTALE, directory + " has changed since the plan");
+      }
+      action.run();
+    }
+  }
+}
