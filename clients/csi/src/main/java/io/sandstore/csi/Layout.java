@@ -1,0 +1,70 @@
+package io.sandstore.csi;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.grpc.Status.Code;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.regex.Pattern;
+
+/** Maps CSI names and ids to paths in the cluster. No id maps to a path outside its own area. */
+record Layout(String root) {
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+  private static final Pattern DIGEST = Pattern.compile("_[0-9a-f]{64}");
+
+  Layout {
+    if (!root.matches("(/\\.?[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}){1,8}")) {
+      throw new IllegalArgumentException(
+          "invalid root %s: expected an absolute path such as /.csi".formatted(Errors.quote(root)));
+    }
+  }
+
+  /** Returns the name itself if it is a plain file name, otherwise its digest. */
+  static String idOf(String name) {
+    return NAME.matcher(name).matches() ? name : digest(name);
+  }
+
+  static String digest(String text) {
+    try {
+      return "_"
+          + HexFormat.of()
+              .formatHex(MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8)));
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  static boolean isId(String text) {
+    return NAME.matcher(text).matches() || DIGEST.matcher(text).matches();
+  }
+
+  String volume(String id) {
+    return path("volumes", id);
+  }
+
+  String snapshot(String id) {
+    return path("snapshots", id);
+  }
+
+  String inline(String machine, String id) {
+    return path("inline/" + idOf(machine), id);
+  }
+
+  /** Returns where a directory is moved while it is being deleted. */
+  String trash(String path) {
+    return path("trash", digest(path));
+  }
+
+  private String path(String area, String id) {
+    if (!isId(Arguments.required("the id", id))) {
+      throw Errors.of(
+          Code.NOT_FOUND,
+          "invalid id %s: expected the name of a directory in %s/%s",
+          Errors.quote(id),
+          root,
+          area);
+    }
+    return root + "/" + area + "/" + id;
+  }
+}

@@ -1,0 +1,59 @@
+package io.sandstore.csi;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * A line of the kernel's mount table. Reading it never accesses the mounted file system, which may
+ * be dead or waiting for the cluster.
+ *
+ * @param device identifies the FUSE connection; its bind mounts have the same
+ * @param root the directory of the file system that is mounted here
+ */
+record MountEntry(String device, String root, List<String> options, String type) {
+  private static final Pattern ESCAPE = Pattern.compile("\\\\([0-7]{3})");
+
+  /** Returns the topmost mount on a directory. */
+  static Optional<MountEntry> at(Path directory) throws IOException {
+    Path parent = directory.getParent();
+    if (parent == null || !Files.isDirectory(parent)) {
+      return Optional.empty();
+    }
+    String real = parent.toRealPath().resolve(directory.getFileName()).toString();
+    return new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8)
+        .lines()
+        .map(line -> List.of(line.split(" ", -1)))
+        .filter(fields -> fields.size() > 9 && unescape(fields.get(4)).equals(real))
+        .reduce((lower, upper) -> upper)
+        .map(MountEntry::parse);
+  }
+
+  private static MountEntry parse(List<String> fields) {
+    // The kernel adds this suffix whenever it has dropped the directory entry from its cache.
+    String root = unescape(fields.get(3)).replaceFirst("//deleted$", "");
+    return new MountEntry(
+        fields.get(2),
+        root,
+        List.of(fields.get(5).split(",")),
+        fields.get(fields.indexOf("-") + 1));
+  }
+
+  private static String unescape(String field) {
+    return ESCAPE
+        .matcher(field)
+        .replaceAll(
+            octal ->
+                Matcher.quoteReplacement(Character.toString(Integer.parseInt(octal.group(1), 8))));
+  }
+
+  boolean isSandstore() {
+    return type.equals("fuse.sandstore");
+  }
+}

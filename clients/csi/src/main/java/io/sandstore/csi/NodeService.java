@@ -1,0 +1,194 @@
+package io.sandstore.csi;
+
+import io.grpc.ServerServiceDefinition;
+import io.grpc.Status.Code;
+import io.grpc.StatusRuntimeException;
+import io.sandstore.client.Quotas;
+import io.sandstore.wire.csi.Empty;
+import io.sandstore.wire.csi.NodeGetInfoResponse;
+import io.sandstore.wire.csi.NodeGetVolumeStatsResponse;
+import io.sandstore.wire.csi.NodePublishVolumeRequest;
+import io.sandstore.wire.csi.PublishedVolume;
+import io.sandstore.wire.csi.VolumeCapability;
+import io.sandstore.wire.csi.VolumeUsage;
+import java.io.IOException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The CSI node service: bind-mounts volumes from the machine's one mount of the cluster. */
+final class NodeService {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeService.class);
+
+  /** The kubelet sets this key, overriding a pod's attribute of the same name. */
+  private static final String EPHEMERAL = Arguments.KUBERNETES_PREFIX + "ephemeral";
+
+  private record Options(boolean readOnly, boolean noExec) {
+    static Options of(List<String> flags) {
+      return new Options(flags.contains("ro"), flags.contains("noexec"));
+    }
+
+    static Options of(NodePublishVolumeRequest request) {
+      Options flags = of(request.getVolumeCapability().getMount().getMountFlagsList());
+      VolumeCapability.Mode mode = request.getVolumeCapability().getAccessMode().getMode();
+      boolean reader =
+          mode == VolumeCapability.Mode.SINGLE_NODE_READER_ONLY
+              || mode == VolumeCapability.Mode.MULTI_NODE_READER_ONLY;
+      return new Options(request.getReadonly() || reader || flags.readOnly, flags.noExec);
+    }
+  }
+
+  private final VolumeStore store;
+  private final Layout layout;
+  private final CsiDriver.Machine machine;
+  private final InlineVolumes inline;
+
+  NodeService(VolumeStore store, Layout layout, CsiDriver.Machine machine, InlineVolumes inline) {
+    this.store = store;
+    this.layout = layout;
+    this.machine = machine;
+    this.inline = inline;
+  }
+
+  ServerServiceDefinition definition() {
+    PublishedVolume published = PublishedVolume.getDefaultInstance();
+    return new GrpcService("csi.v1.Node")
+        .constant("NodeGetCapabilities", Advertised.NODE)
+        .constant("NodeGetInfo", NodeGetInfoResponse.newBuilder().setNodeId(machine.name()).build())
+        .exclusive(
+            "NodePublishVolume",
+            NodePublishVolumeRequest.getDefaultInstance(),
+            NodePublishVolumeRequest::getTargetPath,
+            this::publish)
+        .exclusive(
+            "NodeUnpublishVolume", published, PublishedVolume::getTargetPath, this::unpublish)
+        .method("NodeGetVolumeStats", published, this::stats)
+        .build();
+  }
+
+  private Empty publish(NodePublishVolumeRequest request) throws IOException {
+    String id = Arguments.required("the volume id", request.getVolumeId());
+    Path target = Arguments.targetPath(request.getTargetPath());
+    Arguments.requireSupported(List.of(request.getVolumeCapability()));
+    Options options = Options.of(request);
+    boolean ephemeral = "true".equals(request.getVolumeContextMap().get(EPHEMERAL));
+    String key = InlineVolumes.key(id, target);
+    String path = ephemeral ? inline.path(key) : layout.volume(id);
+    if (isPublished(path, target, options)) {
+      return Empty.getDefaultInstance();
+    }
+
+    boolean isNewInline = ephemeral && !inline.isActive(key);
+    try {
+      if (ephemeral) {
+        inline.create(key, request.getVolumeContextMap());
+      } else {
+        store.require(path);
+      }
+      detachAll(target);
+      Files.createDirectories(target);
+      BindMounts.bind(
+          machine.mount().resolve(path.substring(1)), target, options.readOnly, options.noExec);
+    } catch (IOException | RuntimeException e) {
+      if (isNewInline) {
+        inline.release(key); // The kubelet may never unpublish after a failure.
+      }
+      throw e;
+    }
+    LOG.info("published {} at {}", path, target);
+    return Empty.getDefaultInstance();
+  }
+
+  /** Returns false also if the target is left over from an earlier mount of the cluster. */
+  private boolean isPublished(String path, Path target, Options options) throws IOException {
+    MountEntry shared =
+        MountEntry.at(machine.mount())
+            .filter(mount -> mount.isSandstore() && mount.root().equals("/"))
+            .orElseThrow(
+                () ->
+                    Errors.of(
+                        Code.UNAVAILABLE,
+                        "the cluster is not mounted on %s: check this machine's sandstore-csi-mount pod",
+                        machine.mount()));
+    MountEntry existing = MountEntry.at(target).orElse(null);
+    if (existing == null) {
+      return false;
+    }
+    if (!existing.isSandstore()
+        || !existing.root().equals(path)
+        || !Options.of(existing.options()).equals(options)) {
+      throw Errors.of(
+          Code.ALREADY_EXISTS, "%s is mounted with another volume or other options", target);
+    }
+    return existing.device().equals(shared.device());
+  }
+
+  /** Contacts neither the cluster nor the mount, and removes only an empty, unmounted directory. */
+  private Empty unpublish(PublishedVolume request) throws IOException {
+    String id = Arguments.required("the volume id", request.getVolumeId());
+    Path target = Arguments.targetPath(request.getTargetPath());
+    detachAll(target);
+    inline.release(InlineVolumes.key(id, target));
+    if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS)) {
+      try {
+        Files.delete(target);
+      } catch (DirectoryNotEmptyException e) {
+        throw Errors.of(
+            Code.FAILED_PRECONDITION,
+            "%s is unmounted but contains local files: move them away",
+            target);
+      }
+      LOG.info("unpublished {}", target);
+    }
+    return Empty.getDefaultInstance();
+  }
+
+  private void detachAll(Path target) throws IOException {
+    for (var mount = MountEntry.at(target); mount.isPresent(); mount = MountEntry.at(target)) {
+      if (!mount.get().isSandstore() || mount.get().root().equals("/")) {
+        throw Errors.of(Code.FAILED_PRECONDITION, "the mount on %s is not a volume", target);
+      }
+      BindMounts.detach(target);
+    }
+  }
+
+  private NodeGetVolumeStatsResponse stats(PublishedVolume request) throws IOException {
+    String id = Arguments.required("the volume id", request.getVolumeId());
+    String text = Arguments.required("the volume path", request.getTargetPath());
+    if (!text.startsWith("/")) {
+      throw notPublished(id, text);
+    }
+    Path target = Arguments.targetPath(text);
+    String key = InlineVolumes.key(id, target);
+    String path = inline.isActive(key) ? inline.path(key) : layout.volume(id);
+    if (MountEntry.at(target).filter(mount -> mount.root().equals(path)).isEmpty()) {
+      throw notPublished(id, text);
+    }
+
+    Quotas.Quota quota = store.require(path);
+    var response = NodeGetVolumeStatsResponse.newBuilder();
+    response.addUsage(usage(VolumeUsage.Unit.BYTES, quota.bytesMax(), quota.bytes()));
+    if (quota.filesMax() != Quotas.UNLIMITED) {
+      response.addUsage(usage(VolumeUsage.Unit.INODES, quota.filesMax(), quota.files()));
+    }
+    return response.build();
+  }
+
+  private static StatusRuntimeException notPublished(String id, String target) {
+    return Errors.of(
+        Code.NOT_FOUND, "volume %s is not published at %s", Errors.quote(id), Errors.quote(target));
+  }
+
+  private static VolumeUsage usage(VolumeUsage.Unit unit, long total, long used) {
+    return VolumeUsage.newBuilder()
+        .setUnit(unit)
+        .setTotal(total)
+        .setUsed(used)
+        .setAvailable(Math.max(0, total - used))
+        .build();
+  }
+}

@@ -1,0 +1,164 @@
+package io.sandstore.csi;
+
+import io.grpc.Status.Code;
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.Quotas;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Workspaces;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates and deletes the directories of volumes and snapshots. All state is in the cluster, and
+ * repeating an interrupted operation completes it. A directory is a volume only once it has its own
+ * byte quota. Thread-safe for distinct paths.
+ */
+final class VolumeStore {
+  static final long DEFAULT_BYTES = 1L << 30;
+
+  /** The size of the largest tree that can be cloned. */
+  static final long DEFAULT_FILES = 100_000;
+
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeStore.class);
+
+  private final SandstoreClient client;
+  private final Layout layout;
+  private final Quotas quotas;
+  private final Workspaces workspaces;
+
+  VolumeStore(SandstoreClient client, Layout layout) {
+    this.client = client;
+    this.layout = layout;
+    this.quotas = new Quotas(client);
+    this.workspaces = new Workspaces(client);
+  }
+
+  /** Returns the quota of a volume; fails if the volume is missing or has none. */
+  Quotas.Quota require(String path) throws IOException {
+    FileStat directory =
+        directory(path)
+            .orElseThrow(() -> Errors.of(Code.NOT_FOUND, "volume %s does not exist", path));
+    return ownQuota(path, directory)
+        .orElseThrow(
+            () ->
+                Errors.of(
+                    Code.FAILED_PRECONDITION,
+                    "volume %s has no byte quota: set one with 'sandstore quota set'",
+                    path));
+  }
+
+  /** Returns the source, time and size of a snapshot or a cloned volume. */
+  Optional<Workspaces.Origin> origin(String path) throws IOException {
+    return directory(path).isEmpty() ? Optional.empty() : workspaces.origin(path);
+  }
+
+  boolean exists(String path) throws IOException {
+    return directory(path).isPresent();
+  }
+
+  /**
+   * Creates an empty volume or a clone. An existing volume retains its quota, which is returned.
+   */
+  Quotas.Quota create(String path, Optional<String> source, long bytes, long files)
+      throws IOException {
+    createDirectory(path, source);
+    if (ownQuota(path, client.lstat(path)).isEmpty()) {
+      quotas.setForDirectory(path, bytes, files);
+    }
+    return require(path);
+  }
+
+  /** Creates a directory atomically; fails with ALREADY_EXISTS if it has another source. */
+  void createDirectory(String path, Optional<String> source) throws IOException {
+    if (exists(path)) {
+      if (!workspaces.origin(path).map(Workspaces.Origin::source).equals(source)) {
+        throw Errors.of(Code.ALREADY_EXISTS, "%s exists with a different source", path);
+      }
+      return;
+    }
+    createParent(path);
+    if (source.isPresent()) {
+      workspaces.clone(source.get(), path);
+    } else {
+      client.mkdir(path, 0777); // Pods run as any user; the parent excludes the cluster's users.
+    }
+    LOG.info("created {}", path);
+  }
+
+  void resize(String path, long bytes) throws IOException {
+    quotas.setForDirectory(path, bytes, require(path).filesMax());
+  }
+
+  /** Deletes a directory if it exists. A partly deleted one cannot be published or cloned. */
+  void delete(String path) throws IOException {
+    String trash = layout.trash(path);
+    purge(trash);
+    if (!exists(path)) {
+      return;
+    }
+    if (!new Snapshots(client).list(path).isEmpty()) {
+      throw Errors.of(
+          Code.FAILED_PRECONDITION,
+          "cannot delete %s: remove its snapshots with 'sandstore snapshot delete'",
+          path);
+    }
+    createParent(trash);
+    client.rename(path, trash, true);
+    purge(trash);
+    LOG.info("deleted {}", path);
+  }
+
+  private void purge(String path) throws IOException {
+    if (origin(path).isPresent()) {
+      workspaces.discard(path);
+    } else if (exists(path)) {
+      TreeRemoval.remove(client, path);
+    }
+  }
+
+  private void createParent(String path) throws IOException {
+    String parent = path.substring(0, path.lastIndexOf('/'));
+    if (parent.length() < layout.root().length()) {
+      client.mkdirs(parent);
+      return;
+    }
+    Optional<FileStat> existing = directory(parent);
+    if (existing.isEmpty()) {
+      createParent(parent);
+      client.mkdirs(parent);
+    }
+    // Also if an administrator created it for a static volume.
+    if (existing.isEmpty() || existing.get().mode() != 0700) {
+      client.setattr(parent, AttributeChange.NONE.withMode(0700));
+    }
+  }
+
+  private Optional<Quotas.Quota> ownQuota(String path, FileStat directory) throws IOException {
+    return quotas.at(path).stream()
+        .filter(
+            quota -> quota.directory() == directory.inode() && quota.bytesMax() != Quotas.UNLIMITED)
+        .findFirst();
+  }
+
+  private Optional<FileStat> directory(String path) throws IOException {
+    try {
+      FileStat stat = client.lstat(path);
+      if (!stat.isDirectory()) {
+        throw Errors.of(Code.FAILED_PRECONDITION, "%s is not a directory", path);
+      }
+      return Optional.of(stat);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,148 @@
+package io.sandstore.integration.csi;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.Message;
+import io.grpc.CallOptions;
+import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status.Code;
+import io.grpc.StatusRuntimeException;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.grpc.netty.shaded.io.netty.channel.EventLoopGroup;
+import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollDomainSocketChannel;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandler;
+import io.grpc.netty.shaded.io.netty.channel.unix.DomainSocketAddress;
+import io.grpc.protobuf.ProtoUtils;
+import io.grpc.stub.ClientCalls;
+import io.sandstore.integration.TestCluster;
+import io.sandstore.wire.csi.CapacityRange;
+import io.sandstore.wire.csi.CreateVolumeRequest;
+import io.sandstore.wire.csi.CreateVolumeResponse;
+import io.sandstore.wire.csi.Empty;
+import io.sandstore.wire.csi.Volume;
+import io.sandstore.wire.csi.VolumeCapability;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/** A real {@code sandstore csi} process and a gRPC client of its sockets. */
+public final class CsiPlugin implements AutoCloseable {
+  public static final Empty EMPTY = Empty.getDefaultInstance();
+  public static final VolumeCapability SHARED =
+      VolumeCapability.newBuilder()
+          .setMount(VolumeCapability.MountVolume.getDefaultInstance())
+          .setAccessMode(
+              VolumeCapability.AccessMode.newBuilder()
+                  .setMode(VolumeCapability.Mode.MULTI_NODE_MULTI_WRITER))
+          .build();
+
+  public final Path socket;
+  private final Path log;
+  private final List<String> command = new ArrayList<>();
+  private final EventLoopGroup loop =
+      new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
+  private Process process;
+
+  public CsiPlugin(TestCluster cluster, Path directory, String... options) throws Exception {
+    socket = directory.resolve("csi.sock");
+    log = directory.resolve("csi.log");
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(
+        List.of(
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "-Xmx96m",
+            "--enable-native-access=ALL-UNNAMED"));
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), "io.sandstore.cli.Main"));
+    command.addAll(List.of("csi", socket.toString(), "--target", cluster.nodes.seeds()));
+    command.addAll(List.of("--certs", cluster.certificates));
+    command.addAll(List.of(options));
+    start();
+  }
+
+  private void start() throws Exception {
+    process =
+        new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile()).start();
+    awaitListening(socket);
+  }
+
+  public void awaitListening(Path path) throws Exception {
+    TestCluster.await(
+        () -> {
+          assertThat(process.isAlive()).as(Files.readString(log)).isTrue();
+          return Files.readString(log).contains("listening on " + path);
+        });
+  }
+
+  public void killAndRestart() throws Exception {
+    process.destroyForcibly().waitFor();
+    start();
+  }
+
+  /** Returns the process's output after it has exited with an error. */
+  String awaitFailure() throws Exception {
+    assertThat(process.waitFor(TestCluster.LIMIT)).isTrue();
+    assertThat(process.exitValue()).isNotZero();
+    return Files.readString(log);
+  }
+
+  public <R extends Message> R call(String method, Message.Builder request, R prototype) {
+    return call(socket, "csi.v1." + method, request, prototype);
+  }
+
+  <R extends Message> R call(Path path, String method, Message.Builder request, R prototype) {
+    ManagedChannel channel =
+        NettyChannelBuilder.forAddress(new DomainSocketAddress(path.toString()))
+            .channelType(EpollDomainSocketChannel.class, DomainSocketAddress.class)
+            .eventLoopGroup(loop)
+            .withOption(ChannelOption.SO_KEEPALIVE, null)
+            .overrideAuthority("localhost")
+            .usePlaintext()
+            .build();
+    var descriptor =
+        MethodDescriptor.newBuilder(
+                ProtoUtils.marshaller(request.build()), ProtoUtils.marshaller(prototype))
+            .setType(MethodDescriptor.MethodType.UNARY)
+            .setFullMethodName(method)
+            .build();
+    try {
+      return ClientCalls.blockingUnaryCall(
+          channel,
+          descriptor,
+          CallOptions.DEFAULT.withDeadlineAfter(60, TimeUnit.SECONDS),
+          request.build());
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+
+  public static CreateVolumeRequest.Builder volume(String name, long bytes) {
+    return CreateVolumeRequest.newBuilder()
+        .setName(name)
+        .addVolumeCapabilities(SHARED)
+        .setCapacityRange(CapacityRange.newBuilder().setRequiredBytes(bytes));
+  }
+
+  public Volume create(CreateVolumeRequest.Builder request) {
+    return call("Controller/CreateVolume", request, CreateVolumeResponse.getDefaultInstance())
+        .getVolume();
+  }
+
+  public static void assertFails(Code code, Runnable call) {
+    assertThatThrownBy(call::run)
+        .isInstanceOf(StatusRuntimeException.class)
+        .hasMessageStartingWith(code.name());
+  }
+
+  @Override
+  public void close() {
+    process.destroyForcibly().onExit().join();
+    loop.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+  }
+}
