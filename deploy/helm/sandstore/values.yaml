@@ -57,6 +57,23 @@ s3:
     # A Secret with ca.crt, if a private CA issued the endpoint's certificate.
     caSecret: ""
 
+# Volumes for pods. See docs/guides/volumes.md.
+csi:
+  # Adds two privileged pods to every machine.
+  enabled: false
+  # Must differ between releases in one Kubernetes cluster, as must className. Do not change it while volumes exist.
+  driverName: csi.sandstore.io
+  # The kubelet's --root-dir.
+  kubeletDir: /var/lib/kubelet
+  # Restricts the driver to machines with these labels.
+  nodeSelector: {}
+  # Limits of each inline volume, and their number per machine. maxVolumes: 0 forbids them.
+  inline: {maxSize: 10Gi, maxFiles: 100000, maxVolumes: 128}
+  # The name of the StorageClass and the VolumeSnapshotClass.
+  className: sandstore
+  # Images of the standard CSI sidecars. Without the provisioner, only static and inline volumes work.
+  sidecars: {provisioner: "", resizer: "", snapshotter: ""}
+
 # HTTPS instead of HTTP. "secret" names a Secret of yours with tls.crt and tls.key. Without one, the certificate comes
 # from the cluster's CA, or from tls.certManager.issuer.
 https:

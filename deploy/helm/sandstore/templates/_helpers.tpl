@@ -90,3 +90,27 @@ topologySpreadConstraints:
 {{- $sizes := include "sandstore.sizes" . | fromYaml -}}
 profile={{ .Values.profile }} environment={{ .Values.environment }} replicas={{ .Values.replicas }} claimGb={{ $sizes.claimGb }} storageClass={{ $sizes.storageClass }} tls.mode={{ .Values.tls.mode }}
 {{- end }}
+
+{{/* The fields that the CSI driver's two pods on each machine share. */}}
+{{- define "sandstore.csiMachinePod" -}}
+{{- $pod := include "sandstore.pod" . | fromYaml }}
+{{- set $pod "tolerations" (list (dict "operator" "Exists")) | toYaml }}
+nodeSelector: {{ merge (dict "kubernetes.io/os" "linux") (default dict .Values.csi.nodeSelector) | toJson }}
+priorityClassName: system-node-critical
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {runAsUser: 0, runAsGroup: 0}
+{{- end }}
+
+{{/* The fields that the containers running 'sandstore csi' share. */}}
+{{- define "sandstore.csiContainer" -}}
+image: {{ quote .Values.image }}
+env:
+  - {name: SANDSTORE_CERTS, value: /certs}
+  - {name: SANDSTORE_SEEDS, value: {{ include "sandstore.addresses" . | quote }}}
+  - {name: _JAVA_OPTIONS, value: "-Xmx96m -XX:TieredStopAtLevel=1 -XX:-UseTransparentHugePages"}
+  - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+resources:
+  requests: {cpu: 50m, memory: 192Mi}
+  limits: {memory: 384Mi}
+{{- end }}

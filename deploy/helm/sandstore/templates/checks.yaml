@@ -107,3 +107,14 @@
     {{- end }}
   {{- end }}
 {{- end }}
+{{- with .Values.csi }}
+  {{- if and .enabled (not (and .driverName .kubeletDir .className .inline .sidecars)) }}
+    {{- fail "csi lacks its default values: upgrade with --reset-then-reuse-values instead of --reuse-values" }}
+  {{- end }}
+  {{- if and (compact (values (default dict .sidecars))) (not (and .enabled .sidecars.provisioner)) }}
+    {{- fail "csi.sidecars has no effect: set csi.enabled=true and csi.sidecars.provisioner" }}
+  {{- end }}
+  {{- if and .enabled (gt (len (printf "%s/plugins_registry/%s.sock" .kubeletDir .driverName)) 106) }}
+    {{- fail "csi.kubeletDir and csi.driverName are too long for a socket path: use at most 83 characters in total" }}
+  {{- end }}
+{{- end }}

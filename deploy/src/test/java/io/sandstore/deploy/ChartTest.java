@@ -153,6 +153,11 @@ class ChartTest {
         "s3.enabled=true s3.attachTtl=0 | set s3.attach",
         "s3.enabled=true s3.origin.secret=key | set s3.attach",
         "s3.origin.endpoint=http://key:secret@127.0.0.1 | endpoint",
+        "csi.sidecars.provisioner=image | set csi.enabled=true",
+        "csi.enabled=true csi.sidecars.resizer=image | csi.sidecars.provisioner",
+        "csi.enabled=true csi.inline=null | --reset-then-reuse-values",
+        "csi.inline.maxSize=0Gi | maxSize",
+        "csi.kubeletDir=relative | kubeletDir",
         "tls.mode=none | mode",
         "https.s3.enabled=true | set s3.enabled=true",
         "https.nodes.secret=web | set https.nodes.enabled=true",
@@ -241,6 +246,21 @@ class ChartTest {
                 "{.spec.ipAddresses[*]}|{.spec.dnsNames[*]}"))
         .startsWith("127.0.0.1 192.0.2.7|localhost ")
         .endsWith(" s3.example");
+  }
+
+  @Test
+  void csiControllerHasOnlyTheSidecarsWithAnImage() throws Exception {
+    assertThat(objects("csi.enabled=true"))
+        .extracting(object -> object.get("kind"))
+        .contains("CSIDriver", "DaemonSet")
+        .doesNotContain("Deployment", "ClusterRole");
+    List<Map<String, Object>> objects =
+        objects("csi.enabled=true csi.sidecars.provisioner=a csi.sidecars.snapshotter=b");
+    String containers = "{.spec.template.spec.containers[*].name}";
+    assertThat(print(objects, "Deployment", "sandstore-csi-controller", containers))
+        .isEqualTo("plugin provisioner snapshotter");
+    assertThat(print(objects, "VolumeSnapshotClass", "sandstore", "{.driver}"))
+        .isEqualTo("csi.sandstore.io");
   }
 
   @Test

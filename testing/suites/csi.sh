@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# The CSI driver, installed by Helm on a real single-node cluster: static and inline volumes, restarts, an outage.
+# Needs: root git curl perl helm
+. testing/suites/lib.sh
+[ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster
+
+run_tagged csi -pl deploy -am -Ddeploy.forks=1
