@@ -30,6 +30,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -214,6 +215,8 @@ class CsiNodeTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void unpublishWorksDuringAnOutageAndCleanupSurvivesAKill() throws Exception {
     Path persistent = publishWithFile("outage");
     Path ephemeral = publish(inline("scratch", "scratch"));
@@ -245,6 +248,8 @@ class CsiNodeTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void deadMountCanBeUnpublishedOrPublishedAgain() throws Exception {
     Path first = publishWithFile("dead");
     publish(request("dead", "second"));
