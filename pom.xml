@@ -24,6 +24,8 @@
     <module>clients/mount</module>
     <module>clients/backup</module>
     <module>clients/s3</module>
+    <module>clients/mcp</module>
+    <module>clients/csi</module>
     <module>tools/bench</module>
     <module>tools/devcluster</module>
     <module>tools/cli</module>
@@ -121,7 +123,7 @@
               <doclint>none</doclint>
               <legacyMode>true</legacyMode>
               <detectOfflineLinks>false</detectOfflineLinks>
-              <excludePackageNames>io.sandstore.client.internal:io.sandstore.wire.etcd</excludePackageNames>
+              <excludePackageNames>io.sandstore.client.internal:io.sandstore.wire.etcd:io.sandstore.wire.csi</excludePackageNames>
             </configuration>
             <executions><execution><goals><goal>jar</goal></goals></execution></executions>
           </plugin>

@@ -21,6 +21,13 @@ for _ in 1 2 3; do
   if ARCHIVE_CLASSES=yes "$home/bin/sandstore" node --check-profile raft >/dev/null 2>&1; then break; fi
 done
 
+# The MCP server has its own archive, which other commands need not map. These requests contact no cluster.
+meta='"_meta":{"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{}}'
+printf '{"jsonrpc":"2.0","id":1,"method":"%s","params":{%s}}\n' \
+  initialize '"protocolVersion":"2025-11-25","capabilities":{},"clientInfo":{"name":"build","version":"1"}' \
+  tools/list '' tools/call '"name":"read"' server/discover "$meta" tools/list "$meta" |
+  ARCHIVE_CLASSES=yes SANDSTORE_CERTS='' "$home/bin/sandstore" mcp --allow-write >/dev/null 2>&1 || rm -f "$out/mcp.jsa"
+
 # StartUp is not shipped, so it only lists the classes. The archive is made from the shipped class path.
 set -- -XX:+UseSerialGC -XX:+UseCompactObjectHeaders --enable-native-access=ALL-UNNAMED -Xmx512m -Xlog:disable
 {

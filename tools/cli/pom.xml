@@ -24,6 +24,8 @@
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId></dependency>
     <!-- Last, with the web server that it brings: what others look for is found before. -->
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-s3</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-mcp</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-csi</artifactId><version>${project.version}</version></dependency>
   </dependencies>
 
   <build>

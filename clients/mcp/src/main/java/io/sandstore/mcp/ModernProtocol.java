@@ -78,11 +78,13 @@ final class ModernProtocol {
         .build();
   }
 
-  /** Proxies may act on these headers. The SDK checks Mcp-Name itself. */
+  /** Proxies may act on these headers. */
   private static boolean agree(HeaderAccessor headers, JsonNode message) {
     JsonNode version = message.path("params").path("_meta").path(MetaKeys.PROTOCOL_VERSION);
     return headers.getHeader("MCP-Protocol-Version").equals(List.of(version.asText()))
-        && headers.getHeader("Mcp-Method").equals(List.of(message.path("method").asText()));
+        && headers.getHeader("Mcp-Method").equals(List.of(message.path("method").asText()))
+        && (!message.path("method").asText().equals("tools/call")
+            || headers.getHeader("Mcp-Name").equals(List.of(message.at("/params/name").asText())));
   }
 
   Reply handle(JsonNode message, Optional<HeaderAccessor> headers) {
@@ -90,7 +92,7 @@ final class ModernProtocol {
       return Reply.error(
           message.path("id"),
           ErrorCodes.HEADER_MISMATCH,
-          "the headers MCP-Protocol-Version and Mcp-Method must occur once and match the body");
+          "the headers MCP-Protocol-Version, Mcp-Method and Mcp-Name must occur once and match the body");
     }
     var context =
         McpTransportContext.create(

@@ -304,7 +304,6 @@ class SnapshotFormatTest {
   @Test
   void snapshotsClonesAndQuotasAreReadAndWrittenAsVersionFive() throws IOException {
 
-    
     byte[] fixture = fixture("namespace-v5");
     assertThat(written(withTrees())).isEqualTo(fixture);
     TestTrees trees = new TestTrees();

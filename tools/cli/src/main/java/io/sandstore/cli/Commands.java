@@ -85,7 +85,7 @@ final class Commands {
                       "sandstore sync ~/Pictures sand:/pictures",
                       "sandstore sync --delete --dry-run sand:/pictures /tmp/back"))),
           new Group(
-              "Mount and S3",
+              "Serve files",
               List.of(
                   new Entry(
                       "mount",
@@ -94,10 +94,19 @@ final class Commands {
                       "sandstore mount --allow-other /mnt/sand"),
                   new Entry("umount", "Unmount a mounted cluster.", "sandstore umount /mnt/sand"),
                   new Entry(
+                      "csi",
+                      "Run the CSI driver that gives Kubernetes pods volumes.",
+                      "sandstore csi /run/csi/csi.sock --target host:9070"),
+                  new Entry(
                       "s3",
                       "Run an S3 gateway that serves directories as buckets.",
                       "sandstore s3 --keys ~/.s3-keys",
-                      "sandstore s3 --keys keys --listen 0.0.0.0:9000 --root /buckets"))),
+                      "sandstore s3 --keys keys --listen 0.0.0.0:9000 --root /buckets"),
+                  new Entry(
+                      "mcp",
+                      "Run a Model Context Protocol server for an AI agent.",
+                      "sandstore mcp --certs certs/agent --root /agents/a --allow-write",
+                      "sandstore mcp --certs certs/agent --http 9100 --token-file mcp.token"))),
           new Group(
               "Read and search files",
               List.of(
@@ -317,7 +326,9 @@ final class Commands {
       case "quota" -> new QuotaCommands();
       case "watch" -> new WatchCommand();
       case "mount" -> new MountCommand();
+      case "mcp" -> new McpCommand();
       case "s3" -> new S3Command();
+      case "csi" -> new CsiCommand();
       case "umount" -> new UmountCommand();
       case "df" -> new FileCommands.Df();
       case "status" -> new StatusCommand();

@@ -25,11 +25,11 @@ import picocli.CommandLine.UnmatchedArgumentException;
 public final class Main {
 
   /** Those that log what they do. */
-  private static final Set<String> LOGGING = Set.of("node", "cluster", "mount", "s3");
+  private static final Set<String> LOGGING = Set.of("node", "cluster", "mount", "s3", "csi", "mcp");
 
   /** Those that have something to tidy up when they end. */
   private static final Set<String> TIDYING =
-      Set.of("node", "cluster", "demo", "failover", "mount", "s3");
+      Set.of("node", "cluster", "demo", "failover", "mount", "s3", "csi");
 
   private Main() {}
 

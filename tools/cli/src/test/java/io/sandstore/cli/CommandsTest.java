@@ -140,6 +140,7 @@ class CommandsTest {
     // 'bench' measures the machine first, for half a minute; 'mount' asks it for root (MountTest).
     return names()
         .filter(n -> !n.equals("bench") && !n.equals("mount") && !n.equals("s3"))
+        .filter(n -> !n.equals("csi") && !n.equals("mcp")) // These start during an outage.
         .filter(n -> command(n).getCommandSpec().findOption("-t") != null);
   }
 
