@@ -388,7 +388,7 @@ final class MetadataClient {
 
   /** Applies a command that copies a tree. The primary reserves its limit, so that starts small. */
   Outcome copyTree(Command.Builder command) throws IOException {
-    for (long bytes = 1 << 20; ; bytes = Math.min(16 * bytes, TREE_HEAP_BYTES_MAX)) {
+    for (long bytes = TREE_HEAP_BYTES_MAX / 4; ; bytes = TREE_HEAP_BYTES_MAX) {
       try {
         return mutate(command.setHeapBytesMax(bytes));
       } catch (PosixException e) {

@@ -24,8 +24,8 @@ import java.util.Optional;
  * Writable clones of directories, which can be compared with their source and then promoted or
  * discarded. A clone shares all blocks with its source.
  *
- * <p>Trees may have 100,000 entries and 64 MiB of metadata (E2BIG). Every method fails with EPROTO
- * below feature level 10. Thread-safe.
+ * <p>Trees may have 100,000 entries and 64 MiB of metadata, or a tenth of that in an in-memory
+ * cluster (E2BIG). Every method fails with EPROTO below feature level 10. Thread-safe.
  */
 public final class Workspaces {
   /**

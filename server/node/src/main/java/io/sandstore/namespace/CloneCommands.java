@@ -64,11 +64,7 @@ final class CloneCommands {
     TreeRecord snapshot = source.has(Inode.READ_ONLY) ? state.copies.get(source.id()) : null;
     TreeRecord.Builder origin = TreeRecord.newBuilder();
     return snapshot == null
-        ? origin
-            .setSource(source.id())
-            .setSourcePath(location.getPath())
-            .setSourceVersion(TreeVersion.of(state, source, state.caller))
-            .build()
+        ? origin.setSourcePath(location.getPath()).build()
         : origin
             .setSource(snapshot.getSource())
             .setSourcePath(snapshot.getSourcePath())

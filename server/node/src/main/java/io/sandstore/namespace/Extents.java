@@ -87,14 +87,21 @@ final class Extents {
     return copied;
   }
 
-  /** Shows all of one file in another, which is empty. */
-  void copyAll(long source, long target) {
-    for (var entry = runs.live.ceilingEntry(new Keys.Offset(source, 0));
-        entry != null && entry.getKey().inode() == source;
-        entry = runs.live.higherEntry(entry.getKey())) {
+  /** Returns the extents of a file. One that has a single extent and no holes takes one lookup. */
+  Map<Keys.Offset, Keys.Run> extentsOf(Inode file) {
+    Keys.Offset start = new Keys.Offset(file.id(), 0);
+    Keys.Run first = runs.get(start);
+    return first != null && first.length() == file.size() ? Map.of(start, first) : of(file.id());
+  }
+
+  /** Shares all extents of a file with an empty one, and returns their number. */
+  int copyAll(Inode source, long target) {
+    List<Map.Entry<Keys.Offset, Keys.Run>> all = new ArrayList<>(extentsOf(source).entrySet());
+    for (Map.Entry<Keys.Offset, Keys.Run> entry : all) {
       blocks.reference(entry.getValue().block());
       runs.put(new Keys.Offset(target, entry.getKey().offset()), entry.getValue());
     }
+    return all.size();
   }
 
   /** Removes up to this many extents of a file; the number removed. */

@@ -113,6 +113,14 @@ public final class Namespace implements StateMachine, Catalog {
     this.queries = new Queries(state, lockCommands);
   }
 
+  /**
+   * Lowers the size limit of trees. All members of an in-memory cluster call this before they
+   * start.
+   */
+  public void limitTreesForMemoryProfile() {
+    state.tree.walkLimit = TreeWalk.IN_MEMORY_ENTRIES_MAX;
+  }
+
   // --- Applying the log ---
 
   /**

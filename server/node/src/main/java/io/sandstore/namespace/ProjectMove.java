@@ -44,7 +44,7 @@ final class ProjectMove {
         throw new Refused(
             Errno.EXDEV,
             "cannot move more than "
-                + TreeWalk.ENTRIES_MAX
+                + tree.walkLimit
                 + " entries across the boundary of a directory quota");
       }
       requireNoSplitLinks();
@@ -75,7 +75,7 @@ final class ProjectMove {
       Inode inode = pending.removeFirst();
       addInode(inode, project);
       for (long id : inode.isDirectory() ? tree.entries(inode.id()).values() : List.<Long>of()) {
-        if (++entries > TreeWalk.ENTRIES_MAX) {
+        if (++entries > tree.walkLimit) {
           return false;
         }
         Inode child = tree.inode(id);

@@ -58,7 +58,7 @@ final class QuotaCommands {
         throw new Refused(
             Errno.E2BIG,
             "cannot count more than "
-                + TreeWalk.ENTRIES_MAX
+                + state.tree.walkLimit
                 + " entries at once: set quotas on large subdirectories first");
       }
       move.requireNoSplitLinks();

@@ -51,9 +51,7 @@ final class SnapshotCommands {
         new TreeSync(state, names, CopyRules.PRESERVE, heapBytesMax, tree.nextInode + 1);
     TreeRecord snapshot =
         sync.planCopy(directory, hidden, op.getName())
-            .setSource(directory.id())
             .setSourcePath(op.getDirectory().getPath())
-            .setSourceVersion(TreeVersion.of(state, directory, state.caller))
             .setName(op.getName())
             .setTtlMs(op.getTtlMs())
             .setQuotaDirectory(

@@ -27,6 +27,9 @@ final class Tree {
   long nextInode = Inode.ROOT + 1;
   long directories = 1;
 
+  /** The most entries that one request may walk. The same on all members. */
+  int walkLimit = TreeWalk.ENTRIES_MAX;
+
   /** What came with {@link FeatureLevel#POSIX} is in force. */
   private boolean posix;
 

@@ -112,9 +112,7 @@ final class TreeCopies {
   static long weight(NamespaceState namespace, Inode inode) {
     long bytes = Weights.inode(inode.id(), inode);
     if (inode.isRegular()) {
-      for (Map.Entry<Keys.Offset, Keys.Run> run : namespace.extents.of(inode.id()).entrySet()) {
-        bytes += Weights.extent(run.getKey(), run.getValue());
-      }
+      bytes += (long) Weights.EXTENT * namespace.extents.extentsOf(inode).size();
     }
     for (Map.Entry<Keys.Xattr, ByteString> xattr : namespace.xattrs.of(inode.id()).entrySet()) {
       bytes += Weights.xattr(xattr.getKey(), xattr.getValue());
@@ -139,7 +137,7 @@ final class TreeCopies {
               .tagged(flags, 0));
       tree.directories += from.isDirectory() ? 1 : 0;
       if (from.isRegular()) {
-        namespace.extents.copyAll(from.id(), id);
+        namespace.extents.copyAll(from, id);
       }
       namespace.xattrs.copyAll(from.id(), id);
     }

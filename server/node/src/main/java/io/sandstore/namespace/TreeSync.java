@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,7 +74,8 @@ final class TreeSync {
     this.state = state;
     this.tree = state.tree;
     this.rules = rules;
-    this.heapBytesMax = heapBytesMax;
+    this.heapBytesMax =
+        Math.min(heapBytesMax, HEAP_BYTES_MAX * tree.walkLimit / TreeWalk.ENTRIES_MAX);
     this.firstInode = firstInode;
     this.demand = new QuotaDemand(state.quotas);
     this.sources = new TreeWalk(tree, state.caller);
@@ -87,8 +89,11 @@ final class TreeSync {
    */
   TreeRecord.Builder planCopy(Inode source, Inode directory, String name) {
     copy(source, directory, name, null);
-    planPending();
+    TreeVersion version = new TreeVersion(state.xattrs, source);
+    planPending(version::add);
     return TreeRecord.newBuilder()
+        .setSource(source.id())
+        .setSourceVersion(version.finish())
         .setRoot(firstInode)
         .setCreatedMs(state.time.dateMs())
         .setCreator(Callers.ids(state.caller).uid())
@@ -99,10 +104,10 @@ final class TreeSync {
   /** Plans the changes to the contents of an existing directory. Its own attributes stay. */
   void planOnto(Inode source, Inode target) {
     pending.add(new Pending("the directory", source, target));
-    planPending();
+    planPending(_ -> {});
   }
 
-  private void planPending() {
+  private void planPending(Consumer<TreeWalk.Entry> sourceEntries) {
     while (!pending.isEmpty()) {
       Pending next = pending.removeFirst();
       Map<String, TreeWalk.Entry> present = new LinkedHashMap<>();
@@ -110,6 +115,7 @@ final class TreeSync {
         targets.list(next.target, next.name).forEach(entry -> present.put(entry.name(), entry));
       }
       for (TreeWalk.Entry entry : sources.list(next.source, next.name)) {
+        sourceEntries.accept(entry);
         plan(entry, next.target, present.remove(entry.name()));
       }
       present.values().forEach(entry -> deletion.add(next.target, entry));
@@ -248,11 +254,8 @@ final class TreeSync {
   private void create(Copy copy) {
     tree.inodes.put(copy.result.id(), copy.result);
     tree.directories += copy.result.isDirectory() ? 1 : 0;
-    if (copy.result.isRegular()) {
-      state.extents.copyAll(copy.source.id(), copy.result.id());
-      if (!state.extents.hasAtMost(copy.source.id(), 1)) {
-        tree.inodes.put(copy.source.id(), copy.source.with(Inode.CLONED, true));
-      }
+    if (copy.result.isRegular() && state.extents.copyAll(copy.source, copy.result.id()) > 1) {
+      tree.inodes.put(copy.source.id(), copy.source.with(Inode.CLONED, true));
     }
     copyXattrs(copy);
   }

@@ -15,13 +15,16 @@ import java.util.Set;
  */
 final class TreeVersion {
   static final int BYTES = 16;
+  private static final int BUFFER_BYTES = 16 << 10;
 
   private final Xattrs xattrs;
   private final Packed.Out buffer = new Packed.Out();
   private final MessageDigest digest;
   private final Set<Long> linked = new HashSet<>();
 
-  private TreeVersion(Xattrs xattrs) {
+  /** The entries must be added in the order of {@link TreeWalk#forEach}. */
+  TreeVersion(Xattrs xattrs, Inode top) {
+    buffer.unsigned(top.id());
     this.xattrs = xattrs;
     try {
       digest = MessageDigest.getInstance("SHA-256");
@@ -31,14 +34,17 @@ final class TreeVersion {
   }
 
   static ByteString of(NamespaceState state, Inode top, Access caller) {
-    TreeVersion version = new TreeVersion(state.xattrs);
-    version.buffer.unsigned(top.id());
-    version.flush();
+    TreeVersion version = new TreeVersion(state.xattrs, top);
     new TreeWalk(state.tree, caller).forEach(top, (_, entry) -> version.add(entry));
-    return ByteString.copyFrom(version.digest.digest(), 0, BYTES);
+    return version.finish();
   }
 
-  private void add(TreeWalk.Entry entry) {
+  ByteString finish() {
+    flush();
+    return ByteString.copyFrom(digest.digest(), 0, BYTES);
+  }
+
+  void add(TreeWalk.Entry entry) {
     Inode inode = entry.inode();
     buffer.unsigned(entry.key().parent());
     add(entry.name().getBytes(UTF_8));
@@ -58,7 +64,9 @@ final class TreeVersion {
               });
     }
     buffer.unsigned(0);
-    flush();
+    if (buffer.length() >= BUFFER_BYTES) {
+      flush();
+    }
   }
 
   private void add(byte[] bytes) {

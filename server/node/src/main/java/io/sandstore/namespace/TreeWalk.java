@@ -13,6 +13,9 @@ final class TreeWalk {
   /** Of one tree. All other commands wait while it is walked. */
   static final int ENTRIES_MAX = 100_000;
 
+  /** A member of a chain sends no heartbeats meanwhile, and loses its data if it is removed. */
+  static final int IN_MEMORY_ENTRIES_MAX = 10_000;
+
   record Entry(Keys.Dentry key, Inode inode) {
     String name() {
       return key.name();
@@ -59,11 +62,11 @@ final class TreeWalk {
       if (inode.isHiddenIn(directory)) {
         continue;
       }
-      if (++entries > ENTRIES_MAX) {
+      if (++entries > tree.walkLimit) {
         throw new Refused(
             Errno.E2BIG,
             "the tree has more than "
-                + ENTRIES_MAX
+                + tree.walkLimit
                 + " entries: work on its subdirectories separately");
       }
       found.add(new Entry(entry.getKey(), inode));

@@ -6,6 +6,7 @@ import io.sandstore.wire.SetXattr;
 import io.sandstore.wire.Xattr;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -234,6 +235,9 @@ final class Xattrs {
   }
 
   Map<Keys.Xattr, ByteString> of(long inode) {
-    return values.live.subMap(new Keys.Xattr(inode, ""), new Keys.Xattr(inode + 1, ""));
+    Keys.Xattr first = values.live.ceilingKey(new Keys.Xattr(inode, ""));
+    return first == null || first.inode() != inode
+        ? Collections.emptyMap()
+        : values.live.subMap(first, new Keys.Xattr(inode + 1, ""));
   }
 }

@@ -233,6 +233,9 @@ public final class Node implements Closeable {
             : Optional.empty();
     Namespace namespace =
         new Namespace(blocks.sink(), blocks.whereabouts(), build.known(), founding.level(), other);
+    if (!config.profile().survivesRestart()) {
+      namespace.limitTreesForMemoryProfile();
+    }
     return new Planes(profile.log(site, namespace), namespace, blocks);
   }
 

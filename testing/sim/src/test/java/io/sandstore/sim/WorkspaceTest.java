@@ -344,6 +344,23 @@ class WorkspaceTest {
   }
 
   @Test
+  void inMemoryClusterRejectsATreeThatWouldOutlastItsLease() throws Exception {
+    run(
+        Map.of("SANDSTORE_PROFILE", "chain"),
+        () -> {
+          for (int i = 0; i < 98; i++) {
+            write("/src/d/" + i, "");
+          }
+          for (int i = 0; i < 99; i++) {
+            workspaces.clone("/src/d", "/src/" + i);
+          }
+          workspaces.clone("/src", "/w");
+          write("/w/more", "");
+          assertFails(Errno.E2BIG, () -> workspaces.clone("/w", "/x"));
+        });
+  }
+
+  @Test
   void fullHeapRejectsCopiesButNotTheirRemoval() throws Exception {
     run(
         () -> {
