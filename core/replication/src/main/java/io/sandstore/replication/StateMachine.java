@@ -55,6 +55,11 @@ public interface StateMachine {
     return 0;
   }
 
+  /** Returns true if applying a command may take longer than a heartbeat, however small it is. */
+  default boolean isSlow(Command command) {
+    return false;
+  }
+
   /** Returns the most memory in bytes that applying a command takes; 0 if it only frees some. */
   default long growth(Command command) {
     return 0;

@@ -225,6 +225,11 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   @Override
+  public boolean isSlow(Command command) {
+    return TreeCommands.includes(command) || command.hasCopyTree();
+  }
+
+  @Override
   public long brings(Command command) {
     return Cost.blockBytes(command);
   }

@@ -183,11 +183,23 @@ final class Applier {
   /** Applies committed entries, now or soon. Called by the log's thread. */
   void apply(List<Entry> committed) {
     long bytes = committed.stream().mapToLong(Entry::bytes).sum();
-    if (bytes <= AT_ONCE_BYTES_MAX && undone.get() == 0) {
+    if (bytes <= AT_ONCE_BYTES_MAX
+        && undone.get() == 0
+        && committed.stream().noneMatch(this::isSlow)) {
       applyAll(committed);
     } else {
       waitingBytes.addAndGet(bytes);
       put(new Entries(committed));
+    }
+  }
+
+  /** The log's thread also sends the heartbeats, so a slow entry there would cause an election. */
+  private boolean isSlow(Entry entry) {
+    try {
+      return entry.kind() == Entry.Kind.COMMANDS
+          && Batch.parseFrom(entry.data()).getCommandsList().stream().anyMatch(machine::isSlow);
+    } catch (InvalidProtocolBufferException e) {
+      return false; // Applying it reports the error.
     }
   }
 

@@ -38,7 +38,7 @@ final class WorkspaceTimes {
     write("/tree", files, 1, 1000);
     Workspaces workspaces = new Workspaces(client);
     Snapshots snapshots = new Snapshots(client);
-    for (int round = 0; round < ROUNDS; round++) {
+    long term = term(); for (int round = 0; round < ROUNDS; round++) {
       time("clone", () -> workspaces.clone("/tree", "/clone"));
       time("snapshot", () -> snapshots.create("/tree", "before"));
       write("/clone", files, 100, 1001);
@@ -49,7 +49,9 @@ final class WorkspaceTimes {
       time("restore", () -> snapshots.restore("/tree", "before"));
       snapshots.delete("/tree", "before");
       System.out.println();
-    }
+    } if (term() != term) { throw new IOException("an operation caused an election"); } }
+
+private long term() throws IOException { return client.status().getNodesList().stream().mapToLong(node -> node.getStatus().getTerm()).max().orElseThrow();
   }
 
   private void write(String top, int files, int step, int bytes) throws IOException {
