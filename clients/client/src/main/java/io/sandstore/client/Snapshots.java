@@ -96,6 +96,12 @@ public final class Snapshots {
     return all;
   }
 
+  /** Returns true if the directory has any snapshot. */
+  public boolean existIn(SandDirectory directory) throws IOException {
+    var op = ListSnapshots.newBuilder().setDirectory(location(directory.inode()));
+    return metadata.query(Query.newBuilder().setListSnapshots(op)).getTreesCount() > 0;
+  }
+
   private static Snapshot describe(TreeRecord tree) {
     Instant created = Instant.ofEpochMilli(tree.getCreatedMs());
     Optional<Instant> expires =

@@ -1,12 +1,15 @@
 package io.sandstore.client;
 
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Mkdir;
 import java.io.IOException;
 
 /**
  * Lets a gateway keep unfinished files away from their destination while they count toward its
- * quotas. A user's own connection gets EACCES. Thread-safe.
+ * quotas. With a user's certificate they count where they are, and a prepaid copy is an ordinary
+ * one. Thread-safe.
  */
 public final class StagedFiles {
 
@@ -27,7 +30,14 @@ public final class StagedFiles {
             .setLocation(MetadataClient.location(path))
             .setMode(metadata.applyUmask(mode))
             .setQuotaOf(destination);
-    metadata.mutate(Command.newBuilder().setMkdir(op));
+    try {
+      metadata.mutate(Command.newBuilder().setMkdir(op));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      metadata.mutate(Command.newBuilder().setMkdir(op.clearQuotaOf()));
+    }
   }
 
   /**
@@ -38,6 +48,13 @@ public final class StagedFiles {
    */
   public static long copyPrepaid(SandFile source, SandFile target, long offset, long length)
       throws IOException {
-    return target.copyFrom(source, 0, offset, length, true);
+    try {
+      return target.copyFrom(source, 0, offset, length, true);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      return target.copyFrom(source, 0, offset, length);
+    }
   }
 }

@@ -2,8 +2,10 @@ package io.sandstore.csi;
 
 import io.grpc.Status.Code;
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
+import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeRemoval;
@@ -11,6 +13,8 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,6 +30,7 @@ final class VolumeStore {
   /** The size of the largest tree that can be cloned. */
   static final long DEFAULT_FILES = 100_000;
 
+  private static final int PAGE = 1000;
   private static final Logger LOG = LoggerFactory.getLogger(VolumeStore.class);
 
   private final SandstoreClient client;
@@ -103,16 +108,36 @@ final class VolumeStore {
     if (!exists(path)) {
       return;
     }
-    if (!new Snapshots(client).list(path).isEmpty()) {
-      throw Errors.of(
-          Code.FAILED_PRECONDITION,
-          "cannot delete %s: remove its snapshots with 'sandstore snapshot delete'",
-          path);
-    }
+    requireNoSnapshots(path);
     createParent(trash);
     client.rename(path, trash, true);
     purge(trash);
     LOG.info("deleted {}", path);
+  }
+
+  /** Goes by inode, because a pod can create directories deeper than a path reaches. */
+  private void requireNoSnapshots(String path) throws IOException {
+    ArrayDeque<SandDirectory> pending = new ArrayDeque<>(List.of(client.openDirectory(path)));
+    while (!pending.isEmpty()) {
+      SandDirectory directory = pending.removeLast();
+      if (new Snapshots(client).existIn(directory)) {
+        throw Errors.of(
+            Code.FAILED_PRECONDITION,
+            "cannot delete %s: remove the snapshots in it with 'sandstore snapshot delete'",
+            path);
+      }
+      DirectoryPage page;
+      String after = "";
+      do {
+        page = directory.readdir(after, PAGE);
+        for (DirectoryPage.Entry entry : page.entries()) {
+          after = entry.name();
+          if (entry.stat().isDirectory()) {
+            pending.add(client.directory(entry.stat().inode()));
+          }
+        }
+      } while (page.more());
+    }
   }
 
   private void purge(String path) throws IOException {

@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -7,10 +8,13 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 
 /** Takes and rotates the expiring snapshots that precede destructive changes. Not thread-safe. */
 final class AutoSnapshots {
@@ -139,13 +143,31 @@ final class AutoSnapshots {
   private boolean evictOldest(String directory, String needed) throws IOException {
     List<Taken> victims = new ArrayList<>();
     automatic(directory).forEach(snapshot -> victims.add(new Taken(directory, snapshot.name())));
-    victims.addAll(recent);
+    // Deleting snapshots under other quotas would make no room.
+    Set<Long> limits = quotasAt(directory);
+    for (Taken other : recent) {
+      if (!Collections.disjoint(limits, quotasAt(other.directory()))) {
+        victims.add(other);
+      }
+    }
     for (Taken victim : victims) {
       if (!victim.name().equals(needed) && delete(victim)) {
         return true;
       }
     }
     return false;
+  }
+
+  private Set<Long> quotasAt(String directory) throws IOException {
+    return cluster.find(directory).isEmpty()
+        ? Set.of()
+        : new Quotas(cluster.client())
+            .at(directory).stream().map(Quotas.Quota::directory).collect(Collectors.toSet());
+  }
+
+  /** Returns the name of the snapshot that undoes the last change, or "". */
+  String newest() {
+    return recent.isEmpty() ? "" : recent.getLast().name();
   }
 
   /** Keeps rejected changes from rotating useful snapshots out. */

@@ -8,6 +8,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -93,7 +94,7 @@ final class WorkspaceTools {
     }
     snapshots.withSpace(
         directory,
-        "",
+        snapshots.newest(),
         () -> {
           if (ttlSeconds == 0) {
             cluster.snapshots().create(directory, name);
@@ -150,11 +151,15 @@ final class WorkspaceTools {
 
   /** Identifies the named snapshots that are removed with a clone. Its version omits them. */
   private String snapshotsOf(String clone) throws IOException {
-    return ":"
-        + cluster.snapshots().list(clone).stream()
-            .filter(snapshot -> !AutoSnapshots.isAutomatic(snapshot))
-            .toList()
-            .hashCode();
+    List<Snapshots.Snapshot> all = new ArrayList<>();
+    TreeWalker walker = new TreeWalker(cluster, clone, "");
+    for (var next = walker.next(); next.isPresent(); next = walker.next()) {
+      if (next.get().stat().isDirectory()) {
+        all.addAll(cluster.snapshots().list(Cluster.child(clone, next.get().path())));
+      }
+    }
+    all.removeIf(AutoSnapshots::isAutomatic);
+    return ":" + all.hashCode();
   }
 
   private ObjectNode preview(String summary, String before, String now) throws IOException {

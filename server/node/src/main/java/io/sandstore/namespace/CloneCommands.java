@@ -52,7 +52,8 @@ final class CloneCommands {
     state
         .xattrs
         .matching(
-            clone.getRoot(), (name, _) -> name.startsWith("user.") && !name.equals(Keys.CACHE_MARK))
+            clone.getRoot(),
+            (name, _) -> !name.startsWith("system.") && !name.equals(Keys.CACHE_MARK))
         .keySet()
         .forEach(name -> state.xattrs.drop(new Keys.Xattr(clone.getRoot(), name)));
     state.copies.put(clone.getRoot(), clone);

@@ -188,6 +188,12 @@ class TreeRulesTest {
   }
 
   @Test
+  void cloneOfABucketHasNoneOfItsConfiguration() {
+    trees.ok(xattr("/src", "trusted.s3.policy", "public"), cloneOf("/src", "/w"));
+    assertThat(trees.state.xattrs.of(trees.inode("/w").id())).isEmpty();
+  }
+
+  @Test
   void ordinaryEntryNamedSnapshotsIsKept() {
     trees.ok(mkdir("/src/.snapshots"), cloneOf("/src", "/w"), rmdir("/w/.snapshots"));
     trees.fails(Errno.EEXIST, snapshot("/src", "s"));

@@ -15,6 +15,7 @@ import io.sandstore.client.RawCommands;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.StagedFiles;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.WriteBack;
@@ -357,6 +358,15 @@ class WorkspaceTest {
           workspaces.clone("/src", "/w");
           write("/w/more", "");
           assertFails(Errno.E2BIG, () -> workspaces.clone("/w", "/x"));
+        });
+  }
+
+  @Test
+  void gatewayWithAUsersCertificateCanStageUploads() throws Exception {
+    run(
+        () -> {
+          new StagedFiles(user("ann")).mkdir("/home/upload", 0700, admin.stat("/home").inode());
+          assertThat(admin.stat("/home/upload").isDirectory()).isTrue();
         });
   }
 

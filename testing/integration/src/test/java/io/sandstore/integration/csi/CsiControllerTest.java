@@ -253,7 +253,8 @@ class CsiControllerTest {
   void volumeWithAnAdministratorsSnapshotIsNotDeleted() throws Exception {
     plugin.create(volume("held", 100));
     write("held/a", 10);
-    new Snapshots(client).create(VOLUMES + "held", "daily");
+    client.mkdirs(VOLUMES + "held/db");
+    new Snapshots(client).create(VOLUMES + "held/db", "daily");
     assertFails(Code.FAILED_PRECONDITION, () -> delete("Volume", "held"));
     assertThat(client.readAll(VOLUMES + "held/a")).hasSize(10);
   }
