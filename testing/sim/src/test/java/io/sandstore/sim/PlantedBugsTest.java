@@ -95,7 +95,11 @@ class PlantedBugsTest {
             "throw e;")),
     TREE_COPY_ADMITTED_WITHOUT_ITS_COST(
         Guests.COPYING,
-        edit("node", "namespace/Cost", "TreeCopies.peakBytes(command.getCopyTree())", "0")),
+        edit(
+            "node",
+            "namespace/Cost",
+            "TreeCopies.peakBytes(command.getCopyTree().getBytesMax())",
+            "0")),
     MERGE_PROPOSED_BELOW_ITS_LEVEL(
         edit(
             "node",
