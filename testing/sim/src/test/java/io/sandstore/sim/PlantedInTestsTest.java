@@ -67,7 +67,8 @@ class PlantedInTestsTest {
         "sim.WorkspaceTest",
         edit("node", "node/Leases", "namespace.consultedTrees(command)", "Set.of()")),
     A_RESTORE_DOES_NOT_FENCE_ITS_TREE(
-        "sim.WorkspaceTest", edit("node", "node/Leases", "touched.wholeDirectories()", "Set.of()")),
+        "sim.WorkspaceTest#changeInsideATreeWaitsForARestoreThatIsRecallingLeases",
+        edit("node", "node/Leases", "touched.wholeDirectories()", "Set.of()")),
 
     A_REFUSED_BATCH_CREATES_ITS_OTHER_FILES(
         "sim.BatchWriteTest",

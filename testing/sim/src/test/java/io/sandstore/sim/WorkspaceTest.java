@@ -12,6 +12,7 @@ import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.RawCommands;
+import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -229,6 +230,34 @@ class WorkspaceTest {
           sleep(1);
           assertThat(mounts.getFirst().list("d"))
               .isEqualTo(admin.readdir("/src/d").stream().map(DirectoryPage.Entry::name).toList());
+        });
+  }
+
+  /** Otherwise the restore would remove a directory whose leases it has not recalled. */
+  @Test
+  void changeInsideATreeWaitsForARestoreThatIsRecallingLeases() throws Exception {
+    run(
+        () -> {
+          snapshots.create("/src", "s");
+          mount("silent", false).list("");
+          cluster.cutOff("silent", cluster.names());
+          SandDirectory inside = CalmCluster.client(host).openDirectory("/src/d");
+          host.threads()
+              .start(
+                  "restore",
+                  () -> {
+                    try {
+                      snapshots.restore("/src", "s");
+                    } catch (IOException e) {
+                      throw new UncheckedIOException(e);
+                    }
+                  });
+          host.clock().sleep(Duration.ofMillis(50));
+          inside.mkdir("new", 0755);
+          sleep(2);
+          assertThat(admin.readdir("/src/d"))
+              .extracting(DirectoryPage.Entry::name)
+              .containsExactly("f", "new");
         });
   }
 
