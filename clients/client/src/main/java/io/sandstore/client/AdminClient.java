@@ -8,6 +8,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.wire.BeginAnew;
+import io.sandstore.wire.ChangeMembers;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FinalizeUpgrade;
@@ -28,6 +29,9 @@ final class AdminClient {
 
   /** Long enough for a node to wait for several unresponsive members. */
   private static final Duration FINALIZE_TIMEOUT = Duration.ofSeconds(10);
+
+  private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration CHANGE_RETRY = Duration.ofMillis(100);
 
   private final ClientContext context;
   private final ClusterClient cluster;
@@ -103,6 +107,47 @@ final class AdminClient {
       }
     }
     throw new PosixException(Errno.ETIMEDOUT, "no node responds: " + String.join("; ", failures));
+  }
+
+  /** Tries each node in turn until one reports the change as committed, or rejects it. */
+  void changeMembers(ChangeMembers change) throws IOException {
+    Deadline deadline = context.deadline();
+    String failure = "no request was sent";
+    try {
+      for (int attempt = 0; !deadline.passed(); attempt++) {
+        List<RpcClient> peers = cluster.peers();
+        String address = peers.get(attempt % peers.size()).address();
+        Deadline limit = context.clock().deadline(deadline.leftAtMost(CHANGE_TIMEOUT));
+        try (RpcClient operator = cluster.operator(address)) {
+          operator.call(Header.newBuilder().setChangeMembers(change), limit).close();
+          return;
+        } catch (UntrustedException e) {
+          throw e;
+        } catch (IOException e) {
+          if (e instanceof PosixException rejection) {
+            requireRetryable(rejection, address);
+          }
+          failure = address + ": " + e.getMessage();
+        }
+        context.clock().sleep(deadline.leftAtMost(CHANGE_RETRY));
+      }
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+    throw new PosixException(
+        Errno.ETIMEDOUT, "the membership change was not confirmed and can be repeated: " + failure);
+  }
+
+  private static void requireRetryable(PosixException e, String address) throws PosixException {
+    switch (e.errno()) {
+      case EAGAIN, NOT_PRIMARY, ETIMEDOUT -> {}
+      case EPROTO ->
+          throw new PosixException(
+              Errno.EOPNOTSUPP,
+              "cannot change the members while the node at %s runs an older release"
+                  .formatted(address));
+      default -> throw e;
+    }
   }
 
   private void call(String address, Header.Builder request) throws IOException {

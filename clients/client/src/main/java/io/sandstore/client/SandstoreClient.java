@@ -478,6 +478,11 @@ public final class SandstoreClient implements Closeable {
     return admin.finalizeUpgrade();
   }
 
+  /** Returns the operations that drain, remove and replace nodes. For admins. */
+  public ClusterMembers members() {
+    return new ClusterMembers(admin);
+  }
+
   /** Flushes and closes all open files, then disconnects. Throws the last failure of a file. */
   @Override
   public void close() throws IOException {

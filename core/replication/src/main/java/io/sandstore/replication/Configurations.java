@@ -26,6 +26,32 @@ public final class Configurations {
     return configuration.getMembersList().stream().filter(wanted).findFirst();
   }
 
+  /** Returns true if a member may receive new blocks: it is neither draining nor out. */
+  public static boolean isActive(Member member) {
+    return !member.getDraining() && !member.getOut();
+  }
+
+  /** Returns true for a learner that becomes a voter as soon as it has caught up. */
+  public static boolean isCatchingUp(Member member) {
+    return member.getLearner() && !member.getStorage();
+  }
+
+  /** Returns {@code voter}, {@code storage}, or {@code learner} for a future voter. */
+  public static String role(Member member) {
+    if (member.getStorage()) {
+      return "storage";
+    }
+    return member.getLearner() ? "learner" : "voter";
+  }
+
+  /** Returns {@code active}, {@code draining} or {@code out}. The last takes precedence. */
+  public static String state(Member member) {
+    if (member.getOut()) {
+      return "out";
+    }
+    return member.getDraining() ? "draining" : "active";
+  }
+
   /** The members but one. */
   public static Configuration without(Configuration configuration, long id) {
     List<Member> rest =

@@ -21,6 +21,7 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.LockFile;
 import io.sandstore.wire.MakeNode;
 import io.sandstore.wire.Merge;
+import io.sandstore.wire.MoveHolder;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Publish;
 import io.sandstore.wire.RaiseLevel;
@@ -122,6 +123,7 @@ public final class CommandCheck {
       case ALLOCATE_BLOCKS,
           RAISE_BLOCK_FLOOR,
           ADD_HOLDER,
+          MOVE_HOLDER,
           EXPIRE_SESSIONS,
           EXPIRE_LOCKS,
           REAP_ORPHANS,
@@ -245,6 +247,7 @@ public final class CommandCheck {
           checkCount("new blocks", command.getAllocateBlocks().getCount(), 1, ALLOCATED_MAX);
       case RAISE_BLOCK_FLOOR -> checkId("block", command.getRaiseBlockFloor().getFloor());
       case ADD_HOLDER -> check(command.getAddHolder());
+      case MOVE_HOLDER -> check(command.getMoveHolder());
       case EXPIRE_SESSIONS -> checkTime(command.getExpireSessions().getUnusedSinceMs());
       case EXPIRE_LOCKS -> checkTime(command.getExpireLocks().getUnusedSinceMs());
       case REAP_ORPHANS -> checkTime(command.getReapOrphans().getUnusedSinceMs());
@@ -532,6 +535,11 @@ public final class CommandCheck {
   private static void check(RaiseLevel op) {
     checkCount("feature level", op.getLevel(), 1, LEVEL_MAX);
     checkCount("members", op.getMembersCount(), 1, Configurations.SLOTS_MAX);
+  }
+
+  private static void check(MoveHolder op) {
+    checkCount("blocks", op.getBlocksCount(), 0, ADOPTED_MAX);
+    checkIds("block", op.getBlocksList());
   }
 
   private static void check(AddHolder op) {

@@ -203,6 +203,11 @@ final class CommandExecutor {
         state.blocks.addHolder(op.getMember(), op.getBlocksList());
         yield Outcome.getDefaultInstance();
       }
+      case MOVE_HOLDER -> {
+        var op = command.getMoveHolder();
+        state.blocks.addHolder(op.getTarget(), op.getBlocksList());
+        yield Outcome.getDefaultInstance();
+      }
       case EXPIRE_SESSIONS -> {
         state.sessions.expire(command.getExpireSessions().getUnusedSinceMs());
         yield Outcome.getDefaultInstance();

@@ -80,6 +80,7 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
           ALLOCATE_BLOCKS,
           RAISE_BLOCK_FLOOR,
           ADD_HOLDER,
+          MOVE_HOLDER,
           EXPIRE_SESSIONS,
           EXPIRE_LOCKS,
           REAP_ORPHANS,

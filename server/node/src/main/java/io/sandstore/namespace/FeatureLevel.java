@@ -114,7 +114,7 @@ public enum FeatureLevel {
   /** With which level a command came. One that is new and not judged here does not compile. */
   static FeatureLevel of(Command command) {
     return switch (command.getOpCase()) {
-      case COMPACT, COMPOUND, RESERVE_INODES -> RELEASE_0_3;
+      case COMPACT, COMPOUND, RESERVE_INODES, MOVE_HOLDER -> RELEASE_0_3;
       case CREATE_SNAPSHOT,
           DELETE_SNAPSHOT,
           RESTORE_SNAPSHOT,

@@ -122,6 +122,7 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
             RESERVE_INODES,
             RAISE_BLOCK_FLOOR,
             ADD_HOLDER,
+            MOVE_HOLDER,
             OP_NOT_SET -> {}
         default -> everything = true; // a new level, and whatever is not judged here yet
       }

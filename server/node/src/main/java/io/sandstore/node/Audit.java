@@ -9,6 +9,7 @@ import io.sandstore.rpc.Caller;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
+import io.sandstore.wire.ChangeMembers;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
@@ -44,6 +45,8 @@ public final class Audit {
   /** The fields of each operation that name a file. Reflection over all fields is slow. */
   private static final Map<FieldDescriptor, List<FieldDescriptor>> FILE_FIELDS =
       new ConcurrentHashMap<>();
+
+  private static final int CHANGE_CHARS_MAX = 4096;
 
   private Audit() {}
 
@@ -93,6 +96,9 @@ public final class Audit {
     }
     if (outcome.equals("ok") && mutate.getCommand().hasSetAccount()) {
       event = event.addKeyValue("account", change(mutate.getCommand().getSetAccount()));
+    }
+    if (request.hasChangeMembers()) {
+      event = event.addKeyValue("members", change(request.getChangeMembers()));
     }
     event
         .addKeyValue("files", files(asked))
@@ -167,6 +173,18 @@ public final class Audit {
         .strip();
   }
 
+  /** Returns the action and its arguments, truncated because the request may be invalid. */
+  private static String change(ChangeMembers request) {
+    String text =
+        request.getAction().name().toLowerCase(Locale.ROOT)
+            + " "
+            + (request.getVoters() == 0
+                ? String.join(",", request.getNamesList())
+                : Integer.toString(request.getVoters()))
+            + (request.getReplacement().isEmpty() ? "" : " with " + request.getReplacement());
+    return text.substring(0, Math.min(text.length(), CHANGE_CHARS_MAX));
+  }
+
   /** Of a change the same wherever a client sends it again; else it is the link's. */
   private static String number(Header request) {
     Command command = request.getMutate().getCommand();
@@ -182,7 +200,7 @@ public final class Audit {
 
   private static boolean isChange(Header request) {
     return switch (request.getBodyCase()) {
-      case STEP_ASIDE, BEGIN_ANEW, FINALIZE_UPGRADE -> true;
+      case STEP_ASIDE, BEGIN_ANEW, FINALIZE_UPGRADE, CHANGE_MEMBERS -> true;
       case MUTATE ->
           switch (request.getMutate().getCommand().getOpCase()) {
             case OPEN_SESSION,

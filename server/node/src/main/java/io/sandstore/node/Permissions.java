@@ -70,6 +70,7 @@ final class Permissions {
       case WRITE_BLOCK -> WHO_WRITES;
       case STEP_ASIDE -> WHO_OPERATES;
       case BEGIN_ANEW, FINALIZE_UPGRADE -> ADMINS;
+      case CHANGE_MEMBERS -> request.getChangeMembers().getForwarded() ? NODES : ADMINS;
       case BLOCK_CALL, LOG_CALL, PROBE, ADOPT, JOIN, CACHE_USE, MAKE_ROOM -> NODES;
       case FAULT,
           HELLO,

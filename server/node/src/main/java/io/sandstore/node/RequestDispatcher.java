@@ -7,6 +7,7 @@ import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.wire.Done;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -69,6 +70,7 @@ final class RequestDispatcher {
         yield done();
       }
       case FINALIZE_UPGRADE -> admin.finalizeUpgrade(deadline);
+      case CHANGE_MEMBERS -> throw new PosixException(Errno.EOPNOTSUPP, "the membership is fixed");
       case CACHE_USE -> {
         node.serving().evictor().uses().heard(request.getCacheUse());
         yield done();

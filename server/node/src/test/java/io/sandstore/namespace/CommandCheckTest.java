@@ -38,6 +38,7 @@ import io.sandstore.wire.LockFile;
 import io.sandstore.wire.MakeNode;
 import io.sandstore.wire.Merge;
 import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.MoveHolder;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.OpenSession;
 import io.sandstore.wire.Outcome;
@@ -233,6 +234,9 @@ class CommandCheckTest {
         Command.newBuilder().setRaiseBlockFloor(RaiseBlockFloor.newBuilder().setFloor(2)).build(),
         Command.newBuilder()
             .setAddHolder(AddHolder.newBuilder().setSlot(0).setMember(7).addBlocks(1))
+            .build(),
+        Command.newBuilder()
+            .setMoveHolder(MoveHolder.newBuilder().setSource(8).setTarget(7).addBlocks(1))
             .build(),
         Command.newBuilder()
             .setExpireSessions(ExpireSessions.newBuilder().setUnusedSinceMs(-5))

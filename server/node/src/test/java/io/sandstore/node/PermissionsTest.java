@@ -54,6 +54,7 @@ class PermissionsTest {
       status_request              x      x      x       x        x     x      x      -
       step_aside                  -      -      x       -        x     -      -      -
       begin_anew                  -      -      x       -        -     -      -      -
+      change_members              -      -      x       -        -     -      -      -
       finalize_upgrade            -      -      x       -        -     -      -      -
       read_block                  x      x      x       -        -     x      x      -
       read_ranges                 x      x      x       -        -     x      x      -
@@ -114,6 +115,7 @@ class PermissionsTest {
 
       mutate.allocate_blocks      x      -      -       -        -     -      -      -
       mutate.raise_block_floor    x      -      -       -        -     -      -      -
+      mutate.move_holder          x      -      -       -        -     -      -      -
       mutate.add_holder           x      -      -       -        -     -      -      -
       mutate.expire_sessions      x      -      -       -        -     -      -      -
       mutate.expire_locks         x      -      -       -        -     -      -      -
