@@ -14,7 +14,7 @@ import java.util.TreeSet;
 /** Which blocks files refer to and which members hold them. */
 final class Blocks {
 
-  final FrozenMap<Long, Keys.Block> blocks = new FrozenMap<>(Weights::block);
+  final Table<Long, Keys.Block> blocks;
 
   /**
    * Those that users put into files, until the floor has passed them. One could else be named again
@@ -35,7 +35,8 @@ final class Blocks {
    */
   long useChanges;
 
-  Blocks(Whereabouts whereabouts) {
+  Blocks(Tables tables, Whereabouts whereabouts) {
+    this.blocks = tables.blocks();
     this.whereabouts = whereabouts;
   }
 
@@ -46,7 +47,7 @@ final class Blocks {
   void configure(Configuration members) {
     configuration = members;
     underReplicated.clear();
-    List<Map.Entry<Long, Keys.Block>> all = List.copyOf(blocks.live.entrySet());
+    List<Map.Entry<Long, Keys.Block>> all = List.copyOf(blocks.all().entrySet());
     for (Map.Entry<Long, Keys.Block> entry : all) {
       Keys.Block block = entry.getValue();
       long left = whereabouts.among(block.where(), members);

@@ -71,7 +71,11 @@ public final class CacheFiles {
     CacheRules rules = new CacheRules(namespace);
     int looked = 0;
     for (Map.Entry<Keys.Dentry, Long> entry :
-        namespace.tree.dentries.live.tailMap(from, false).entrySet()) {
+        namespace
+            .tree
+            .dentries
+            .range(from.successor(), Keys.Dentry.start(Long.MAX_VALUE))
+            .entrySet()) {
       Keys.Dentry name = entry.getKey();
       if (looked++ == look) {
         return new Page(files, Optional.of(new Position(from.parent(), from.name())));

@@ -88,10 +88,7 @@ public record CacheStates(List<InodeState> inodes, List<NameState> names) {
   }
 
   private static boolean hasOnly(Tree tree, long directory, Collection<Touched.Name> names) {
-    for (Keys.Dentry entry : tree.dentries.live.tailMap(new Keys.Dentry(directory, "")).keySet()) {
-      if (entry.parent() != directory) {
-        break;
-      }
+    for (Keys.Dentry entry : tree.entries(directory).keySet()) {
       if (!names.contains(new Touched.Name(directory, entry.name()))) {
         return false;
       }

@@ -112,8 +112,8 @@ final class DiffQuery {
     if (directory == null) {
       return null;
     }
-    Keys.Dentry next = state.tree.dentries.live.higherKey(new Keys.Dentry(directory.id(), after));
-    return next == null || next.parent() != directory.id() ? null : next.name();
+    var next = state.tree.entryAfter(new Keys.Dentry(directory.id(), after));
+    return next == null ? null : next.getKey().name();
   }
 
   private static @Nullable String first(@Nullable String one, @Nullable String other) {

@@ -5,6 +5,8 @@ import io.sandstore.wire.Extent;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The map from a file's bytes to blocks. Holes have no entry and read as zeros. */
 final class Extents {
@@ -12,10 +14,11 @@ final class Extents {
   /** The most extents that one request scans for holes. */
   private static final int HOLE_SCAN_MAX = 16_384;
 
-  final FrozenMap<Keys.Offset, Keys.Run> runs = new FrozenMap<>(Weights::extent);
+  final Table<Keys.Offset, Keys.Run> runs;
   private final Blocks blocks;
 
-  Extents(Blocks blocks) {
+  Extents(Tables tables, Blocks blocks) {
+    this.runs = tables.extents();
     this.blocks = blocks;
   }
 
@@ -28,8 +31,8 @@ final class Extents {
   /** Makes a hole from {@code start} to {@code end}, not included. */
   void cut(long inode, long start, long end) {
     Keys.Offset first = new Keys.Offset(inode, start);
-    Map.Entry<Keys.Offset, Keys.Run> before = runs.live.lowerEntry(first);
-    if (before != null && before.getKey().inode() == inode) {
+    Map.Entry<Keys.Offset, Keys.Run> before = before(first);
+    if (before != null) {
       long beforeStart = before.getKey().offset();
       Keys.Run run = before.getValue();
       long beforeEnd = beforeStart + run.length();
@@ -44,10 +47,9 @@ final class Extents {
         }
       }
     }
-    Map.Entry<Keys.Offset, Keys.Run> covered = runs.live.ceilingEntry(first);
-    while (covered != null
-        && covered.getKey().inode() == inode
-        && covered.getKey().offset() < end) {
+    Keys.Offset last = new Keys.Offset(inode, end);
+    Map.Entry<Keys.Offset, Keys.Run> covered = runs.first(first, last);
+    while (covered != null) {
       long coveredStart = covered.getKey().offset();
       Keys.Run run = covered.getValue();
       runs.remove(covered.getKey());
@@ -57,8 +59,15 @@ final class Extents {
         return;
       }
       blocks.release(run.block());
-      covered = runs.live.ceilingEntry(first);
+      covered = runs.first(covered.getKey(), last);
     }
+  }
+
+  /** Returns the last extent of the same file that starts before a position. */
+  private Map.@Nullable Entry<Keys.Offset, Keys.Run> before(Keys.Offset position) {
+    return position.offset() == 0
+        ? null
+        : runs.last(new Keys.Offset(position.inode(), 0), position);
   }
 
   /**
@@ -106,17 +115,9 @@ final class Extents {
 
   /** Removes up to this many extents of a file; the number removed. */
   int removeSome(long inode, int atMost) {
-    int removed = 0;
-    while (removed < atMost) {
-      Map.Entry<Keys.Offset, Keys.Run> next = runs.live.ceilingEntry(new Keys.Offset(inode, 0));
-      if (next == null || next.getKey().inode() != inode) {
-        break;
-      }
-      runs.remove(next.getKey());
-      blocks.release(next.getValue().block());
-      removed++;
-    }
-    return removed;
+    List<Keys.Offset> some = Table.head(of(inode), atMost).stream().map(Map.Entry::getKey).toList();
+    some.forEach(key -> blocks.release(Objects.requireNonNull(runs.remove(key)).block()));
+    return some.size();
   }
 
   /**
@@ -130,9 +131,9 @@ final class Extents {
     Keys.Offset first = new Keys.Offset(move.getInode(), move.getOffset());
     Keys.Offset last = new Keys.Offset(move.getInode(), end);
     int moved = 0;
-    for (var entry = runs.live.ceilingEntry(first);
-        entry != null && entry.getKey().compareTo(last) < 0;
-        entry = runs.live.higherEntry(entry.getKey())) {
+    for (var entry = runs.first(first, last);
+        entry != null;
+        entry = runs.first(new Keys.Offset(move.getInode(), entry.getKey().offset() + 1), last)) {
       Keys.Run run = entry.getValue();
       int within = (int) (entry.getKey().offset() - move.getOffset());
       if (run.block() == move.getOldBlock()
@@ -188,13 +189,15 @@ final class Extents {
   /** Extents that touch a range, in order, the first maybe beginning before it. */
   Map<Keys.Offset, Keys.Run> touching(long inode, long start, long end) {
     Keys.Offset from = new Keys.Offset(inode, start);
-    Map.Entry<Keys.Offset, Keys.Run> before = runs.live.floorEntry(from);
-    if (before != null
-        && before.getKey().inode() == inode
-        && before.getKey().offset() + before.getValue().length() > start) {
+    Keys.Run exact = runs.get(from);
+    if (exact != null && end > start && exact.length() >= end - start) {
+      return Map.of(from, exact);
+    }
+    Map.Entry<Keys.Offset, Keys.Run> before = exact == null ? before(from) : null;
+    if (before != null && before.getKey().offset() + before.getValue().length() > start) {
       from = before.getKey();
     }
-    return runs.live.subMap(from, true, new Keys.Offset(inode, Math.max(start, end)), false);
+    return runs.range(from, new Keys.Offset(inode, Math.max(start, end)));
   }
 
   /** Returns true if two files have the same extents, and so the same bytes. */
@@ -214,7 +217,7 @@ final class Extents {
   }
 
   Map<Keys.Offset, Keys.Run> of(long inode) {
-    return runs.live.subMap(new Keys.Offset(inode, 0), new Keys.Offset(inode + 1, 0));
+    return runs.range(new Keys.Offset(inode, 0), new Keys.Offset(inode + 1, 0));
   }
 
   boolean hasAtMost(long inode, int count) {

@@ -22,18 +22,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe: reads and {@link #nextSlice} under the owner's read lock by one thread at a
  * time, changes under its write lock.
  */
-final class FrozenMap<K extends Comparable<K>, V> {
-
-  /** What a key, its value and the map's own entry take on the heap, in bytes. */
-  @FunctionalInterface
-  interface Weight<K, V> {
-    long of(K key, V value);
-  }
-
-  /** Sees each put and removal. Null stands for an absent value. */
-  interface Observer<V> {
-    void changed(@Nullable V before, @Nullable V after);
-  }
+final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> {
 
   /** A node of a tree with an {@link Optional} in it. */
   private static final int REMEMBERED_BYTES = 48;
@@ -67,7 +56,8 @@ final class FrozenMap<K extends Comparable<K>, V> {
   }
 
   /** The same entries in another order, not frozen whatever this one is. */
-  FrozenMap<K, V> ordered(Comparator<? super K> newOrder) {
+  @Override
+  public FrozenMap<K, V> ordered(Comparator<? super K> newOrder) {
     FrozenMap<K, V> other = new FrozenMap<>(weight, newOrder);
     Collection<Map.Entry<K, V>> entries = live.entrySet();
     if (!isSorted(live.keySet(), newOrder)) {
@@ -91,23 +81,59 @@ final class FrozenMap<K extends Comparable<K>, V> {
     return true;
   }
 
-  /** The observer does not see {@link #clear} and {@link #load}. */
-  void observe(Observer<V> newObserver) {
+  @Override
+  public void observe(Observer<V> newObserver) {
     observer = newObserver;
   }
 
-  @Nullable V get(K key) {
+  @Override
+  public @Nullable V get(K key) {
     return live.get(key);
   }
 
-  void put(K key, V value) {
+  @Override
+  public long size() {
+    return live.size();
+  }
+
+  @Override
+  public Map<K, V> range(K from, K to) {
+    return live.subMap(from, to);
+  }
+
+  @Override
+  public Map<K, V> all() {
+    return live;
+  }
+
+  @Override
+  public Map.@Nullable Entry<K, V> first(K from, K to) {
+    Map.Entry<K, V> entry = live.ceilingEntry(from);
+    return entry != null && order.compare(entry.getKey(), to) < 0 ? entry : null;
+  }
+
+  @Override
+  public Map.@Nullable Entry<K, V> last(K from, K to) {
+    Map.Entry<K, V> entry = live.lowerEntry(to);
+    return entry != null && order.compare(entry.getKey(), from) >= 0 ? entry : null;
+  }
+
+  @Override
+  public K sharedKey(K key) {
+    K own = live.floorKey(key);
+    return own != null && own.equals(key) ? own : key;
+  }
+
+  @Override
+  public void put(K key, V value) {
     remember(key);
     V old = live.put(key, value);
     observer.changed(old, value);
     bytes += weight.of(key, value) - (old == null ? 0 : weight.of(key, old));
   }
 
-  @Nullable V remove(K key) {
+  @Override
+  public @Nullable V remove(K key) {
     remember(key);
     V old = live.remove(key);
     observer.changed(old, null);
@@ -115,7 +141,8 @@ final class FrozenMap<K extends Comparable<K>, V> {
     return old;
   }
 
-  void clear() {
+  @Override
+  public void clear() {
     if (frozen) {
       live.keySet().forEach(this::remember);
     }
@@ -132,13 +159,13 @@ final class FrozenMap<K extends Comparable<K>, V> {
     live.putAll(new Sorted<>(live.comparator(), size, new Weighing<>(this, sorted)));
   }
 
-  /** About how much memory the entries take, and the memory of how they were. */
-  long bytes() {
+  @Override
+  public long bytes() {
     return bytes + beforeBytes;
   }
 
-  /** Returns {@link #bytes} without what is retained for a snapshot in progress. */
-  long liveBytes() {
+  @Override
+  public long liveBytes() {
     return bytes;
   }
 

@@ -25,6 +25,16 @@ final class Keys {
         (a, b) ->
             a.parent != b.parent ? Long.compare(a.parent, b.parent) : compareBytes(a.name, b.name);
 
+    /** Sorts before every name in a directory. */
+    static Dentry start(long directory) {
+      return new Dentry(directory, "");
+    }
+
+    /** Returns the smallest key after this one. */
+    Dentry successor() {
+      return new Dentry(parent, name + '\0');
+    }
+
     @Override
     public int compareTo(Dentry other) {
       int byParent = Long.compare(parent, other.parent);

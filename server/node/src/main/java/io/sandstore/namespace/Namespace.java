@@ -23,6 +23,7 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -101,7 +102,7 @@ public final class Namespace implements StateMachine, Catalog {
       FeatureLevel known,
       FeatureLevel founded,
       Optional<Executor> other) {
-    this.state = new NamespaceState(whereabouts, known, founded);
+    this.state = new NamespaceState(Tables.onHeap(), whereabouts, known, founded);
     this.sink = sink;
     this.other = other;
     this.contents = new Contents(state, sink);
@@ -174,7 +175,7 @@ public final class Namespace implements StateMachine, Catalog {
    */
   @Override
   public long effort(int commands) {
-    return commands * COMMAND_BYTES * FILES / Math.max(FILES, state.tree.inodes.live.size());
+    return commands * COMMAND_BYTES * FILES / Math.max(FILES, state.tree.inodes.size());
   }
 
   /** Returns true if this member still has the outcome of this exact request. */
@@ -505,12 +506,22 @@ public final class Namespace implements StateMachine, Catalog {
   @Override
   public List<Long> blocksAfter(long block, int atMost) {
     return reading(
-        n -> n.blocks.blocks.live.tailMap(block, false).keySet().stream().limit(atMost).toList());
+        n ->
+            Table.head(
+                    n.blocks.blocks.range(Math.min(block, n.blocks.next) + 1, Long.MAX_VALUE),
+                    atMost)
+                .stream()
+                .map(Map.Entry::getKey)
+                .toList());
   }
 
   @Override
   public long lastBlock() {
-    return reading(n -> n.blocks.blocks.live.isEmpty() ? 0 : n.blocks.blocks.live.lastKey());
+    return reading(
+        n ->
+            Optional.ofNullable(n.blocks.blocks.last(0L, Long.MAX_VALUE))
+                .map(Map.Entry::getKey)
+                .orElse(0L));
   }
 
   /** An extent: a range of a file's bytes that is stored in one block. */
@@ -522,10 +533,11 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns one page of the extents of all files from a position on, in order. */
   public List<Piece> piecesFrom(long inode, long offset, int atMost) {
+    Keys.Offset from = new Keys.Offset(inode, offset);
+    Keys.Offset end = new Keys.Offset(Long.MAX_VALUE, 0);
     return reading(
         n ->
-            n.extents.runs.live.tailMap(new Keys.Offset(inode, offset), true).entrySet().stream()
-                .limit(atMost)
+            Table.head(n.extents.runs.range(from, end), atMost).stream()
                 .map(
                     e ->
                         new Piece(
@@ -584,7 +596,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns true while a snapshot is being written. */
   public boolean isFrozen() {
-    return reading(n -> n.tree.inodes.isFrozen() || n.orphans.isFrozen());
+    return reading(n -> n.orphans.isFrozen());
   }
 
   public long underReplicatedCount() {

@@ -63,7 +63,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
     this.sink = sink;
     this.header = header(namespace);
     this.parts = parts(namespace);
-    parts.forEach(part -> part.map.freeze());
+    parts.forEach(part -> part.onHeap().freeze());
   }
 
   private static NamespaceHeader header(NamespaceState namespace) {
@@ -73,10 +73,10 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
             .setNextBlock(namespace.blocks.next)
             .setBlockFloor(namespace.blocks.floor)
             .setNextSession(namespace.sessions.next)
-            .setInodes(namespace.tree.inodes.live.size())
-            .setDentries(namespace.tree.dentries.live.size())
-            .setExtents(namespace.extents.runs.live.size())
-            .setBlocks(namespace.blocks.blocks.live.size())
+            .setInodes((int) namespace.tree.inodes.size())
+            .setDentries((int) namespace.tree.dentries.size())
+            .setExtents((int) namespace.extents.runs.size())
+            .setBlocks((int) namespace.blocks.blocks.size())
             .setChosenIds(namespace.accounts.chosen)
             .setLevel(namespace.level.number());
     namespace.time.writeTo(header);
@@ -129,13 +129,17 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   /** A map, and how its entries are encoded: packed into frames, or as records of version 2. */
   private record Part<K extends Comparable<K>, V>(
       int kind,
-      FrozenMap<K, V> map,
+      Table<K, V> map,
       Supplier<Packer<K, V>> packer,
       BiFunction<K, V, SnapshotRecord> record) {
 
+    FrozenMap<K, V> onHeap() {
+      return (FrozenMap<K, V>) map;
+    }
+
     void writeLive(OutputStream out) throws IOException {
       FrameWriter<K, V> frames = new FrameWriter<>(out, this);
-      frames.write(map.live.entrySet());
+      frames.write(map.all().entrySet());
       frames.flush();
     }
   }
@@ -147,7 +151,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   }
 
   private static <K extends Comparable<K>, V> Part<K, V> records(
-      FrozenMap<K, V> map, BiFunction<K, V, SnapshotRecord> record) {
+      Table<K, V> map, BiFunction<K, V, SnapshotRecord> record) {
     return new Part<>(
         NamespaceFrame.RECORDS,
         map,
@@ -247,7 +251,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
       if (closed) {
         throw new IOException("the state was released before the snapshot was written");
       }
-      return part.map.nextSlice(SLICE);
+      return part.onHeap().nextSlice(SLICE);
     } finally {
       lock.writeLock().unlock();
     }
@@ -274,7 +278,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
     try {
       if (!closed) { // else another one may have frozen it since
         closed = true;
-        parts.forEach(part -> part.map.thaw());
+        parts.forEach(part -> part.onHeap().thaw());
       }
     } finally {
       lock.writeLock().unlock();

@@ -17,7 +17,7 @@ final class NamespaceState {
 
   final Blocks blocks;
   final Extents extents;
-  final Tree tree = new Tree();
+  final Tree tree;
   final Locks locks = new Locks();
   final Sessions sessions = new Sessions(locks::endSession);
 
@@ -30,7 +30,7 @@ final class NamespaceState {
   final QuotaTable quotas = new QuotaTable();
   final Accounts accounts = new Accounts();
   final LinkedFiles linked = new LinkedFiles();
-  final Xattrs xattrs = new Xattrs(tree);
+  final Xattrs xattrs;
   final Changes changes = new Changes();
   ClusterTime time = ClusterTime.UNKNOWN;
   DateJumps dateJumps = DateJumps.NONE;
@@ -49,9 +49,11 @@ final class NamespaceState {
    *
    * @param founded the feature level at the start of the log
    */
-  NamespaceState(Whereabouts whereabouts, FeatureLevel known, FeatureLevel founded) {
-    this.blocks = new Blocks(whereabouts);
-    this.extents = new Extents(blocks);
+  NamespaceState(Tables tables, Whereabouts whereabouts, FeatureLevel known, FeatureLevel founded) {
+    this.tree = new Tree(tables);
+    this.xattrs = new Xattrs(tables, tree);
+    this.blocks = new Blocks(tables, whereabouts);
+    this.extents = new Extents(tables, blocks);
     this.known = known;
     this.level = founded;
     tree.inodes.observe(quotas::inodeChanged);
@@ -118,15 +120,15 @@ final class NamespaceState {
 
   /** Returns the estimated heap size of all tables, in bytes. Takes constant time. */
   long heapBytes() {
-    return sum(FrozenMap::bytes);
+    return sum(Table::bytes);
   }
 
   /** Returns {@link #heapBytes} without what is retained for a snapshot in progress. */
   long liveBytes() {
-    return sum(FrozenMap::liveBytes);
+    return sum(Table::liveBytes);
   }
 
-  private long sum(ToLongFunction<FrozenMap<?, ?>> size) {
+  private long sum(ToLongFunction<Table<?, ?>> size) {
     return size.applyAsLong(tree.inodes)
         + size.applyAsLong(tree.dentries)
         + size.applyAsLong(extents.runs)

@@ -86,13 +86,8 @@ final class OrphanReaper {
   private int removeEntries(Inode directory, int atMost) {
     long nowMs = state.time.dateMs();
     tree.inodes.put(directory.id(), directory.withLinks(0, nowMs));
-    Keys.Dentry first = new Keys.Dentry(directory.id(), "");
-    int removed = 0;
-    while (removed < atMost) {
-      Map.Entry<Keys.Dentry, Long> next = tree.dentries.live.ceilingEntry(first);
-      if (next == null || next.getKey().parent() != directory.id()) {
-        break;
-      }
+    var entries = Table.head(tree.entries(directory.id()), atMost);
+    for (Map.Entry<Keys.Dentry, Long> next : entries) {
       tree.dentries.remove(next.getKey());
       Inode inode = tree.inode(next.getValue());
       if (inode.isDirectory()) {
@@ -101,8 +96,7 @@ final class OrphanReaper {
       } else {
         names.drop(inode, 0);
       }
-      removed++;
     }
-    return removed;
+    return entries.size();
   }
 }

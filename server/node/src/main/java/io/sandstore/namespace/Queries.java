@@ -188,10 +188,7 @@ final class Queries {
     Answer.Builder answer = Answer.newBuilder().setAttributes(directory.attributes());
     long besideBytes = 0;
     Keys.Dentry after = new Keys.Dentry(directory.id(), op.getAfter());
-    for (Map.Entry<Keys.Dentry, Long> entry : tree.dentries.live.tailMap(after, false).entrySet()) {
-      if (entry.getKey().parent() != directory.id()) {
-        break;
-      }
+    for (Map.Entry<Keys.Dentry, Long> entry : tree.entriesAfter(after).entrySet()) {
       Inode inode = tree.inode(entry.getValue());
       if (inode.isHiddenIn(directory)) {
         continue;
@@ -322,9 +319,9 @@ final class Queries {
         .addAllQuotas(new QuotaCommands(namespace).at(op, caller))
         .setStats(
             FileSystemStats.newBuilder()
-                .setFiles(tree.inodes.live.size() - tree.directories)
+                .setFiles(tree.inodes.size() - tree.directories)
                 .setDirectories(tree.directories)
-                .setBlocks(namespace.blocks.blocks.live.size())
+                .setBlocks(namespace.blocks.blocks.size())
                 .setUnderReplicatedBlocks(namespace.blocks.underReplicated().size()))
         .build();
   }

@@ -29,13 +29,7 @@ final class SnapshotDirectories {
   /** Returns the snapshots whose names sort after the given one. */
   Stream<TreeRecord> of(Inode directory, String after) {
     return tree.snapshotsOf(directory).stream()
-        .flatMap(
-            hidden ->
-                tree
-                    .entries(hidden.id())
-                    .tailMap(new Keys.Dentry(hidden.id(), after), false)
-                    .values()
-                    .stream())
+        .flatMap(hidden -> tree.entriesAfter(new Keys.Dentry(hidden.id(), after)).values().stream())
         .map(root -> Objects.requireNonNull(state.copies.get(root)));
   }
 

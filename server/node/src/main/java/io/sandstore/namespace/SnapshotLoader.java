@@ -102,7 +102,7 @@ final class SnapshotLoader {
     } else if (first == 0) {
       loadFrames(stream);
     }
-    namespace.quotas.recount(namespace.tree.inodes.live.values());
+    namespace.quotas.recount(namespace.tree.inodes.all().values());
   }
 
   /** Versions 1 and 2. */
@@ -160,7 +160,7 @@ final class SnapshotLoader {
           };
     }
     for (Part<?, ?> part : parts.values()) {
-      if (part.map.get().live.size() != part.size.applyAsInt(header)) {
+      if (part.map.get().size() != part.size.applyAsInt(header)) {
         throw Packed.damaged();
       }
     }
@@ -188,8 +188,11 @@ final class SnapshotLoader {
     /** Builds the map of this frame and those that follow; returns the first that is not of it. */
     Frame build(NamespaceHeader header, Ahead.Source<Frame> frames) throws IOException {
       Rows<K, V> rows = new Rows<>(this, frames);
+      if (!(part.map.get() instanceof FrozenMap<K, V> map)) {
+        throw Packed.damaged();
+      }
       try {
-        part.map.get().load(part.size.applyAsInt(header), rows);
+        map.load(part.size.applyAsInt(header), rows);
       } catch (IllegalArgumentException | NoSuchElementException e) {
         throw new IOException("snapshot entries are out of order or missing", e);
       } catch (UncheckedIOException e) {
@@ -207,7 +210,7 @@ final class SnapshotLoader {
    */
   private record Part<K extends Comparable<K>, V>(
       int kind,
-      Supplier<FrozenMap<K, V>> map,
+      Supplier<Table<K, V>> map,
       Supplier<Packing<K, V>> packing,
       ToIntFunction<NamespaceHeader> size,
       BiConsumer<K, V> loaded) {

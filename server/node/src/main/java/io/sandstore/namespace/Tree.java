@@ -9,7 +9,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -22,8 +21,8 @@ final class Tree {
   static final String SNAPSHOTS = ".snapshots";
   private static final int SYMLINKS_MAX = 40;
 
-  final FrozenMap<Long, Inode> inodes = new FrozenMap<>(Weights::inode);
-  FrozenMap<Keys.Dentry, Long> dentries = new FrozenMap<>(Weights::dentry);
+  final Table<Long, Inode> inodes;
+  Table<Keys.Dentry, Long> dentries;
   long nextInode = Inode.ROOT + 1;
   long directories = 1;
 
@@ -58,6 +57,11 @@ final class Tree {
     Keys.Dentry key() {
       return new Keys.Dentry(directory.id(), name);
     }
+  }
+
+  Tree(Tables tables) {
+    this.inodes = tables.inodes();
+    this.dentries = tables.dentries();
   }
 
   void format() {
@@ -285,9 +289,18 @@ final class Tree {
     inodes.put(inode.id(), inode);
   }
 
-  NavigableMap<Keys.Dentry, Long> entries(long directory) {
-    return dentries.live.subMap(
-        new Keys.Dentry(directory, ""), true, new Keys.Dentry(directory + 1, ""), false);
+  Map<Keys.Dentry, Long> entries(long directory) {
+    return dentries.range(Keys.Dentry.start(directory), Keys.Dentry.start(directory + 1));
+  }
+
+  /** Returns the entries that follow a name in its directory. */
+  Map<Keys.Dentry, Long> entriesAfter(Keys.Dentry name) {
+    return dentries.range(name.successor(), Keys.Dentry.start(name.parent() + 1));
+  }
+
+  /** Returns the first of {@link #entriesAfter}. */
+  Map.@Nullable Entry<Keys.Dentry, Long> entryAfter(Keys.Dentry name) {
+    return dentries.first(name.successor(), Keys.Dentry.start(name.parent() + 1));
   }
 
   /** Returns the hidden directory with a directory's snapshots, if it has any. */
@@ -299,8 +312,7 @@ final class Tree {
 
   /** Names an inode that is there. Its own key is the value: with a million files that is 16 MB. */
   void link(Keys.Dentry name, long inode) {
-    Long key = inodes.live.floorKey(inode);
-    dentries.put(name, key != null && key == inode ? key : Long.valueOf(inode));
+    dentries.put(name, inodes.sharedKey(inode));
   }
 
   void touch(long directory, int linkChange, long nowMs) {
@@ -308,9 +320,7 @@ final class Tree {
   }
 
   boolean isEmpty(Inode directory) {
-    Map.Entry<Keys.Dentry, Long> first =
-        dentries.live.ceilingEntry(new Keys.Dentry(directory.id(), ""));
-    return first == null || first.getKey().parent() != directory.id();
+    return entryAfter(Keys.Dentry.start(directory.id())) == null;
   }
 
   /** Returns the directory whose lease covers an inode. It may have been removed. */

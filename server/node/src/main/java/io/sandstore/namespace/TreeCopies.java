@@ -74,11 +74,7 @@ final class TreeCopies {
       if (!at.isDirectory()) {
         continue;
       }
-      Keys.Dentry first = new Keys.Dentry(at.id(), "");
-      for (Map.Entry<Keys.Dentry, Long> entry : tree.dentries.live.tailMap(first).entrySet()) {
-        if (entry.getKey().parent() != at.id()) {
-          break;
-        }
+      for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(at.id()).entrySet()) {
         if (entry.getKey().name().equals(Tree.SNAPSHOTS) && tree.snapshotsOf(at).isPresent()) {
           continue;
         }

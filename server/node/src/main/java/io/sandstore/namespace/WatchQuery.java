@@ -153,9 +153,8 @@ final class WatchQuery {
   }
 
   private Optional<String> search(long directory, long inode) {
-    for (Map.Entry<Keys.Dentry, Long> entry :
-        tree.dentries.live.tailMap(new Keys.Dentry(directory, ""), true).entrySet()) {
-      if (entry.getKey().parent() != directory || ++scanned > SCANNED_MAX) {
+    for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(directory).entrySet()) {
+      if (++scanned > SCANNED_MAX) {
         break;
       }
       if (entry.getValue() == inode) {

@@ -42,13 +42,14 @@ final class Xattrs {
   private static final String ACCESS_LIST = "system.posix_acl_access";
   private static final String DEFAULT_LIST = "system.posix_acl_default";
 
-  final FrozenMap<Keys.Xattr, ByteString> values = new FrozenMap<>(Weights::xattr);
+  final Table<Keys.Xattr, ByteString> values;
   private final Tree tree;
 
   /** Files and directories that have a mark of a cache. */
   final Set<Long> marked = new HashSet<>();
 
-  Xattrs(Tree tree) {
+  Xattrs(Tables tables, Tree tree) {
+    this.values = tables.xattrs();
     this.tree = tree;
   }
 
@@ -235,9 +236,8 @@ final class Xattrs {
   }
 
   Map<Keys.Xattr, ByteString> of(long inode) {
-    Keys.Xattr first = values.live.ceilingKey(new Keys.Xattr(inode, ""));
-    return first == null || first.inode() != inode
-        ? Collections.emptyMap()
-        : values.live.subMap(first, new Keys.Xattr(inode + 1, ""));
+    Keys.Xattr end = new Keys.Xattr(inode + 1, "");
+    var first = values.first(new Keys.Xattr(inode, ""), end);
+    return first == null ? Collections.emptyMap() : values.range(first.getKey(), end);
   }
 }

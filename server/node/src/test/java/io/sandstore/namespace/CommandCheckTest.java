@@ -471,7 +471,7 @@ class CommandCheckTest {
   private static void assertWhole(Namespace namespace, String after) {
     TreeSet<Long> referenced = new TreeSet<>();
     collect(namespace, "/", referenced, after);
-    for (long inode : namespace.state.tree.inodes.live.keySet()) { // also those without a name
+    for (long inode : namespace.state.tree.inodes.all().keySet()) { // also those without a name
       collect(namespace, inode, referenced, after);
     }
     assertThat(namespace.blocksAfter(0, Integer.MAX_VALUE))

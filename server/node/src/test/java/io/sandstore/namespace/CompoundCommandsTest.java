@@ -86,7 +86,7 @@ class CompoundCommandsTest {
   }
 
   private List<String> names() {
-    return test.namespace.state.tree.dentries.live.keySet().stream()
+    return test.namespace.state.tree.dentries.all().keySet().stream()
         .filter(entry -> entry.parent() == directory)
         .map(Keys.Dentry::name)
         .toList();

@@ -9,8 +9,8 @@ class ExtentsTest {
 
   private static final int PIECES = Limits.COPIED_EXTENTS_MAX + 10;
 
-  private final Blocks blocks = new Blocks(new HolderMask());
-  private final Extents extents = new Extents(blocks);
+  private final Blocks blocks = new Blocks(Tables.onHeap(), new HolderMask());
+  private final Extents extents = new Extents(Tables.onHeap(), blocks);
 
   @Test
   void aCopyEndsBeforeTheFirstExtentThatIsOneTooManyAndGoesOnFromThere() {

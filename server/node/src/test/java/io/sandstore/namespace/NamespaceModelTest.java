@@ -428,7 +428,7 @@ class NamespaceModelTest {
       } while (namespace.anyOrphanUnusedSince(Long.MAX_VALUE));
       Set<Long> referenced = Set.copyOf(namespace.blocksAfter(0, Integer.MAX_VALUE));
       boolean attributesOfNothing =
-          namespace.state.xattrs.values.live.keySet().stream()
+          namespace.state.xattrs.values.all().keySet().stream()
               .anyMatch(key -> namespace.state.tree.inodes.get(key.inode()) == null);
       return memory.blocks.keySet().equals(referenced) && !attributesOfNothing ? "OK" : "garbage";
     }

@@ -98,11 +98,11 @@ class PosixTest {
     assertThat(namespace.attributesOf(file).getLinks()).isEqualTo(1);
     apply(unlink("/g"));
     assertThat(namespace.attributesOf(file).getLinks()).isZero();
-    assertThat(namespace.state.xattrs.values.live).isNotEmpty();
+    assertThat(namespace.state.xattrs.values.all()).isNotEmpty();
     long full = namespace.bytes();
     reap();
     assertThat(namespace.attributesOf(file)).isEqualTo(Attributes.getDefaultInstance());
-    assertThat(namespace.state.xattrs.values.live).isEmpty();
+    assertThat(namespace.state.xattrs.values.all()).isEmpty();
     assertThat(namespace.bytes()).isLessThan(full);
   }
 

@@ -85,7 +85,7 @@ class SnapshotFormatTest {
   @ValueSource(ints = {2, 3})
   void everyVersionIsRead(int version) throws IOException {
     Namespace namespace = read(fixture(version), false);
-    assertThat(namespace.state.tree.dentries.live.keySet())
+    assertThat(namespace.state.tree.dentries.all().keySet())
         .containsExactly(
             new Keys.Dentry(1, "d"),
             new Keys.Dentry(1, "link"),
@@ -112,7 +112,7 @@ class SnapshotFormatTest {
     assertThat(namespace.state.tree.inodes.get(4L).mtimeMs()).isEqualTo(-1);
     assertThat(namespace.state.tree.inodes.get(4L).uid()).isEqualTo(-1);
     assertThat(namespace.state.tree.inodes.get(6L).target()).isEqualTo("d/file-1");
-    assertThat(namespace.state.extents.runs.live.keySet())
+    assertThat(namespace.state.extents.runs.all().keySet())
         .containsExactly(
             new Keys.Offset(4, 0),
             new Keys.Offset(4, 1000),
@@ -225,7 +225,7 @@ class SnapshotFormatTest {
     for (boolean two : new boolean[] {false, true}) {
       Namespace namespace = read(fixture(4), two);
       assertThat(namespace.level()).isEqualTo(FeatureLevel.POSIX);
-      assertThat(namespace.state.tree.dentries.live.keySet())
+      assertThat(namespace.state.tree.dentries.all().keySet())
           .containsExactly(
               new Keys.Dentry(1, "d"),
               new Keys.Dentry(1, "null"),
@@ -241,7 +241,7 @@ class SnapshotFormatTest {
       assertThat(file.mtimeNs()).isEqualTo(999_999);
       assertThat(namespace.state.tree.inodes.get(5L).type()).isEqualTo(FileType.CHARACTER_DEVICE);
       assertThat(namespace.state.tree.inodes.get(5L).device()).isEqualTo(259);
-      assertThat(namespace.state.xattrs.values.live.keySet())
+      assertThat(namespace.state.xattrs.values.all().keySet())
           .containsExactly(new Keys.Xattr(2, "trusted.t"), new Keys.Xattr(3, "user.größe"));
       assertThat(namespace.state.xattrs.get(file, "user.größe", Access.unchecked()).toStringUtf8())
           .isEqualTo("value");
@@ -367,8 +367,8 @@ class SnapshotFormatTest {
       Namespace again = read(bytes, two);
       assertThat(again.digest()).isEqualTo(namespace.digest());
       assertThat(again.bytes()).isEqualTo(namespace.bytes());
-      Long key = again.state.tree.inodes.live.lastKey();
-      assertThat(again.state.tree.dentries.live.values()).anyMatch(value -> value == key);
+      Long key = again.state.tree.inodes.last(0L, Long.MAX_VALUE).getKey();
+      assertThat(again.state.tree.dentries.all().values()).anyMatch(value -> value == key);
     }
   }
 

@@ -113,17 +113,22 @@ class TouchedTest {
 
   private Evict eviction() {
     Evict.Builder evict = Evict.newBuilder();
-    namespace.state.tree.dentries.live.forEach(
-        (name, id) -> {
-          Attributes file = namespace.attributesOf(id);
-          evict.addEntries(
-              Evict.Entry.newBuilder()
-                  .setDirectory(name.parent())
-                  .setName(name.name())
-                  .setInode(id)
-                  .setSize(file.getSize())
-                  .setCtimeMs(file.getCtimeMs()));
-        });
+    namespace
+        .state
+        .tree
+        .dentries
+        .all()
+        .forEach(
+            (name, id) -> {
+              Attributes file = namespace.attributesOf(id);
+              evict.addEntries(
+                  Evict.Entry.newBuilder()
+                      .setDirectory(name.parent())
+                      .setName(name.name())
+                      .setInode(id)
+                      .setSize(file.getSize())
+                      .setCtimeMs(file.getCtimeMs()));
+            });
     return evict.build();
   }
 
@@ -139,24 +144,38 @@ class TouchedTest {
 
   private State state() {
     Map<Long, Object> files = new HashMap<>();
-    namespace.state.tree.inodes.live.forEach(
-        (id, inode) -> {
-          if (inode.links() > 0) {
-            Map<Keys.Offset, Keys.Run> runs =
-                Map.copyOf(namespace.state.extents.touching(id, 0, Long.MAX_VALUE));
-            Map<String, ByteString> attributes = new HashMap<>();
-            namespace.state.xattrs.values.live.forEach(
-                (key, value) -> {
-                  if (key.inode() == id) {
-                    attributes.put(key.name(), value);
-                  }
-                });
-            files.put(id, java.util.List.of(inode, runs, attributes));
-          }
-        });
+    namespace
+        .state
+        .tree
+        .inodes
+        .all()
+        .forEach(
+            (id, inode) -> {
+              if (inode.links() > 0) {
+                Map<Keys.Offset, Keys.Run> runs =
+                    Map.copyOf(namespace.state.extents.touching(id, 0, Long.MAX_VALUE));
+                Map<String, ByteString> attributes = new HashMap<>();
+                namespace
+                    .state
+                    .xattrs
+                    .values
+                    .all()
+                    .forEach(
+                        (key, value) -> {
+                          if (key.inode() == id) {
+                            attributes.put(key.name(), value);
+                          }
+                        });
+                files.put(id, java.util.List.of(inode, runs, attributes));
+              }
+            });
     Map<Touched.Name, Long> names = new HashMap<>();
-    namespace.state.tree.dentries.live.forEach(
-        (name, id) -> names.put(new Touched.Name(name.parent(), name.name()), id));
+    namespace
+        .state
+        .tree
+        .dentries
+        .all()
+        .forEach((name, id) -> names.put(new Touched.Name(name.parent(), name.name()), id));
     return new State(files, names);
   }
 

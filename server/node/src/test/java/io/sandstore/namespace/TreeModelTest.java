@@ -107,7 +107,7 @@ class TreeModelTest {
     String clone =
         pick(all, inode -> originals.containsKey(inode.id()) && !inode.has(Inode.READ_ONLY));
     String saved = pick(all, inode -> trees.state.tree.snapshotsOf(inode).isPresent());
-    List<Long> ids = List.copyOf(trees.state.tree.inodes.live.keySet());
+    List<Long> ids = List.copyOf(trees.state.tree.inodes.all().keySet());
     long id = ids.get(random.nextInt(ids.size()));
     int n = random.nextInt(12);
     return switch (random.nextInt(all.size() > 60 ? 27 : 31)) {
@@ -225,8 +225,8 @@ class TreeModelTest {
 
   private void step(Command command) {
     Map<String, String> model = contents(trees.inode("/"));
-    Map<Long, Inode> inodes = new HashMap<>(trees.state.tree.inodes.live);
-    Map<Keys.Dentry, Long> names = new HashMap<>(trees.state.tree.dentries.live);
+    Map<Long, Inode> inodes = new HashMap<>(trees.state.tree.inodes.all());
+    Map<Keys.Dentry, Long> names = new HashMap<>(trees.state.tree.dentries.all());
     Map<QuotaRecord, Usage> usage = new HashMap<>();
     trees.state.quotas.records.live.forEach(
         (id, quota) -> usage.put(quota, trees.state.quotas.usage(id)));
@@ -238,7 +238,7 @@ class TreeModelTest {
     results.add(command.getOpCase() + " " + outcome.getFault().getErrno());
     Map<String, String> actual = contents(trees.inode("/"));
     if (outcome.hasFault()) {
-      assertThat(trees.state.tree.inodes.live).isEqualTo(inodes);
+      assertThat(trees.state.tree.inodes.all()).isEqualTo(inodes);
       assertThat(actual).isEqualTo(model);
     } else if (TreeCommands.includes(command)) {
       predict(
@@ -299,7 +299,7 @@ class TreeModelTest {
             assertThat(touched.inodes()).contains(id);
           }
         });
-    Stream.concat(names.keySet().stream(), trees.state.tree.dentries.live.keySet().stream())
+    Stream.concat(names.keySet().stream(), trees.state.tree.dentries.all().keySet().stream())
         .filter(
             name ->
                 inodes.containsKey(name.parent())
@@ -348,8 +348,13 @@ class TreeModelTest {
   private void assertCounts() {
     NamespaceState state = trees.state;
     Map<Long, Integer> references = new HashMap<>();
-    state.extents.runs.live.values().forEach(run -> references.merge(run.block(), 1, Integer::sum));
-    assertThat(state.blocks.blocks.live.keySet()).isEqualTo(references.keySet());
+    state
+        .extents
+        .runs
+        .all()
+        .values()
+        .forEach(run -> references.merge(run.block(), 1, Integer::sum));
+    assertThat(state.blocks.blocks.all().keySet()).isEqualTo(references.keySet());
     references.forEach(
         (block, count) -> assertThat(state.blocks.require(block).references()).isEqualTo(count));
 
@@ -365,7 +370,7 @@ class TreeModelTest {
               inode.isDirectory() ? 2 + subdirectories : Collections.frequency(named, inode));
     }
     assertThat(state.tree.directories)
-        .isEqualTo(state.tree.inodes.live.values().stream().filter(Inode::isDirectory).count());
+        .isEqualTo(state.tree.inodes.all().values().stream().filter(Inode::isDirectory).count());
     state.quotas.records.live.values().stream()
         .filter(QuotaTable::isLimited)
         .forEach(this::assertRecount);
@@ -381,7 +386,7 @@ class TreeModelTest {
     }
     List<Inode> counted = new ArrayList<>(walk(top, false).values());
     counted.add(top);
-    state.tree.inodes.live.values().stream()
+    state.tree.inodes.all().values().stream()
         .filter(
             inode -> inode.links() == 0 && !inode.has(Inode.DELETED) && !inode.has(Inode.READ_ONLY))
         .filter(inode -> ofUser || state.quotas.projects(inode.project()).contains(quota))
