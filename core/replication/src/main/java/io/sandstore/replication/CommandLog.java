@@ -10,6 +10,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 
@@ -88,6 +89,11 @@ public interface CommandLog extends Closeable {
    *     way
    */
   void join(String name, long id, Deadline deadline) throws IOException, InterruptedException;
+
+  /** Returns the means to resize the cluster; empty if its membership is fixed. */
+  default Optional<MemberControl> memberControl() {
+    return Optional.empty();
+  }
 
   /**
    * Gives what this member does for the others to a named one, or to the one that is best prepared

@@ -52,6 +52,15 @@ public final class Configurations {
     return member.getDraining() ? "draining" : "active";
   }
 
+  /** Returns the members with the one of this id replaced. */
+  public static Configuration with(Configuration configuration, Member.Builder changed) {
+    Configuration.Builder next = configuration.toBuilder().clearMembers();
+    for (Member member : configuration.getMembersList()) {
+      next.addMembers(member.getId() == changed.getId() ? changed.build() : member);
+    }
+    return next.build();
+  }
+
   /** The members but one. */
   public static Configuration without(Configuration configuration, long id) {
     List<Member> rest =

@@ -93,6 +93,11 @@ public interface Profile {
     return Configurations.SLOTS_MAX;
   }
 
+  /** Returns true if its log has a {@link MemberControl}, so that nodes can come and go. */
+  default boolean isResizable() {
+    return false;
+  }
+
   /**
    * True if its nodes cannot agree without {@link Views} that outlast them, as etcd's do: one that
    * has none does not start.

@@ -1,5 +1,6 @@
 package io.sandstore.control;
 
+import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.kubernetes.ApiServer;
 import io.sandstore.node.Discovery;
@@ -76,6 +77,7 @@ public final class NodeServices implements Closeable {
           case ETCD -> controlPlane.orElseThrow()::addresses;
         };
     int expected = config.addressing().nodes();
+    MemberSettings member = MemberSettings.of(settings);
     return new Discovery() {
       @Override
       public Map<String, String> addresses() {
@@ -85,6 +87,11 @@ public final class NodeServices implements Closeable {
       @Override
       public int expected() {
         return expected;
+      }
+
+      @Override
+      public MemberSettings settings() {
+        return member;
       }
     };
   }

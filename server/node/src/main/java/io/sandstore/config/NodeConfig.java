@@ -173,7 +173,8 @@ public record NodeConfig(
           new Key(
               "SANDSTORE_MEMBERS",
               "",
-              "static discovery: all nodes, as comma-separated name=host:port (at most 32)"),
+              "static discovery: the nodes that bootstrap the cluster, or those through which a new"
+                  + " node joins, as comma-separated name=host:port (at most 32)"),
           new Key(
               "SANDSTORE_NODES",
               "3",
@@ -185,7 +186,21 @@ public record NodeConfig(
           new Key(
               "SANDSTORE_ADDRESS",
               "",
-              "etcd discovery: advertised host:port (default: NAME.SERVICE and the listen port)"),
+              "host:port advertised to other nodes (default: NAME.SERVICE and the listen port)"),
+          new Key(
+              "SANDSTORE_ZONE", "", "this node's zone; replicas and voters are spread over zones"),
+          new Key(
+              "SANDSTORE_HOST",
+              "",
+              "this node's machine; within a zone, replicas and voters are spread over machines"),
+          new Key(
+              "SANDSTORE_WEIGHT_MB",
+              "0",
+              "capacity that determines this node's share of the blocks; 0 uses the size of its disk"),
+          new Key(
+              "SANDSTORE_OUT_AFTER_S",
+              "600",
+              "seconds until an unresponsive node is marked out and its blocks are copied; 0 disables"),
           new Key(
               "SANDSTORE_CLIENT_ADDRESS",
               "",
@@ -277,9 +292,10 @@ public record NodeConfig(
     switch (addressing.method) {
       case STATIC ->
           require(
-              addressing.members.containsKey(name),
+              addressing.members.containsKey(name) || !addressing.address.isEmpty(),
               "SANDSTORE_NAME '%s' is not one of SANDSTORE_MEMBERS %s"
-                  .formatted(name, new TreeSet<>(addressing.members.keySet())));
+                      .formatted(name, new TreeSet<>(addressing.members.keySet()))
+                  + ": correct it, or set SANDSTORE_ADDRESS to join their cluster");
       case DNS ->
           require(
               !addressing.service.isEmpty() && ordinal(name) >= 0,
@@ -366,6 +382,7 @@ public record NodeConfig(
   public static NodeConfig of(Map<String, String> environment) {
     Profile profile = profile(environment);
     var _ = TlsFiles.of(environment);
+    var _ = MemberSettings.of(environment);
     return of(profile, new Reader(values(profile, environment)));
   }
 

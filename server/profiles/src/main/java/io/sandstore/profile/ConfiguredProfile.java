@@ -149,6 +149,11 @@ public record ConfiguredProfile(
   }
 
   @Override
+  public boolean isResizable() {
+    return made.log() instanceof RaftLogKind;
+  }
+
+  @Override
   public boolean needsViews() {
     return made.log().needsViews();
   }

@@ -104,6 +104,20 @@ final class Membership {
     return voters.contains(id);
   }
 
+  boolean isStorage(long id) {
+    return Configurations.byId(configuration(), id).filter(Member::getStorage).isPresent();
+  }
+
+  /**
+   * Returns true if the entry that takes a member's vote is not known to be committed. It must
+   * still stand for election: the others may need its vote and have a shorter log (4.2.2).
+   */
+  boolean isBeingDemoted(long id, long commit) {
+    return index() > commit
+        && learners.contains(id)
+        && Configurations.byId(at(index() - 1), id).filter(m -> !m.getLearner()).isPresent();
+  }
+
   boolean isMember(long id) {
     return voters.contains(id) || learners.contains(id);
   }

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,6 +40,7 @@ final class MembershipChanges {
   private final RaftCore core;
   private final RaftStatus status;
   private final LeaseReads reads;
+  private volatile BooleanSupplier keepsRunning = () -> false;
 
   MembershipChanges(
       Host host, Disk disk, RaftInbox inbox, RaftCore core, RaftStatus status, LeaseReads reads) {
@@ -97,7 +99,8 @@ final class MembershipChanges {
       return;
     }
     for (Member member : core.configuration().getMembersList()) {
-      if (member.getLearner() && core.hasCaughtUp(member.getId(), PROMOTION_LAG_MAX, at)) {
+      if (Configurations.isCatchingUp(member)
+          && core.hasCaughtUp(member.getId(), PROMOTION_LAG_MAX, at)) {
         log.info("{} has caught up and becomes a voter", member.getName());
         core.proposeConfiguration(
             Configurations.promoted(core.configuration(), member.getId()), at);
@@ -132,8 +135,12 @@ final class MembershipChanges {
     core.transferTo(target, at);
   }
 
+  void whenRemoved(BooleanSupplier callback) {
+    keepsRunning = callback;
+  }
+
   /**
-   * Halts this member, which the cluster has removed and which must not serve any more requests.
+   * Stops this member, which the cluster has removed and which must not serve any more requests.
    * The marker file makes the node join as a new member at its next start.
    */
   void haltRemoved() throws IOException {
@@ -142,6 +149,9 @@ final class MembershipChanges {
     }
     disk.forceDirectory("raft");
     inbox.close();
+    if (keepsRunning.getAsBoolean()) {
+      return;
+    }
     String reason = "this member was removed from the cluster; restart it to join as a new member";
     host.halt().halt(reason, new CorruptLogException(reason));
   }

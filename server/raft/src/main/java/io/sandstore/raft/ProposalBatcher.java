@@ -37,6 +37,8 @@ final class ProposalBatcher {
   /** Bytes of file data in the commands that are in flight. */
   private final AtomicLong inlineBytes = new AtomicLong();
 
+  private long pausedUntil = Long.MIN_VALUE;
+
   /**
    * @param pending proposals by log index; the applier removes and completes them
    */
@@ -70,9 +72,18 @@ final class ProposalBatcher {
     }
   }
 
+  /** Rejects proposals until then, as during a leadership transfer. Their senders retry. */
+  void pauseUntil(long nanos) {
+    pausedUntil = nanos;
+  }
+
   /** Appends the proposals of one round to the log. Called in every round, even with none. */
   void append(List<Proposal> proposals, long at) {
     elapsed.ordered(core.leader() != 0, applier.appliedBatchNanos(), at);
+    if (at < pausedUntil) {
+      proposals.forEach(paused -> paused.outcome().completeExceptionally(RaftInbox.notLeader()));
+      return;
+    }
     List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
     Batch.Builder batch = Batch.newBuilder();
     int bytes = 0;

@@ -205,6 +205,13 @@ public final class RaftCore {
     return leading != null && leading.isAlive(id, nowNanos);
   }
 
+  /** Returns the time since a member last answered this leader, at most since its election. */
+  long silenceNanos(long id, long nowNanos) {
+    return leading == null
+        ? 0
+        : leading.replication.of(id).map(peer -> nowNanos - peer.heardAtNanos).orElse(0L);
+  }
+
   /** Until when no other leader can exist, so that this one may answer reads by itself (6.4.1). */
   long leaseUntil() {
     return leading == null ? Long.MIN_VALUE : leading.leaseUntil();
@@ -280,7 +287,7 @@ public final class RaftCore {
       }
     } else if (nowNanos - electionAt >= 0) {
       resetElection(nowNanos);
-      if (!membership.isVoter(self)) {
+      if (!membership.isVoter(self) && !membership.isBeingDemoted(self, commit)) {
         loseLeader();
         askWhetherStillAMember();
       } else if (behind) {

@@ -8,6 +8,7 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.CorruptLogException;
+import io.sandstore.replication.MemberControl;
 import io.sandstore.replication.Route;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.rpc.PosixException;
@@ -159,6 +160,7 @@ public final class RaftDriver implements CommandLog {
   private final ProposalBatcher proposals;
   private final LeaseReads reads;
   private final MembershipChanges membership;
+  private final MemberControl control;
   private final SnapshotStreams streams;
   private final SnapshotInstaller installer;
   private final RaftEventLoop loop;
@@ -218,6 +220,7 @@ public final class RaftDriver implements CommandLog {
     this.proposals = new ProposalBatcher(clock, inbox, core, applier, machine, pending);
     this.reads = new LeaseReads(clock, timing, self, transport, inbox, core, applier);
     this.membership = new MembershipChanges(host, disk, inbox, core, status, reads);
+    this.control = new RaftMemberControl(clock, inbox, core, applier, proposals, membership);
     this.streams =
         new SnapshotStreams(
             host, self, transport, snapshots, sizes.chunkBytes(), inbox, core, applier, status);
@@ -319,6 +322,11 @@ public final class RaftDriver implements CommandLog {
   public void join(String name, long id, Deadline deadline)
       throws IOException, InterruptedException {
     membership.join(name, id, deadline);
+  }
+
+  @Override
+  public Optional<MemberControl> memberControl() {
+    return Optional.of(control);
   }
 
   /** Transfers leadership and returns once this member is no longer the leader. */

@@ -12,6 +12,7 @@ import io.sandstore.wire.NodeStatus;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
@@ -71,19 +72,20 @@ final class RaftStatus {
   }
 
   /** Returns the name of a role, using the term common to all log types where there is one. */
-  private static String role(RaftCore.Role role, boolean learner) {
+  private static String role(RaftCore.Role role, boolean learner, boolean storage) {
     return switch (role) {
       case LEADER -> CommandLog.PRIMARY;
-      case FOLLOWER -> learner ? "LEARNER" : role.name();
+      case FOLLOWER -> storage ? "STORAGE" : learner ? "LEARNER" : role.name();
       case PRE_CANDIDATE, CANDIDATE -> role.name();
     };
   }
 
   private View capture() {
     Configuration members = core.configuration();
-    boolean learner = Configurations.byId(members, self).map(Member::getLearner).orElse(true);
+    Optional<Member> member = Configurations.byId(members, self);
+    boolean learner = member.map(Member::getLearner).orElse(true);
     return new View(
-        role(core.role(), learner),
+        role(core.role(), learner, member.map(Member::getStorage).orElse(false)),
         core.term(),
         Configurations.byId(members, core.leader()).map(Member::getName).orElse(""),
         core.role() == RaftCore.Role.LEADER,

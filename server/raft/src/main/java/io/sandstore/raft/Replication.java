@@ -90,6 +90,9 @@ final class Replication {
   long dispensable(long since) {
     long least = Long.MAX_VALUE;
     for (var peer : peers.entrySet()) {
+      if (membership.isStorage(peer.getKey()) && !heardSince(peer.getKey(), since)) {
+        continue; // Streams to an absent member are retried for as long as it is down.
+      }
       if (streams.contains(peer.getKey())) {
         return log.firstIndex() - 1;
       }

@@ -148,8 +148,9 @@ public final class Salvage {
       Member me =
           Configurations.byId(members, self)
               .orElseThrow(() -> new IOException("this member is not in the log's configuration"));
-      Configuration alone =
-          members.toBuilder().clearMembers().addMembers(me.toBuilder().setLearner(false)).build();
+      Member.Builder voter =
+          me.toBuilder().clearLearner().clearStorage().clearDraining().clearLeaving().clearOut();
+      Configuration alone = members.toBuilder().clearMembers().addMembers(voter).build();
       HardState state = recovery.state(store.hardState());
       long term = state.getTerm() + 1;
       long index = recovery.log.lastIndex() + 1;
