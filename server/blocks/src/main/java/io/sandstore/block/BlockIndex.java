@@ -1,120 +1,168 @@
 package io.sandstore.block;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Numbers by the ids of blocks, 16 bytes a slot, of which a quarter is free at least: a million
- * blocks take 32 MiB. One table a shard, so that none is large when it grows. Not thread-safe.
+ * A sorted map from block ids to numbers. Ids are allocated consecutively, so they are stored as
+ * bitmaps of 256: dense ids take under 9 bytes each, and an isolated one about 120. Not
+ * thread-safe.
  */
 final class BlockIndex {
-
-  static final int SHARDS = 256;
-
-  /** What no id has. */
+  /** The number of an absent id. */
   static final long NONE = 0;
 
-  private static final int SLOTS_MIN = 8;
+  private static final int PAGE_BITS = 8;
+  private static final int PAGE_IDS = 1 << PAGE_BITS;
+  private static final int WORDS = PAGE_IDS / Long.SIZE;
 
-  /** Pairs of an id and its number. */
-  private final long[][] tables = new long[SHARDS][2 * SLOTS_MIN];
+  /** Each page is a bitmap of {@link #WORDS}, followed by the numbers of its ids in order. */
+  private final TreeMap<Long, long[]> pages = new TreeMap<>();
 
-  private final int[] counts = new int[SHARDS];
+  private long count;
 
-  /** Is told of an id and its number. */
+  /** The page used last, which saves the search for consecutive ids. */
+  private long @Nullable [] recent;
+
+  private long recentKey;
+
+  /** Receives an id and its number. */
   @FunctionalInterface
   interface Each {
     void see(long id, long number);
   }
 
-  private static int shard(long id) {
-    return (int) id & SHARDS - 1;
-  }
-
-  private static int slot(long[] table, long id) {
-    return (int) (((id >>> 8) * 0x9E3779B97F4A7C15L) >>> 32) & (table.length / 2 - 1);
-  }
-
-  /** Where an id is in its table, or would be. */
-  private static int find(long[] table, long id) {
-    int slot = slot(table, id);
-    while (table[2 * slot + 1] != NONE && table[2 * slot] != id) {
-      slot = slot + 1 & table.length / 2 - 1;
+  private long @Nullable [] page(long id) {
+    if (recent == null || recentKey != id >> PAGE_BITS) {
+      recentKey = id >> PAGE_BITS;
+      recent = pages.get(recentKey);
     }
-    return slot;
+    return recent;
+  }
+
+  private long[] replace(long id, long[] page) {
+    pages.put(id >> PAGE_BITS, page);
+    recent = null;
+    return page;
+  }
+
+  private static int word(long id) {
+    return (int) (id & (PAGE_IDS - 1)) / Long.SIZE;
+  }
+
+  private static boolean has(long[] page, long id) {
+    return (page[word(id)] & (1L << id)) != 0;
+  }
+
+  private static int idsIn(long[] page, int words) {
+    int ids = 0;
+    for (int word = 0; word < words; word++) {
+      ids += Long.bitCount(page[word]);
+    }
+    return ids;
+  }
+
+  /** Returns where an id's number is in its page, or would be. */
+  private static int position(long[] page, long id) {
+    return WORDS + idsIn(page, word(id)) + Long.bitCount(page[word(id)] & ((1L << id) - 1));
   }
 
   long count() {
-    return Arrays.stream(counts).asLongStream().sum();
+    return count;
   }
 
   long get(long id) {
-    long[] table = tables[shard(id)];
-    return table[2 * find(table, id) + 1];
+    long[] page = page(id);
+    return page != null && has(page, id) ? page[position(page, id)] : NONE;
   }
 
-  /**
-   * Notes a number, any but {@link #NONE}.
-   *
-   * @return the one before
-   */
+  /** Stores any number but {@link #NONE}, and returns the previous one. */
   long put(long id, long number) {
-    int shard = shard(id);
-    if (4 * (counts[shard] + 1) > 3 * tables[shard].length / 2) {
-      grow(shard);
+    long[] page = page(id);
+    if (page == null) {
+      page = replace(id, new long[WORDS + 1]);
     }
-    long[] table = tables[shard];
-    int slot = find(table, id);
-    long before = table[2 * slot + 1];
-    table[2 * slot] = id;
-    table[2 * slot + 1] = number;
-    counts[shard] += before == NONE ? 1 : 0;
+    int at = position(page, id);
+    long before = has(page, id) ? page[at] : NONE;
+    if (before == NONE) {
+      int ids = idsIn(page, WORDS);
+      if (WORDS + ids == page.length) {
+        page = replace(id, Arrays.copyOf(page, WORDS + 2 * ids));
+      }
+      System.arraycopy(page, at, page, at + 1, WORDS + ids - at);
+      page[word(id)] |= 1L << id;
+      count++;
+    }
+    page[at] = number;
     return before;
   }
 
-  private void grow(int shard) {
-    long[] old = tables[shard];
-    long[] grown = new long[2 * old.length];
-    for (int at = 0; at < old.length; at += 2) {
-      if (old[at + 1] != NONE) {
-        int slot = find(grown, old[at]);
-        grown[2 * slot] = old[at];
-        grown[2 * slot + 1] = old[at + 1];
-      }
-    }
-    tables[shard] = grown;
-  }
-
-  /** Forgets an id; its number, or {@link #NONE}. */
+  /** Removes an id, and returns its number or {@link #NONE}. */
   long remove(long id) {
-    long[] table = tables[shard(id)];
-    int mask = table.length / 2 - 1;
-    int hole = find(table, id);
-    long removed = table[2 * hole + 1];
-    if (removed == NONE) {
+    long[] page = page(id);
+    if (page == null || !has(page, id)) {
       return NONE;
     }
-    for (int slot = hole + 1 & mask; table[2 * slot + 1] != NONE; slot = slot + 1 & mask) {
-      // Who would not be found behind a hole moves into it.
-      int home = slot(table, table[2 * slot]);
-      if ((slot - home & mask) >= (slot - hole & mask)) {
-        table[2 * hole] = table[2 * slot];
-        table[2 * hole + 1] = table[2 * slot + 1];
-        hole = slot;
-      }
+    int at = position(page, id);
+    long removed = page[at];
+    System.arraycopy(page, at + 1, page, at, page.length - at - 1);
+    page[word(id)] &= ~(1L << id);
+    count--;
+    int ids = idsIn(page, WORDS);
+    if (ids == 0) {
+      pages.remove(id >> PAGE_BITS);
+      recent = null;
+    } else if (WORDS + 4 * ids == page.length) {
+      replace(id, Arrays.copyOf(page, WORDS + 2 * ids));
     }
-    table[2 * hole] = 0;
-    table[2 * hole + 1] = NONE;
-    counts[shard(id)]--;
     return removed;
   }
 
-  /** Goes over the ids whose lowest byte this is. */
-  void forEach(int shard, Each each) {
-    long[] table = tables[shard];
-    for (int at = 0; at < table.length; at += 2) {
-      if (table[at + 1] != NONE) {
-        each.see(table[at], table[at + 1]);
+  /**
+   * Visits up to {@code atMost} ids from {@code first} to {@code last}, inclusive and in order.
+   *
+   * @return the next id of the range, or empty if all were visited
+   */
+  OptionalLong visit(long first, long last, int atMost, Each each) {
+    int left = atMost;
+    for (Map.Entry<Long, long[]> entry : pages.tailMap(first >> PAGE_BITS).entrySet()) {
+      long[] page = entry.getValue();
+      int at = WORDS;
+      for (int word = 0; word < WORDS; word++) {
+        for (long bits = page[word]; bits != 0; bits &= bits - 1, at++) {
+          long id =
+              (entry.getKey() << PAGE_BITS)
+                  + (long) word * Long.SIZE
+                  + Long.numberOfTrailingZeros(bits);
+          if (id > last) {
+            return OptionalLong.empty();
+          }
+          if (id >= first) {
+            if (left-- == 0) {
+              return OptionalLong.of(id);
+            }
+            each.see(id, page[at]);
+          }
+        }
       }
     }
+    return OptionalLong.empty();
+  }
+
+  /** Returns the ids whose lowest byte is {@code shard}. */
+  List<Long> shard(int shard) {
+    List<Long> ids = new ArrayList<>();
+    pages.forEach(
+        (key, page) -> {
+          if (has(page, shard)) {
+            ids.add((key << PAGE_BITS) + shard);
+          }
+        });
+    return ids;
   }
 }

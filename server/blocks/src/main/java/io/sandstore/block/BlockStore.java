@@ -185,4 +185,20 @@ public interface BlockStore extends BlockSink {
    * came with the log and had to be let go: they are owed until they are deleted, or here.
    */
   List<Long> shard(int shard) throws IOException;
+
+  /** The size of a slice in a store that can list its blocks in order. */
+  int SLICE_BLOCKS = 1024;
+
+  /** Some blocks, and the cursor of the next slice, or 0 after the last. */
+  record Slice(List<Long> blocks, long next) {}
+
+  /**
+   * Lists a part of the blocks; by default, a shard.
+   *
+   * @param cursor 0 for the first part
+   * @param end blocks from this id on may be left out
+   */
+  default Slice slice(long cursor, long end) throws IOException {
+    return new Slice(shard((int) (cursor & 0xff)), (cursor + 1) & 0xff);
+  }
 }

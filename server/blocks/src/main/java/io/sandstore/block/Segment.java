@@ -28,6 +28,11 @@ final class Segment {
   /** Blocks that were ever written to it, the dead included. */
   int blocks;
 
+  /** The range of their ids, which limits the search for them in the index. */
+  long lowestId = Long.MAX_VALUE;
+
+  long highestId = Long.MIN_VALUE;
+
   /** Bytes that were written since the last force. */
   int unforced;
 

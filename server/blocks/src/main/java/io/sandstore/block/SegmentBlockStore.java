@@ -361,6 +361,17 @@ public final class SegmentBlockStore extends DiskBlockStore {
     space.remove(id);
   }
 
+  /** Lists in the order of the ids, so that the collector reads the catalog sequentially. */
+  @Override
+  public Slice slice(long cursor, long end) {
+    List<Long> ids = new ArrayList<>();
+    long next = space.visit(cursor, end - 1, (id, _) -> ids.add(id)).orElse(0);
+    if (next == 0) {
+      ids.addAll(staged.ids());
+    }
+    return new Slice(ids, next);
+  }
+
   @Override
   List<Long> kept(int shard) {
     return space.shard(shard);

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 
 /**
@@ -58,9 +59,12 @@ final class SegmentSpace {
   /** A block lies here now; if it did elsewhere, that is garbage. */
   synchronized void put(long id, Place place) {
     long before = index.put(id, place.packed());
-    count(place, 1);
+    Segment segment = segmentOf(place);
+    segment.living += SegmentFormat.blockBytes(place.length());
+    segment.lowestId = Math.min(segment.lowestId, id);
+    segment.highestId = Math.max(segment.highestId, id);
     if (before != BlockIndex.NONE) {
-      count(Place.of(before), -1);
+      vacate(Place.of(before));
     }
   }
 
@@ -74,12 +78,12 @@ final class SegmentSpace {
   synchronized void remove(long id) {
     long before = index.remove(id);
     if (before != BlockIndex.NONE) {
-      count(Place.of(before), -1);
+      vacate(Place.of(before));
     }
   }
 
-  private void count(Place place, int sign) {
-    segmentOf(place).living += (long) sign * SegmentFormat.blockBytes(place.length());
+  private void vacate(Place place) {
+    segmentOf(place).living -= SegmentFormat.blockBytes(place.length());
   }
 
   private Segment segmentOf(Place place) {
@@ -115,25 +119,26 @@ final class SegmentSpace {
 
   /** Blocks by the lowest byte of their ids. */
   synchronized List<Long> shard(int shard) {
-    List<Long> ids = new ArrayList<>();
-    index.forEach(shard, (id, place) -> ids.add(id));
-    return ids;
+    return index.shard(shard);
+  }
+
+  /** Visits one slice of a range of ids, as {@link BlockIndex#visit} does. */
+  synchronized OptionalLong visit(long first, long last, BlockIndex.Each each) {
+    return index.visit(first, last, BlockStore.SLICE_BLOCKS, each);
   }
 
   /** What is found in a segment, in the order in which it lies there. */
   List<Found> in(Segment segment) {
     List<Found> found = new ArrayList<>();
-    for (int shard = 0; shard < BlockIndex.SHARDS; shard++) {
-      synchronized (this) { // and not for all: others have to find blocks meanwhile
-        index.forEach(
-            shard,
-            (id, packed) -> {
-              Place place = Place.of(packed);
-              if (place.segment() == segment.number) {
-                found.add(new Found(id, segment, place));
-              }
-            });
-      }
+    BlockIndex.Each collect =
+        (id, packed) -> {
+          Place place = Place.of(packed);
+          if (place.segment() == segment.number) {
+            found.add(new Found(id, segment, place));
+          }
+        };
+    for (OptionalLong at = OptionalLong.of(segment.lowestId); at.isPresent(); ) {
+      at = visit(at.getAsLong(), segment.highestId, collect);
     }
     found.sort(Comparator.comparingInt(block -> block.place.entry()));
     return found;
