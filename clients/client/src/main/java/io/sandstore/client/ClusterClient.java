@@ -298,6 +298,7 @@ final class ClusterClient implements Closeable {
 
   /** The node to ask for a block, in turns among those that are equally good. */
   private RpcClient holder(List<String> holders, Optional<RpcClient> not) {
+    routes.expect(holders);
     List<RpcClient> peers = routes.peers();
     int start = (int) Math.floorMod(turn.getAndIncrement(), (long) peers.size());
     RpcClient best = peers.get(start);

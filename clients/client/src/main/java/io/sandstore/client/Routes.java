@@ -35,6 +35,7 @@ final class Routes implements Closeable {
 
   private static final Duration PAUSE_MIN = Duration.ofSeconds(1);
   private static final Duration PAUSE_MAX = Duration.ofSeconds(60);
+  private static final Duration REFRESH = Duration.ofSeconds(10);
 
   private record Learned(String name, RpcClient peer) {}
 
@@ -137,6 +138,29 @@ final class Routes implements Closeable {
         && greeting.getNodesCount() > 0
         && !greeting.getNodesList().equals(before.getNodesList())) {
       heard = greeting;
+    }
+  }
+
+  /** Has the list of nodes refreshed if a layout names one that joined after the last handshake. */
+  void expect(List<String> holders) {
+    HelloReply known = settled;
+    if (known.getNodesCount() > 0 && !listsAll(known, holders)) {
+      refreshSoon();
+    }
+  }
+
+  private static boolean listsAll(HelloReply greeting, List<String> names) {
+    int listed = 0;
+    for (NodeAddresses node : greeting.getNodesList()) {
+      listed += names.contains(node.getName()) ? 1 : 0;
+    }
+    return listed >= names.size();
+  }
+
+  private synchronized void refreshSoon() {
+    if (host.clock().nanos() - pausedAt >= REFRESH.toNanos()) {
+      settled = HelloReply.getDefaultInstance();
+      inVain = heard;
     }
   }
 
