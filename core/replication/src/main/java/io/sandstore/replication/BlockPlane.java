@@ -99,6 +99,21 @@ public interface BlockPlane extends Closeable {
 
   Capacity capacity() throws IOException;
 
+  /** Returns the sum over the members that take blocks. By default, all are assumed to be alike. */
+  default Capacity pooledCapacity(int members) throws IOException, InterruptedException {
+    Capacity own = capacity();
+    return new Capacity(
+        own.totalBytes * members, own.freeBytes * members, own.availableBytes * members);
+  }
+
+  /**
+   * Estimates the bytes that must still move off this member, or onto it for balance. The sum over
+   * all members is 0 when the cluster has settled.
+   */
+  default long bytesToMove() {
+    return 0;
+  }
+
   /** Returns an id that is equal on members that share their capacity; empty if unknown. */
   default String diskId() {
     return "";

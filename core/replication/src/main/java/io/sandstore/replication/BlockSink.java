@@ -1,5 +1,6 @@
 package io.sandstore.replication;
 
+import io.sandstore.wire.Configuration;
 import java.io.IOException;
 import java.util.List;
 
@@ -38,4 +39,15 @@ public interface BlockSink {
 
   /** The namespace came from a snapshot: what it says is here may not be. */
   void restored();
+
+  /** Reports the members for the following commands. Must not block or read the catalog. */
+  default void configure(Configuration members) {}
+
+  /**
+   * Reports that a command has changed the holders of blocks. Must not block or read the catalog.
+   *
+   * @param source the id of the member that no longer holds them, or 0
+   * @param target the id of a member that holds them now
+   */
+  default void holdersChanged(long source, long target, List<Long> blocks) {}
 }

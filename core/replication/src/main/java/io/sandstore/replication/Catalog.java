@@ -31,4 +31,33 @@ public interface Catalog {
 
   /** No id below can become referred to any more. */
   long blockFloor();
+
+  /** A referenced block. Its {@code where} may still include removed members. */
+  record Row(long block, int length, long where) {}
+
+  /** Returns the next referenced blocks, in order. */
+  default List<Row> rowsAfter(long block, int atMost) {
+    return blocksAfter(block, atMost).stream()
+        .map(id -> new Row(id, blockLength(id), where(id).orElse(0)))
+        .toList();
+  }
+
+  /** Some blocks, and the id after which to continue, or 0 at the end. */
+  record Page(List<Long> blocks, long next) {}
+
+  /** Like {@link #underReplicatedAfter}, but in bounded time: any page may be short or empty. */
+  default Page underReplicatedPage(long after, int atMost) {
+    List<Long> blocks = underReplicatedAfter(after, atMost);
+    return new Page(blocks, blocks.size() < atMost ? 0 : blocks.getLast());
+  }
+
+  /** Returns true if the profile and the feature level allow blocks to move between members. */
+  default boolean movesBlocks() {
+    return false;
+  }
+
+  /** Returns the blocks summed by their holders. Required only with {@link #movesBlocks}. */
+  default BlockCensus census() {
+    return BlockCensus.EMPTY;
+  }
 }

@@ -13,7 +13,15 @@ import java.util.List;
  */
 public interface Whereabouts {
 
-  /** Of a block whose bytes came with a command: every member has it. */
+  /**
+   * Returns true if the plane moves blocks from feature level 10 on. It then also clears removed
+   * members from the blocks, which the namespace otherwise does at each change of members.
+   */
+  default boolean movesBlocks() {
+    return false;
+  }
+
+  /** Of a block whose bytes came with a command: every member has it, except storage members. */
   long everywhere(Configuration members);
 
   /** What is left when these are the members; 0: nobody who had the block is left. */

@@ -254,7 +254,7 @@ public final class BlockReader {
     List<String> rest = new ArrayList<>();
     for (Member member : members.getMembersList()) {
       if (!member.getName().equals(cluster.self())) {
-        (HolderMask.has(where, member) ? first : rest).add(member.getName());
+        (HolderMask.has(where, member) && !member.getOut() ? first : rest).add(member.getName());
       }
     }
     if (first.size() > 1 && random.nextBoolean()) {

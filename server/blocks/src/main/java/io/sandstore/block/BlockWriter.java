@@ -50,7 +50,9 @@ public final class BlockWriter {
   private static final Duration STRAGGLER_LIMIT = Duration.ofMillis(1500);
   private static final Duration STORE_LIMIT = Duration.ofSeconds(5);
   private static final Duration LEFT_OUT = Duration.ofSeconds(2);
+  private static final int MAJORITY = Placement.REPLICAS / 2 + 1;
 
+  private final LocalMember local;
   private final Host host;
   private final Clock clock;
   private final Cluster cluster;
@@ -66,26 +68,27 @@ public final class BlockWriter {
    * @param onAll true: a majority of the holders is not enough
    * @param chain how to make copies one after the other; empty: all at once
    */
-  BlockWriter(
-      Host host,
-      Cluster cluster,
-      Catalog catalog,
-      BlockStore store,
-      Placement placement,
-      boolean onAll,
-      Optional<CopyChain> chain) {
-    this.placement = placement;
+  BlockWriter(LocalMember local, boolean onAll, Optional<CopyChain> chain) {
+    this.local = local;
+    this.placement = local.placement;
     this.onAll = onAll;
     this.chain = chain;
-    this.host = host;
-    this.clock = host.clock();
-    this.cluster = cluster;
-    this.catalog = catalog;
-    this.store = store;
+    this.host = local.host;
+    this.clock = local.clock;
+    this.cluster = local.cluster;
+    this.catalog = local.catalog;
+    this.store = local.store;
     this.ids = new BlockIds(clock, cluster);
   }
 
   private record Copy(Member member, CompletableFuture<Boolean> stored) {}
+
+  /** The members that have stored a block so far, the last failure, and whether any was ENOSPC. */
+  private static final class Result {
+    final List<Member> having = new ArrayList<>();
+    @Nullable Throwable failure;
+    boolean full;
+  }
 
   /** A block on its way to its holders. */
   private record Block(long id, ByteBuffer data, ChunkSums sums, boolean compacted) {}
@@ -115,11 +118,84 @@ public final class BlockWriter {
     long id = ids.next(deadline);
     long named = clock.nanos();
     ChunkSums sums = store.sums(given, data);
-    List<Member> holders = placement.of(id, catalog.configuration());
+    Block block = new Block(id, data, sums, compacted);
+    long stored =
+        local.usesTopology() ? writeToAny(block, deadline) : writeToFixed(block, deadline);
+    host.telemetry().blockWritten(named - begin, clock.nanos() - named);
+    return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).build();
+  }
+
+  /**
+   * Writes to the three best members, and to the next best in place of each that fails. Members
+   * that failed recently, are draining or are out are used only if there is no majority otherwise.
+   */
+  private long writeToAny(Block block, Deadline deadline) throws IOException, InterruptedException {
+    Topology topology = local.topology();
+    long healthy =
+        HolderMask.of(
+            topology.members(topology.active).stream()
+                .filter(member -> isWorthAsking(member, block))
+                .toList());
+    Deadline limit = later(deadline, clock.deadline(STORE_LIMIT));
+    Deadline patience = clock.deadline(STRAGGLER_LIMIT);
+    List<Copy> all = new ArrayList<>();
+    Result result = new Result();
+    long untried = topology.all;
+    try {
+      do {
+        long stored = HolderMask.of(result.having);
+        long next =
+            topology.choose(
+                block.id, Placement.REPLICAS - result.having.size(), stored, healthy & untried, 0);
+        if (Long.bitCount(stored | next) < MAJORITY) {
+          long others = untried & ~next & (result.full ? topology.active : topology.all);
+          next |=
+              topology.choose(
+                  block.id,
+                  Placement.REPLICAS - Long.bitCount(stored | next),
+                  stored | next,
+                  Topology.narrow(others, topology.active),
+                  topology.counted);
+        }
+        if (next == 0) {
+          break;
+        }
+        untried &= ~next;
+        List<Copy> copies =
+            topology.members(next).stream()
+                .map(member -> new Copy(member, new CompletableFuture<>()))
+                .toList();
+        all.addAll(copies);
+        start(block, copies, limit);
+        collect(copies, more -> Long.bitCount(stored) + more.size() >= MAJORITY, deadline, result);
+      } while (!deadline.passed() && (result.having.size() < MAJORITY || !patience.passed()));
+    } finally {
+      release(all, limit);
+    }
+    if (result.having.size() < MAJORITY) {
+      throw refusal(result.failure, result.having.size(), Placement.REPLICAS);
+    }
+    return HolderMask.of(result.having);
+  }
+
+  /** A member that was just too full for file data may still take a compacted block. */
+  private boolean isWorthAsking(Member member, Block block) {
+    return !isLeftOut(member) || (block.compacted && !isSuspect(member));
+  }
+
+  private void start(Block block, List<Copy> copies, Deadline limit) {
+    for (Copy copy : copies) {
+      host.threads().start("copy to " + copy.member.getName(), () -> store(block, copy, limit));
+    }
+  }
+
+  /** Writes to the members that the block's id determines. */
+  private long writeToFixed(Block block, Deadline deadline)
+      throws IOException, InterruptedException {
+    List<Member> holders = placement.of(block.id, catalog.configuration());
     List<Copy> copies = new ArrayList<>();
     for (Member member : holders) {
-      // A member that was just too full for file data may still take a compacted block.
-      if (!isLeftOut(member) || (compacted && !isSuspect(member))) {
+      if (isWorthAsking(member, block)) {
         copies.add(new Copy(member, new CompletableFuture<>()));
       }
     }
@@ -128,21 +204,20 @@ public final class BlockWriter {
       copies.clear();
       holders.forEach(member -> copies.add(new Copy(member, new CompletableFuture<>())));
     }
-    if (chain.isPresent() && !compacted) {
+    if (chain.isPresent() && !block.compacted) {
       List<Member> asked = copies.stream().map(Copy::member).toList();
-      long stored = send(chain.get(), id, data, sums, asked, holders);
-      host.telemetry().blockWritten(named - begin, clock.nanos() - named);
-      return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).build();
+      return send(chain.get(), block.id, block.data, block.sums, asked, holders);
     }
     Deadline limit = later(deadline, clock.deadline(STORE_LIMIT));
-    Block block = new Block(id, data, sums, compacted);
     try {
-      for (Copy copy : copies) {
-        host.threads().start("copy to " + copy.member.getName(), () -> store(block, copy, limit));
+      start(block, copies, limit);
+      Result result = new Result();
+      collect(copies, having -> isEnough(having, holders), deadline, result);
+      if (!isEnough(result.having, holders)) {
+        discard(block.id, result.having, result.failure);
+        throw refusal(result.failure, result.having.size(), holders.size());
       }
-      long stored = collect(id, copies, holders, deadline);
-      host.telemetry().blockWritten(named - begin, clock.nanos() - named);
-      return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).build();
+      return HolderMask.of(result.having);
     } finally {
       release(copies, limit);
     }
@@ -158,7 +233,7 @@ public final class BlockWriter {
       return List.of();
     }
     Configuration members = catalog.configuration();
-    HolderMask mask = new HolderMask(placement);
+    HolderMask mask = new HolderMask(placement, false);
     long left = mask.among(where, members);
     boolean tooLate = left == 0 || id < catalog.blockFloor() || catalog.blockLength(id) > 0;
     if (tooLate || mask.isComplete(left, members)) {
@@ -196,7 +271,7 @@ public final class BlockWriter {
         throw refusal(copy.stored.exceptionNow(), having.size(), members.size());
       }
     }
-    return where(having);
+    return HolderMask.of(having);
   }
 
   /** Down the chain: where the block is then. */
@@ -223,7 +298,7 @@ public final class BlockWriter {
         throw refusal(failure, having.size(), holders.size());
       }
     }
-    return where(having);
+    return HolderMask.of(having);
   }
 
   /**
@@ -249,10 +324,6 @@ public final class BlockWriter {
         log.debug("cannot discard block {} on {}: {}", id, member.getName(), e.toString());
       }
     }
-  }
-
-  private static long where(List<Member> having) {
-    return having.stream().mapToLong(HolderMask::bit).reduce(0, (a, b) -> a | b);
   }
 
   /** True if a block that these have may be referred to. */
@@ -291,40 +362,40 @@ public final class BlockWriter {
   }
 
   /** Waits for all copies, but for those beyond a majority not longer than a slow disk explains. */
-  private long collect(long id, List<Copy> copies, List<Member> holders, Deadline deadline)
-      throws IOException, InterruptedException {
+  private void collect(
+      List<Copy> copies, Predicate<List<Member>> enough, Deadline deadline, Result result)
+      throws InterruptedException {
     long begin = clock.nanos();
     Deadline usual = clock.deadline(STRAGGLER_LIMIT);
-    awaitEnough(copies, holders, deadline);
+    awaitEnough(copies, enough, deadline);
     // Where all are slow, the last one is no straggler.
     Deadline patience = later(usual, clock.deadline(Duration.ofNanos((clock.nanos() - begin) / 4)));
-    List<Member> having = new ArrayList<>();
-    @Nullable Throwable failure = null;
     for (Copy copy : copies) {
       try {
         clock.await(copy.stored, deadline.leftAtMost(patience.left()));
-        having.add(copy.member);
+        result.having.add(copy.member);
       } catch (ExecutionException | TimeoutException e) {
-        failure = e.getCause() == null ? e : e.getCause();
-        leaveOut(copy.member, failure);
+        result.failure = e.getCause() == null ? e : e.getCause();
+        result.full |=
+            result.failure instanceof PosixException posix && posix.errno() == Errno.ENOSPC;
+        leaveOut(copy.member, result.failure);
       }
     }
-    if (!isEnough(having, holders)) {
-      discard(id, having, failure);
-      throw refusal(failure, having.size(), holders.size());
-    }
-    return where(having);
   }
 
   /** Until enough have the block, or too many have failed: sent again, it would be no faster. */
-  private void awaitEnough(List<Copy> copies, List<Member> holders, Deadline deadline)
+  private void awaitEnough(List<Copy> copies, Predicate<List<Member>> enough, Deadline deadline)
       throws InterruptedException {
+    if (enough.test(List.of())) {
+      return;
+    }
+    List<Member> holders = members(copies, _ -> true);
     CompletableFuture<Boolean> decided = new CompletableFuture<>();
     for (Copy copy : copies) {
       copy.stored.whenComplete(
           (stored, failure) -> {
-            if (isEnough(members(copies, state -> state == Future.State.SUCCESS), holders)
-                || !isEnough(members(copies, state -> state != Future.State.FAILED), holders)) {
+            if (enough.test(members(copies, state -> state == Future.State.SUCCESS))
+                || !enough.test(members(copies, state -> state != Future.State.FAILED))) {
               decided.complete(true);
             }
           });

@@ -10,26 +10,35 @@ public final class HolderMask implements Whereabouts {
 
   private final Placement placement;
 
+  private final boolean movesBlocks;
+
   public HolderMask() {
-    this(Placement.DEFAULT);
+    this(Placement.DEFAULT, true);
   }
 
-  HolderMask(Placement placement) {
+  HolderMask(Placement placement, boolean movesBlocks) {
     this.placement = placement;
+    this.movesBlocks = movesBlocks;
   }
 
+  @Override
+  public boolean movesBlocks() {
+    return movesBlocks;
+  }
+
+  /** Includes draining and out voters: any majority may be the only one that has the log entry. */
   @Override
   public long everywhere(Configuration members) {
     long mask = 0;
     for (Member member : members.getMembersList()) {
-      mask |= bit(member);
+      mask |= member.getStorage() ? 0 : bit(member);
     }
     return mask;
   }
 
   @Override
   public long among(long where, Configuration members) {
-    return where & everywhere(members);
+    return where & of(members.getMembersList());
   }
 
   @Override
@@ -39,12 +48,24 @@ public final class HolderMask implements Whereabouts {
 
   @Override
   public boolean isComplete(long where, Configuration members) {
-    return Long.bitCount(where) >= Math.min(placement.replicas(), members.getMembersCount());
+    long counted = where;
+    for (Member member : members.getMembersList()) {
+      counted &= member.getOut() ? ~bit(member) : -1;
+    }
+    return Long.bitCount(counted) >= Math.min(placement.replicas(), members.getMembersCount());
   }
 
   @Override
   public List<Member> holders(long where, Configuration members) {
     return members.getMembersList().stream().filter(member -> has(where, member)).toList();
+  }
+
+  static long of(List<Member> members) {
+    long mask = 0;
+    for (Member member : members) {
+      mask |= bit(member);
+    }
+    return mask;
   }
 
   static boolean has(long where, Member member) {

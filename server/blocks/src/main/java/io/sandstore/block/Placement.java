@@ -9,9 +9,10 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Chooses the members that hold a block. Three replicas use rendezvous hashing (Thaler and
- * Ravishankar 1998), so a change of members moves only what it must. Fewer replicas are striped: a
- * cache evicts when its fullest member is full, and hashing fills members unevenly.
+ * Chooses the members that hold a block where blocks never move; see {@link Topology} otherwise.
+ * Three replicas use rendezvous hashing (Thaler and Ravishankar 1998), so a change of members moves
+ * only what it must. Fewer replicas are striped: a cache evicts when its fullest member is full,
+ * and hashing fills members unevenly.
  */
 record Placement(int replicas) {
 
@@ -49,7 +50,7 @@ record Placement(int replicas) {
     return isLossy()
         ? striped(block, members)
         : members.getMembersList().stream()
-            .sorted(Comparator.comparingLong((Member m) -> weight(block, m.getId())).reversed());
+            .sorted(Comparator.comparingLong((Member m) -> hash(block, m.getId())).reversed());
   }
 
   /**
@@ -60,12 +61,12 @@ record Placement(int replicas) {
     List<Member> order = new ArrayList<>(members.getMembersList());
     order.sort(Comparator.comparing(Member::getName));
     int width = Math.max(1, order.size());
-    Collections.rotate(order, Math.floorMod(block + weight(block / width, 0), width));
+    Collections.rotate(order, Math.floorMod(block + hash(block / width, 0), width));
     return order.stream().sorted(Comparator.comparing(Member::getLearner));
   }
 
   /** splitmix64's finaliser over both ids. */
-  private static long weight(long block, long member) {
+  static long hash(long block, long member) {
     long z = block * 0x9E3779B97F4A7C15L + member;
     z = (z ^ (z >>> 30)) * 0xBF58476D1CE4E5B9L;
     z = (z ^ (z >>> 27)) * 0x94D049BB133111EBL;

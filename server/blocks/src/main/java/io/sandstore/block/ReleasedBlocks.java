@@ -19,7 +19,7 @@ final class ReleasedBlocks {
   /** More than these are deleted early. Beyond twice as many, the periodic scan finds the rest. */
   private static final int WAITING_MAX = 1 << 16;
 
-  private static final Duration READERS_GRACE = Duration.ofSeconds(5);
+  static final Duration READERS_GRACE = Duration.ofSeconds(5);
 
   private record Released(long block, long atNanos) {}
 

@@ -58,7 +58,14 @@ public final class ReplicatedBlocks implements BlockPlane {
           Settings.Unit.SECONDS,
           "duration of one garbage collection scan of the disk");
 
-  public static final List<Settings.Key> KEYS = List.of(RESERVE, SCRUB, COLLECT);
+  public static final Settings.Key REBALANCE =
+      new Settings.Key(
+          "SANDSTORE_REBALANCE_MB",
+          32,
+          Settings.Unit.MEGABYTES,
+          "data per second that a node receives for rebalancing and draining");
+
+  public static final List<Settings.Key> KEYS = List.of(RESERVE, SCRUB, COLLECT, REBALANCE);
 
   /** Members that have each block, or all if there are fewer. */
   public static final int COPIES = Placement.REPLICAS;
@@ -81,6 +88,7 @@ public final class ReplicatedBlocks implements BlockPlane {
   private final long self;
   private final Settings settings;
   private final BlockStore store;
+  private final MemberSink sink;
 
   /** The disk of the blocks; empty if they are in memory. */
   private final Optional<Disk> disk;
@@ -92,7 +100,13 @@ public final class ReplicatedBlocks implements BlockPlane {
   private @Nullable Parts connected;
 
   /** What there is once the rest of the node is. */
-  private record Parts(Catalog catalog, CopyChain chain, BlockWriter writer, Repair repair) {}
+  private record Parts(
+      Catalog catalog,
+      CopyChain chain,
+      BlockWriter writer,
+      Repair repair,
+      LocalMember local,
+      Rebalancer rebalancer) {}
 
   /** Over blocks in files of this node's disk. */
   public ReplicatedBlocks(Site site) throws IOException {
@@ -129,17 +143,18 @@ public final class ReplicatedBlocks implements BlockPlane {
     this.lostItsLog = !site.identity().getFormerCluster().isEmpty();
     this.settings = site.settings();
     this.store = store;
+    this.sink = new MemberSink(self, store);
     this.disk = onAll ? Optional.empty() : Optional.of(site.disk());
   }
 
   @Override
   public BlockSink sink() {
-    return store;
+    return sink;
   }
 
   @Override
   public Whereabouts whereabouts() {
-    return new HolderMask(placement);
+    return new HolderMask(placement, !onAll);
   }
 
   @Override
@@ -148,19 +163,16 @@ public final class ReplicatedBlocks implements BlockPlane {
         new Repair.Pace(
             Repair.Pace.standard().look(), settings.time(COLLECT), settings.time(SCRUB));
     CopyChain chain = new CopyChain(host, cluster, store);
-    connected =
-        new Parts(
-            catalog,
-            chain,
-            new BlockWriter(
-                host,
-                cluster,
-                catalog,
-                store,
-                placement,
-                onAll,
-                chained ? Optional.of(chain) : Optional.empty()),
-            new Repair(host, cluster, self, catalog, store, pace, lostItsLog, disk, placement));
+    LocalMember local = new LocalMember(host, cluster, self, catalog, store, placement);
+    BlockWriter writer =
+        new BlockWriter(local, onAll, chained ? Optional.of(chain) : Optional.empty());
+    Repair repair = new Repair(local, pace, lostItsLog, disk);
+    sink.connect(repair.surplus);
+    // A custom profile may not list this setting.
+    long rate = settings.values().getOrDefault(REBALANCE.name(), REBALANCE.standard() << 20);
+    Rebalancer rebalancer =
+        new Rebalancer(local, repair.fetcher, repair.peers, repair.surplus, rate);
+    connected = new Parts(catalog, chain, writer, repair, local, rebalancer);
   }
 
   private Parts parts() {
@@ -174,6 +186,9 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public void start() {
     parts().repair.start();
+    if (!onAll) {
+      host.threads().start("rebalance", parts().rebalancer::run);
+    }
   }
 
   @Override
@@ -231,6 +246,9 @@ public final class ReplicatedBlocks implements BlockPlane {
   public ByteString handle(ByteString request, ByteBuffer payload, Optional<ChunkSums> sums)
       throws IOException, InterruptedException {
     StoreBlock block = parse(request);
+    if (block.getSpace()) {
+      return PeerSpace.of(store).toByteString();
+    }
     if (block.getDiscard() && parts().catalog.blockLength(block.getBlock()) == 0) {
       store.delete(block.getBlock());
       return ByteString.EMPTY;
@@ -276,6 +294,18 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public Capacity capacity() throws IOException {
     return new Capacity(store.totalBytes(), store.freeBytes(), store.availableBytes());
+  }
+
+  @Override
+  public Capacity pooledCapacity(int members) throws IOException, InterruptedException {
+    return parts().local.usesTopology()
+        ? parts().repair.peers.total()
+        : BlockPlane.super.pooledCapacity(members);
+  }
+
+  @Override
+  public long bytesToMove() {
+    return parts().rebalancer.bytesToMove();
   }
 
   @Override

@@ -1,5 +1,8 @@
 package io.sandstore.namespace;
 
+import io.sandstore.replication.BlockCensus;
+import io.sandstore.replication.BlockUsage;
+import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Configurations;
 import io.sandstore.replication.Whereabouts;
 import io.sandstore.wire.Configuration;
@@ -9,10 +12,14 @@ import io.sandstore.wire.NewExtent;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeSet;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Which blocks files refer to and which members hold them. */
 final class Blocks {
+
+  private static final int SWEEP_ROWS = 4096;
+  private static final int MASK_BYTES = 96;
 
   final Table<Long, Keys.Block> blocks;
 
@@ -22,7 +29,15 @@ final class Blocks {
    */
   final FrozenMap<Long, Boolean> spent = new FrozenMap<>(Weights::spent);
 
-  private final TreeSet<Long> underReplicated = new TreeSet<>();
+  /** The blocks summed by their stored {@code where}. Derived from {@link #blocks}. */
+  final FrozenMap<Long, BlockUsage> masks = new FrozenMap<>((_, _) -> MASK_BYTES);
+
+  private final UnderReplicatedCache incomplete;
+  private BlockUsage underReplicated = BlockUsage.NONE;
+
+  /** Built by the first reader after a change. */
+  private volatile @Nullable BlockCensus census;
+
   private List<Long> released = new ArrayList<>();
   private Configuration configuration = Configuration.getDefaultInstance();
   private final Whereabouts whereabouts;
@@ -38,34 +53,130 @@ final class Blocks {
   Blocks(Tables tables, Whereabouts whereabouts) {
     this.blocks = tables.blocks();
     this.whereabouts = whereabouts;
+    this.incomplete = new UnderReplicatedCache(blocks, this::isComplete);
   }
 
   Configuration configuration() {
     return configuration;
   }
 
-  void configure(Configuration members) {
-    configuration = members;
-    underReplicated.clear();
-    List<Map.Entry<Long, Keys.Block>> all = List.copyOf(blocks.all().entrySet());
-    for (Map.Entry<Long, Keys.Block> entry : all) {
-      Keys.Block block = entry.getValue();
-      long left = whereabouts.among(block.where(), members);
-      if (left != block.where()) {
-        block = new Keys.Block(block.length(), block.references(), left);
-        blocks.put(entry.getKey(), block);
+  boolean canMove(FeatureLevel level) {
+    return whereabouts.movesBlocks() && level.includes(FeatureLevel.RELEASE_0_3);
+  }
+
+  /**
+   * Changes the members. Where blocks can move, removed members stay in the rows until commands
+   * rewrite those, and the table is read only if a new member takes a slot that is still in use.
+   */
+  void configure(Configuration members, FeatureLevel level) {
+    if (!canMove(level)) {
+      if (masks.all().keySet().stream()
+          .anyMatch(where -> whereabouts.among(where, members) != where)) {
+        keepOnly(members);
       }
-      judge(entry.getKey(), block);
+    } else {
+      Configuration staying =
+          Configuration.newBuilder()
+              .addAllMembers(
+                  members.getMembersList().stream()
+                      .filter(
+                          member -> Configurations.byId(configuration, member.getId()).isPresent())
+                      .toList())
+              .build();
+      if (masks.all().keySet().stream()
+          .anyMatch(
+              where -> whereabouts.among(where, members) != whereabouts.among(where, staying))) {
+        keepOnly(staying);
+      }
+    }
+    configuration = members;
+    recount();
+  }
+
+  /** Removes all other holders from every row. */
+  private void keepOnly(Configuration members) {
+    List<Catalog.Row> page;
+    for (long at = 0; !(page = rowsAfter(at, SWEEP_ROWS)).isEmpty(); at = page.getLast().block()) {
+      for (Catalog.Row row : page) {
+        long left = whereabouts.among(row.where(), members);
+        if (left != row.where()) {
+          relocate(row.block(), require(row.block()), left);
+        }
+      }
     }
   }
 
-  /** Notes whether as many members have a block as should. */
+  /** Recomputes what depends on both {@link #masks} and the members. */
+  void recount() {
+    underReplicated =
+        masks.all().entrySet().stream()
+            .filter(mask -> !isComplete(mask.getKey()))
+            .map(Map.Entry::getValue)
+            .reduce(BlockUsage.NONE, BlockUsage::plus);
+    incomplete.removeComplete();
+    census = null;
+  }
+
+  private boolean isComplete(long where) {
+    return whereabouts.isComplete(whereabouts.among(where, configuration), configuration);
+  }
+
+  /** Counts a row that was added to the table. */
   void judge(long id, Keys.Block block) {
-    if (whereabouts.isComplete(block.where(), configuration)) {
-      underReplicated.remove(id);
-    } else {
-      underReplicated.add(id);
+    BlockUsage one = BlockUsage.of(block.length());
+    masks.put(block.where(), usage(block.where()).plus(one));
+    if (!isComplete(block.where())) {
+      underReplicated = underReplicated.plus(one);
+      incomplete.add(id, block.where());
     }
+    census = null;
+  }
+
+  private void uncount(long id, Keys.Block block) {
+    BlockUsage one = BlockUsage.of(block.length());
+    BlockUsage left = usage(block.where()).minus(one);
+    if (left.blocks() == 0) {
+      masks.remove(block.where());
+    } else {
+      masks.put(block.where(), left);
+    }
+    if (!isComplete(block.where())) {
+      underReplicated = underReplicated.minus(one);
+      incomplete.remove(id);
+    }
+    census = null;
+  }
+
+  private BlockUsage usage(long where) {
+    return Objects.requireNonNullElse(masks.get(where), BlockUsage.NONE);
+  }
+
+  private void relocate(long id, Keys.Block block, long where) {
+    uncount(id, block);
+    put(id, new Keys.Block(block.length(), block.references(), where));
+  }
+
+  /** Returns a block's holders among the current members. */
+  long where(Keys.Block block) {
+    return whereabouts.among(block.where(), configuration);
+  }
+
+  List<Catalog.Row> rowsAfter(long after, int atMost) {
+    return Table.head(blocks.range(Math.min(after, next) + 1, Long.MAX_VALUE), atMost).stream()
+        .map(row -> new Catalog.Row(row.getKey(), row.getValue().length(), row.getValue().where()))
+        .toList();
+  }
+
+  BlockCensus census() {
+    BlockCensus known = census;
+    if (known == null) {
+      Configuration members = configuration;
+      known =
+          new BlockCensus(
+              masks.all(), underReplicated, where -> whereabouts.holders(where, members));
+      census = known;
+    }
+    return known;
   }
 
   long allocate(int count) {
@@ -115,6 +226,7 @@ final class Blocks {
     return whereabouts.holders(block.where(), configuration);
   }
 
+  /** Adds a row that the table does not have. */
   void put(long id, Keys.Block block) {
     blocks.put(id, block);
     judge(id, block);
@@ -134,7 +246,7 @@ final class Blocks {
       return;
     }
     blocks.remove(id);
-    underReplicated.remove(id);
+    uncount(id, block);
     released.add(id);
   }
 
@@ -146,22 +258,54 @@ final class Blocks {
     return block;
   }
 
+  private Member member(long id) {
+    return Configurations.byId(configuration, id)
+        .orElseThrow(() -> new Refused(Errno.MISMATCH, "the member is no longer in the cluster"));
+  }
+
   void addHolder(long memberId, List<Long> ids) {
-    Member member =
-        Configurations.byId(configuration, memberId)
-            .orElseThrow(
-                () -> new Refused(Errno.MISMATCH, "the member is no longer in the cluster"));
+    Member member = member(memberId);
     for (long id : ids) {
       Keys.Block block = blocks.get(id);
       if (block != null) {
-        long where = whereabouts.with(block.where(), member);
-        put(id, new Keys.Block(block.length(), block.references(), where));
+        relocate(id, block, whereabouts.with(where(block), member));
       }
     }
   }
 
-  TreeSet<Long> underReplicated() {
-    return underReplicated;
+  /**
+   * Replaces a holder, and returns the blocks that changed. Skips those that the source does not
+   * hold or that would be under-replicated afterwards, so stale and competing moves lose nothing.
+   */
+  List<Long> moveHolder(long sourceId, long targetId, List<Long> ids) {
+    Member target = member(targetId);
+    if (!Configurations.isActive(target)) {
+      throw new Refused(
+          Errno.MISMATCH,
+          "cannot move blocks to " + target.getName() + ": it is " + Configurations.state(target));
+    }
+    Configuration others = Configurations.without(configuration, sourceId);
+    List<Long> moved = new ArrayList<>();
+    for (long id : ids) {
+      Keys.Block block = blocks.get(id);
+      if (block != null) {
+        long rest = whereabouts.among(block.where(), others);
+        long after = whereabouts.with(rest, target);
+        if (rest != where(block) && isComplete(after)) {
+          relocate(id, block, after);
+          moved.add(id);
+        }
+      }
+    }
+    return moved;
+  }
+
+  long underReplicatedCount() {
+    return underReplicated.blocks();
+  }
+
+  Catalog.Page underReplicatedPage(long after, int atMost) {
+    return incomplete.page(Math.min(after, next), atMost, underReplicated.blocks());
   }
 
   /** Blocks that nothing refers to any more, since the last call. */
@@ -175,7 +319,9 @@ final class Blocks {
     blocks.clear();
     spent.clear();
     useChanges++;
-    underReplicated.clear();
+    masks.clear();
+    incomplete.clear();
+    recount();
     released = new ArrayList<>();
   }
 }

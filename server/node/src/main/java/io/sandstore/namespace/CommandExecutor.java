@@ -198,16 +198,8 @@ final class CommandExecutor {
         state.blocks.raiseFloor(command.getRaiseBlockFloor().getFloor());
         yield Outcomes.value(state.blocks.floor);
       }
-      case ADD_HOLDER -> {
-        var op = command.getAddHolder();
-        state.blocks.addHolder(op.getMember(), op.getBlocksList());
-        yield Outcome.getDefaultInstance();
-      }
-      case MOVE_HOLDER -> {
-        var op = command.getMoveHolder();
-        state.blocks.addHolder(op.getTarget(), op.getBlocksList());
-        yield Outcome.getDefaultInstance();
-      }
+      case ADD_HOLDER -> contents.addHolder(command.getAddHolder());
+      case MOVE_HOLDER -> contents.moveHolder(command.getMoveHolder());
       case EXPIRE_SESSIONS -> {
         state.sessions.expire(command.getExpireSessions().getUnusedSinceMs());
         yield Outcome.getDefaultInstance();

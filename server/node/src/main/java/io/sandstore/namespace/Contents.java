@@ -2,11 +2,13 @@ package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.replication.BlockSink;
+import io.sandstore.wire.AddHolder;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Compact;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Merge;
+import io.sandstore.wire.MoveHolder;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
@@ -273,6 +275,19 @@ final class Contents {
     sink.stage(block, data.toByteArray());
     staged = true;
     return block;
+  }
+
+  Outcome addHolder(AddHolder op) {
+    namespace.blocks.addHolder(op.getMember(), op.getBlocksList());
+    sink.holdersChanged(0, op.getMember(), op.getBlocksList());
+    return Outcome.getDefaultInstance();
+  }
+
+  Outcome moveHolder(MoveHolder op) {
+    List<Long> moved =
+        namespace.blocks.moveHolder(op.getSource(), op.getTarget(), op.getBlocksList());
+    sink.holdersChanged(op.getSource(), op.getTarget(), moved);
+    return Outcomes.value(moved.size());
   }
 
   /** Fills a new file with a range of a block that several files share. */

@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.StateMachine;
@@ -244,7 +245,8 @@ public final class Namespace implements StateMachine, Catalog {
   public void configure(Configuration configuration) {
     lock.writeLock().lock();
     try {
-      state.blocks.configure(configuration);
+      state.blocks.configure(configuration, state.level);
+      sink.configure(configuration);
     } finally {
       lock.writeLock().unlock();
     }
@@ -449,7 +451,7 @@ public final class Namespace implements StateMachine, Catalog {
         n ->
             n.extents.touching(inode, 0, Long.MAX_VALUE).values().stream()
                 .mapToLong(Keys.Run::block)
-                .filter(block -> n.blocks.require(block).where() == 0)
+                .filter(block -> n.blocks.where(n.blocks.require(block)) == 0)
                 .findFirst());
   }
 
@@ -488,7 +490,7 @@ public final class Namespace implements StateMachine, Catalog {
     return reading(
         n -> {
           Keys.Block found = n.blocks.blocks.get(block);
-          return found == null ? OptionalLong.empty() : OptionalLong.of(found.where());
+          return found == null ? OptionalLong.empty() : OptionalLong.of(n.blocks.where(found));
         });
   }
 
@@ -505,14 +507,12 @@ public final class Namespace implements StateMachine, Catalog {
   /** Returns one page of the referenced blocks after the given one, in order. */
   @Override
   public List<Long> blocksAfter(long block, int atMost) {
-    return reading(
-        n ->
-            Table.head(
-                    n.blocks.blocks.range(Math.min(block, n.blocks.next) + 1, Long.MAX_VALUE),
-                    atMost)
-                .stream()
-                .map(Map.Entry::getKey)
-                .toList());
+    return rowsAfter(block, atMost).stream().map(Row::block).toList();
+  }
+
+  @Override
+  public List<Row> rowsAfter(long block, int atMost) {
+    return reading(n -> n.blocks.rowsAfter(block, atMost));
   }
 
   @Override
@@ -584,8 +584,29 @@ public final class Namespace implements StateMachine, Catalog {
   /** Returns one page of the blocks with too few replicas after the given one, in order. */
   @Override
   public List<Long> underReplicatedAfter(long block, int atMost) {
-    return reading(
-        n -> n.blocks.underReplicated().tailSet(block, false).stream().limit(atMost).toList());
+    List<Long> found = new ArrayList<>();
+    long at = block;
+    do {
+      Page page = underReplicatedPage(at, atMost - found.size());
+      found.addAll(page.blocks());
+      at = page.next();
+    } while (at != 0 && found.size() < atMost);
+    return found;
+  }
+
+  @Override
+  public Page underReplicatedPage(long after, int atMost) {
+    return reading(n -> n.blocks.underReplicatedPage(after, atMost));
+  }
+
+  @Override
+  public boolean movesBlocks() {
+    return state.blocks.canMove(state.level);
+  }
+
+  @Override
+  public BlockCensus census() {
+    return reading(n -> n.blocks.census());
   }
 
   /** Returns the id below which an unreferenced block is permanently garbage. */
@@ -600,7 +621,7 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   public long underReplicatedCount() {
-    return reading(n -> (long) n.blocks.underReplicated().size());
+    return reading(n -> n.blocks.underReplicatedCount());
   }
 
   @Override

@@ -322,7 +322,7 @@ final class Queries {
                 .setFiles(tree.inodes.size() - tree.directories)
                 .setDirectories(tree.directories)
                 .setBlocks(namespace.blocks.blocks.size())
-                .setUnderReplicatedBlocks(namespace.blocks.underReplicated().size()))
+                .setUnderReplicatedBlocks(namespace.blocks.underReplicatedCount()))
         .build();
   }
 }

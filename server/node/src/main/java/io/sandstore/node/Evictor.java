@@ -29,7 +29,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
@@ -43,12 +42,13 @@ import org.slf4j.LoggerFactory;
  * goes by a command that says what was chosen, and that the state machine checks.
  *
  * <p>What was used when is known approximately ({@link CacheUses}); nodes tell each other of it, so
- * that the next primary knows, too. Files that are open go last. How much is used is this member's
- * own measure: all of them hold about the same.
+ * that the next primary knows, too. Files that are open go last. Usage is summed over the members
+ * that take blocks.
  *
- * <p>Bounds: {@link #PAGE} names looked at under the lock at a time, {@link #CHOSEN_MAX} files
- * chosen in a walk over all names, which happens once in {@link #EVERY} and for a writer that finds
- * no room.
+ * <p>A round runs once in {@link #EVERY} and for a writer that finds no room. It continues the walk
+ * over the names where the last one stopped, so in a large namespace it evicts the least recently
+ * used of a sample. Bounds: {@link #PAGE} names under the lock at a time and {@link #CHOSEN_MAX}
+ * files per round.
  */
 final class Evictor {
 
@@ -72,6 +72,12 @@ final class Evictor {
   private static final int STEP_PERCENT_MAX = 5;
   private static final int PAGE = 2048;
   private static final int CHOSEN_MAX = 4096;
+
+  /** Pages of a round that only looks for expired files. */
+  private static final int EXPIRY_PAGES = 16;
+
+  /** Pages of a round that needs space. For a waiting writer it continues until it has a file. */
+  private static final int SAMPLE_PAGES = 128;
 
   private record Candidate(CacheFile file, boolean open, long idleMs) {
     /** Whom to take first. */
@@ -100,6 +106,7 @@ final class Evictor {
   private final AtomicLong bytes = new AtomicLong();
   private final boolean inMemory;
   private final ExpiryClock date;
+  private CacheFiles.Position cursor = CacheFiles.Position.BEGIN;
   private volatile boolean running = true;
 
   Evictor(
@@ -302,7 +309,7 @@ final class Evictor {
     List<CacheFile> over = new ArrayList<>();
     List<Evict.Entry> lost = new ArrayList<>();
     boolean mayBeLost = !full && inMemory && namespace.underReplicatedCount() > 0;
-    List<Candidate> chosen = walk(over, lost, mayBeLost, wanted > 0);
+    List<Candidate> chosen = walk(over, lost, mayBeLost, wanted > 0, full);
     long files = evict(over.stream().map(file -> file.entry(isOpen(file))).toList(), true);
     expired.addAndGet(files);
     // Lost files free space too. If that is too little, the next round takes more.
@@ -312,12 +319,12 @@ final class Evictor {
   }
 
   /** Returns the total size of the files to evict. */
-  private long wanted(boolean full) throws IOException {
-    BlockPlane.Capacity capacity = blocks.capacity();
+  private long wanted(boolean full) throws IOException, InterruptedException {
     int members = Math.max(1, namespace.configuration().getMembersCount());
+    BlockPlane.Capacity capacity = blocks.pooledCapacity(members);
     int replicas = blocks.replicas(members);
-    long total = capacity.totalBytes() * members / replicas;
-    long used = total - capacity.freeBytes() * members / replicas;
+    long total = capacity.totalBytes() / replicas;
+    long used = total - capacity.freeBytes() / replicas;
     long high = total / 100 * config.highPercent();
     long step = total / 100 * Math.min(STEP_PERCENT_MAX, 100 - config.highPercent());
     if (full) {
@@ -343,17 +350,27 @@ final class Evictor {
     return uses.isOpen(file.inode());
   }
 
-  /** Looks at all names; those to take first, in no order, if any are wanted. */
+  /** Looks at the next names; those to take first, in no order, if any are wanted. */
   private List<Candidate> walk(
-      List<CacheFile> over, List<Evict.Entry> lost, boolean mayBeLost, boolean wanted) {
+      List<CacheFile> over,
+      List<Evict.Entry> lost,
+      boolean mayBeLost,
+      boolean wanted,
+      boolean full) {
     PriorityQueue<Candidate> first = new PriorityQueue<>(Candidate.ORDER.reversed());
     date.observe();
     long now = date.nowMs();
     long certain = date.certainMs();
-    Optional<CacheFiles.Position> at = Optional.of(CacheFiles.Position.BEGIN);
-    while (running && at.isPresent()) {
-      CacheFiles.Page page = namespace.cacheFiles(at.get(), PAGE);
+    int pagesMax = wanted || mayBeLost ? SAMPLE_PAGES : EXPIRY_PAGES;
+    boolean fromStart = cursor.equals(CacheFiles.Position.BEGIN);
+    long firstSeen = 0;
+    for (int pages = 0; running && (pages < pagesMax || (full && firstSeen == 0)); pages++) {
+      CacheFiles.Page page = namespace.cacheFiles(cursor, PAGE);
       for (CacheFile file : page.files()) {
+        if (firstSeen == file.inode()) {
+          return new ArrayList<>(first); // once around
+        }
+        firstSeen = firstSeen == 0 ? file.inode() : firstSeen;
         if (file.isOver(certain)) {
           if (over.size() < CHOSEN_MAX) {
             over.add(file);
@@ -368,7 +385,13 @@ final class Evictor {
           }
         }
       }
-      at = page.next();
+      cursor = page.next().orElse(CacheFiles.Position.BEGIN);
+      if (page.next().isEmpty()) {
+        if (fromStart) {
+          break;
+        }
+        fromStart = true;
+      }
     }
     return new ArrayList<>(first);
   }

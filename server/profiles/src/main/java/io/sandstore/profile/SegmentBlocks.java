@@ -55,7 +55,11 @@ final class SegmentBlocks implements BlockKind {
   @Override
   public List<Settings.Key> keys() {
     return List.of(
-        ReplicatedBlocks.RESERVE, SEGMENT, ReplicatedBlocks.SCRUB, ReplicatedBlocks.COLLECT);
+        ReplicatedBlocks.RESERVE,
+        SEGMENT,
+        ReplicatedBlocks.SCRUB,
+        ReplicatedBlocks.COLLECT,
+        ReplicatedBlocks.REBALANCE);
   }
 
   @Override

@@ -73,7 +73,8 @@ class PlantedBugsTest {
             "raft/LogStore",
             "    writeBlocks(segment, HEADER_BYTES);\n    disk.forceDirectory(directory);\n    segments",
             "    writeBlocks(segment, HEADER_BYTES);\n    segments")),
-    BLOCK_IN_FLIGHT_COLLECTED(edit("blocks", "block/Repair", "if (block < floor && ", "if (")),
+    BLOCK_IN_FLIGHT_COLLECTED(
+        edit("blocks", "block/GarbageCollector", "if (block < floor) {", "if (floor > 0) {")),
     SECOND_CLUSTER_FOUNDED(
         edit("node", "node/Founding", "    return lost.isEmpty();", "    return true;")),
     SLOW_WRITER_FORGOTTEN(

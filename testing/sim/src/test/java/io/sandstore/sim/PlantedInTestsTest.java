@@ -311,11 +311,7 @@ class PlantedInTestsTest {
             "if (leading == null) {")),
     A_COPY_TOO_MANY_STAYS(
         "sim.RepairTest",
-        edit(
-            "blocks",
-            "block/Repair",
-            "if (block < floor && (catalog.blockLength(block) == 0 || isSurplus(block))) {",
-            "if (block < floor && catalog.blockLength(block) == 0) {")),
+        edit("blocks", "block/GarbageCollector", "surplus.deleteIfSurplus(block);", "")),
     WHO_WAITS_FOR_A_LOCK_IS_OVERTAKEN(
         "namespace.LocksTest",
         edit(
@@ -351,9 +347,9 @@ class PlantedInTestsTest {
         "contract.BlockPlaneContractTest",
         edit(
             "blocks",
-            "block/Repair",
-            "while (running && clock.nanos() >= nextShard) {",
-            "if (running && clock.nanos() >= nextShard) {")),
+            "block/GarbageCollector",
+            "while (local.running && now >= nextStep) {",
+            "if (local.running && now >= nextStep) {")),
     A_CHANGE_WAITS_FOR_NO_LEASE(
         "sim.LeasesTest",
         edit(

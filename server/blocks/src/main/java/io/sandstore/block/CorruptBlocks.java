@@ -1,0 +1,81 @@
+package io.sandstore.block;
+
+import java.io.IOException;
+import java.util.LinkedHashSet;
+import java.util.concurrent.atomic.AtomicLong;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Replaces the corrupt blocks that readers and the scrubber find. One thread does the work. */
+final class CorruptBlocks {
+  private static final Logger log = LoggerFactory.getLogger(CorruptBlocks.class);
+
+  final AtomicLong found = new AtomicLong();
+  final AtomicLong repaired = new AtomicLong();
+  private final LocalMember local;
+  private final BlockFetcher fetcher;
+  private final PresenceCheck presence;
+
+  /** Blocks that could not be replaced yet, in the order of the last attempts. */
+  private final LinkedHashSet<Long> lost = new LinkedHashSet<>();
+
+  CorruptBlocks(LocalMember local, BlockFetcher fetcher, PresenceCheck presence) {
+    this.local = local;
+    this.fetcher = fetcher;
+    this.presence = presence;
+  }
+
+  /**
+   * Replaces a damaged or missing block by another member's copy. Where that cannot be had now, it
+   * is tried again later, and all else goes on meanwhile.
+   */
+  void replace(long block) throws InterruptedException {
+    if (lost.contains(block) && fetcher.failures.isPaused(block)) {
+      return;
+    }
+    try {
+      // The catalog is read last: the block may be released and deleted during the check.
+      if (fetcher.hasWhole(block) || local.catalog.blockLength(block) == 0 || hasMovedAway(block)) {
+        lost.remove(block);
+        return;
+      }
+      if (!lost.contains(block) && mayBeAbsent(block)) {
+        return;
+      }
+      if (lost.add(block)) {
+        found.incrementAndGet();
+        log.warn("block {} is corrupt on this node; repairing it", block);
+      }
+      if (fetcher.fetch(block)) {
+        lost.remove(block);
+        repaired.incrementAndGet();
+        log.info("block {} was repaired", block);
+      }
+    } catch (IOException | RuntimeException | Error e) {
+      fetcher.failures.failed(block);
+      log.debug("cannot repair block {} yet: {}", block, e.toString());
+    }
+  }
+
+  /**
+   * Returns true if the block is missing but the disk is not to blame: the log that deleted it is
+   * being replayed, it came with a snapshot, or there was no space for it. {@link PresenceCheck}
+   * fetches it if it is still needed.
+   */
+  private boolean mayBeAbsent(long block) {
+    return !local.store.has(block) && (!presence.isComplete() || local.store.owesBlocks());
+  }
+
+  /** One at a time: each may take as long as others are silent. */
+  void replaceNextOfLost() throws InterruptedException {
+    if (!lost.isEmpty()) {
+      long next = lost.getFirst();
+      lost.addLast(next);
+      replace(next);
+    }
+  }
+
+  private boolean hasMovedAway(long block) {
+    return local.usesTopology() && !fetcher.reader.isHolder(block);
+  }
+}

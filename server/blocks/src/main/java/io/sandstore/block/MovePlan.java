@@ -1,0 +1,94 @@
+package io.sandstore.block;
+
+import io.sandstore.replication.BlockUsage;
+import io.sandstore.replication.Catalog;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongUnaryOperator;
+
+/**
+ * Decides which replicas of a block move where. Every member computes the same plan and carries out
+ * the moves of which it is the target. The moves of one block may commit in any order.
+ */
+final class MovePlan {
+  /** One target replaces one source, or is a holder already and trims any number of them. */
+  record Move(long sources, long target) {}
+
+  private MovePlan() {}
+
+  /** Returns true if a fully replicated block must move for another reason than balance. */
+  static boolean isMisplaced(Topology topology, long where, boolean small) {
+    long held = where & topology.counted;
+    if (Long.bitCount(held) < Placement.REPLICAS) {
+      return false;
+    }
+    if ((where & topology.abandoned) != 0) {
+      return true;
+    }
+    if (small && held == inline(topology, held)) {
+      return false;
+    }
+    return Long.bitCount(held) > Placement.REPLICAS
+        || (held & ~topology.active) != 0
+        || !topology.isSpread(held);
+  }
+
+  /** Returns the voters on which a small block may stay as the log left it, or 0 if too few. */
+  private static long inline(Topology topology, long where) {
+    long voters = where & topology.voters & topology.active;
+    return Long.bitCount(voters) >= Placement.REPLICAS ? voters : 0;
+  }
+
+  /**
+   * Returns the members that should hold a block. Small blocks do not move for balance: otherwise
+   * each inline write would be followed by up to three moves.
+   *
+   * @param unavailable full or unresponsive members; a move for balance waits for them
+   */
+  static long desired(Topology topology, Catalog.Row row, long unavailable) {
+    boolean small = BlockUsage.isSmall(row.length());
+    if (small && inline(topology, row.where()) != 0) {
+      return inline(topology, row.where());
+    }
+    long skipped = isMisplaced(topology, row.where(), small) ? unavailable & ~row.where() : 0;
+    return topology.choose(
+        row.block(), Placement.REPLICAS, 0, topology.active & ~skipped, small ? row.where() : 0);
+  }
+
+  /** Returns no moves for an under-replicated block: repair comes first. */
+  static List<Move> of(Topology topology, Catalog.Row row, long unavailable) {
+    List<Move> moves = new ArrayList<>();
+    long held = row.where() & topology.counted;
+    if (Long.bitCount(held) < Placement.REPLICAS) {
+      return moves;
+    }
+    long desired = desired(topology, row, unavailable);
+    long sources = held & ~desired;
+    long targets = desired & ~held;
+    if (targets == 0 && desired != 0) {
+      long dropped = row.where() & topology.abandoned;
+      for (int n = Long.bitCount(held); n > Placement.REPLICAS; n--) {
+        dropped |= Long.lowestOneBit(sources & ~dropped);
+      }
+      return dropped == 0
+          ? moves
+          : List.of(new Move(dropped, topology.first(row.block(), desired)));
+    }
+    // Neighbors are paired first, so that no single move reduces the number of hosts or zones.
+    for (LongUnaryOperator near :
+        List.<LongUnaryOperator>of(topology::onHostsOf, topology::inZonesOf, _ -> topology.all)) {
+      for (long left = targets; left != 0; left &= left - 1) {
+        long target = Long.lowestOneBit(left);
+        long source =
+            Long.lowestOneBit(
+                Topology.narrow(sources & near.applyAsLong(target), ~topology.active));
+        if (source != 0) {
+          moves.add(new Move(source, target));
+          sources &= ~source;
+          targets &= ~target;
+        }
+      }
+    }
+    return moves;
+  }
+}

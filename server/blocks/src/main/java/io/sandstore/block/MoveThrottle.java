@@ -1,0 +1,57 @@
+package io.sandstore.block;
+
+import io.sandstore.host.Deadline;
+import io.sandstore.replication.Catalog;
+import java.time.Duration;
+
+/** Limits the rate at which this member receives moved blocks, and lets repair go first. */
+final class MoveThrottle {
+  /** A smaller block or a trim counts as this much, since it still costs a seek or an fsync. */
+  private static final int BLOCK_BYTES_MIN = 32 << 10;
+
+  /** Repair that makes no progress for this long does not hold up moves. */
+  private static final Duration STALLED = Duration.ofSeconds(20);
+
+  private static final Duration POLL = Duration.ofSeconds(1);
+
+  private final LocalMember local;
+  private final long bytesPerSecond;
+  private Deadline next;
+  private Deadline stalled;
+  private long repairBytes;
+
+  MoveThrottle(LocalMember local, long bytesPerSecond) {
+    this.local = local;
+    this.bytesPerSecond = bytesPerSecond;
+    this.next = local.clock.deadline(Duration.ZERO);
+    this.stalled = next;
+  }
+
+  static long cost(Catalog.Row row, long own) {
+    return (row.where() & own) != 0 ? BLOCK_BYTES_MIN : Math.max(BLOCK_BYTES_MIN, row.length());
+  }
+
+  /** Returns the cost at which a batch is full: half a second of transfer. */
+  long batchCost() {
+    return bytesPerSecond / 2;
+  }
+
+  /** Waits until a batch of this cost may start. */
+  void acquire(long cost) throws InterruptedException {
+    local.clock.sleep(next.left());
+    while (local.running && isRepairing()) {
+      local.clock.sleep(POLL);
+    }
+    next = local.clock.deadline(Duration.ofSeconds(cost).dividedBy(bytesPerSecond));
+  }
+
+  /** Ignores a backlog of less than one batch, which is normal under load. */
+  private boolean isRepairing() {
+    long before = repairBytes;
+    repairBytes = local.catalog.census().underReplicated().bytes();
+    if (repairBytes < before || before <= batchCost()) {
+      stalled = local.clock.deadline(STALLED);
+    }
+    return repairBytes > batchCost() && !stalled.passed();
+  }
+}
