@@ -47,6 +47,10 @@ COPY --from=build /src/tools/cli/target/lib /opt/sandstore
 # BoringSSL where the JVM finds it even if /tmp is full, or may not hold programs, as with Compose.
 RUN library=META-INF/native/libconscrypt_openjdk_jni-linux-$(uname -m | sed s/aarch64/aarch_64/).so \
     && cd /tmp && jar xf /opt/sandstore/conscrypt-*.jar "$library" && mv "$library" /opt/jre/lib
+# The same for RocksDB. Its jar loses the 85 MB of libraries for other platforms.
+RUN mkdir /tmp/rocksdb && cd /tmp/rocksdb && set -- /opt/sandstore/rocksdbjni-*.jar \
+    && jar xf "$1" org "librocksdbjni-linux$(uname -m | sed 's/x86_64/64/; s/aarch64/-&/').so" \
+    && mv ./*.so /opt/jre/lib && jar --create --date 2000-01-01T00:00:00Z --file "$1" org
 COPY --from=build /src/extensions /opt/sandstore/extensions
 ARG PROFILE
 # What the profile is made of, if it is not one of those that were copied.

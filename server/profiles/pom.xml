@@ -9,6 +9,7 @@
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-raft</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-chain</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-blocks</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-rocksdb</artifactId><version>${project.version}</version></dependency>
   </dependencies>
 
   <build>

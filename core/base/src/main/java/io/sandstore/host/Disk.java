@@ -2,7 +2,9 @@ package io.sandstore.host;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A directory of files. Paths are relative with '/' between components; parents are made on demand.
@@ -65,6 +67,11 @@ public interface Disk {
   /** Returns an id that is equal for disks on the same file system; empty if unknown. */
   default String id() {
     return "";
+  }
+
+  /** Returns the directory for libraries that do their own I/O; empty for a simulated disk. */
+  default Optional<Path> directory() {
+    return Optional.empty();
   }
 
   /** How many files more there may be; {@link Long#MAX_VALUE} where nobody counts. */

@@ -20,6 +20,9 @@ public enum Format {
   /** Version 5 of the namespace encoding: inode flags, quotas, snapshots and clones. */
   NAMESPACE_V5(10),
 
+  /** Version 6 of the namespace encoding, and its rows, for profiles with metadata on disk. */
+  NAMESPACE_ON_DISK(10),
+
   /** {@code Batch.elapsed_ms}. A replica that ignores it computes different times. */
   ELAPSED_TIME(1),
 

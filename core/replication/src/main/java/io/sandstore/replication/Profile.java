@@ -160,6 +160,15 @@ public interface Profile {
   BlockPlane blocks(Site site) throws IOException;
 
   /**
+   * Opens the store for the namespace's large tables; empty if they are on the heap.
+   *
+   * @throws CorruptLogException if the store was found damaged
+   */
+  default Optional<SortedStore> metadata(Site site) throws IOException {
+    return Optional.empty();
+  }
+
+  /**
    * Recovers a node's log, and the state that it drives. Nothing runs yet.
    *
    * @throws CorruptLogException if the disk lost what this member may have promised

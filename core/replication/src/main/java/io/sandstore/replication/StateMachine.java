@@ -50,6 +50,19 @@ public interface StateMachine {
   /** Captures the state as it is now, cheaply: it is written out while more is applied. */
   Frozen freeze();
 
+  /**
+   * Returns true if most of the state is on disk. Then any command may be slow, changes take memory
+   * until the next snapshot, and another member can use a snapshot only after {@link #export}.
+   */
+  default boolean isOnDisk() {
+    return false;
+  }
+
+  /** Copies a local snapshot, together with the files that it refers to. Thread-safe. */
+  default void export(InputStream snapshot, OutputStream out) throws IOException {
+    snapshot.transferTo(out);
+  }
+
   /** About how many bytes of memory the state takes. */
   default long bytes() {
     return 0;
@@ -82,6 +95,9 @@ public interface StateMachine {
      * Writes it all, and makes durable whatever lives outside the snapshot. Other threads apply.
      */
     void writeTo(OutputStream out) throws IOException;
+
+    /** Tells that the written snapshot is durable and has replaced the previous one. */
+    default void published() throws IOException {}
 
     /** Lets go of it; whoever is writing it out fails. */
     @Override

@@ -17,9 +17,13 @@ final class Extents {
   final Table<Keys.Offset, Keys.Run> runs;
   private final Blocks blocks;
 
+  /** Local to this process: it only tells the merger when to scan again. */
+  long changes;
+
   Extents(Tables tables, Blocks blocks) {
     this.runs = tables.extents();
     this.blocks = blocks;
+    runs.observe((_, _) -> changes++);
   }
 
   /** Lays a new block over a range; what it covers of older ones is cut away. */

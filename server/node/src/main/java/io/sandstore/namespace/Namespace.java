@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Catalog;
+import io.sandstore.replication.Format;
+import io.sandstore.replication.SortedStore;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.replication.Whereabouts;
 import io.sandstore.wire.Answer;
@@ -20,6 +22,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -64,6 +67,7 @@ public final class Namespace implements StateMachine, Catalog {
   private static final long FILES = 1_000_000;
 
   final NamespaceState state;
+  private final Optional<DiskTables> disk;
   private final BlockSink sink;
   private final Optional<Executor> other;
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
@@ -103,7 +107,28 @@ public final class Namespace implements StateMachine, Catalog {
       FeatureLevel known,
       FeatureLevel founded,
       Optional<Executor> other) {
-    this.state = new NamespaceState(Tables.onHeap(), whereabouts, known, founded);
+    this(sink, whereabouts, known, founded, other, Optional.empty());
+  }
+
+  /**
+   * Creates a namespace that keeps its large tables in a store, if one is given. The caller closes
+   * the store.
+   */
+  public Namespace(
+      BlockSink sink,
+      Whereabouts whereabouts,
+      FeatureLevel known,
+      FeatureLevel founded,
+      Optional<Executor> other,
+      Optional<SortedStore> store) {
+    if (store.isPresent() && !Format.NAMESPACE_ON_DISK.isAllowedAt(founded.number())) {
+      throw new IllegalArgumentException(
+          "metadata on disk is not available at feature level " + founded.number());
+    }
+    this.disk = store.map(DiskTables::new);
+    this.state =
+        new NamespaceState(
+            disk.map(on -> on.tables).orElseGet(Tables::onHeap), whereabouts, known, founded);
     this.sink = sink;
     this.other = other;
     this.contents = new Contents(state, sink);
@@ -176,6 +201,9 @@ public final class Namespace implements StateMachine, Catalog {
    */
   @Override
   public long effort(int commands) {
+    if (disk.isPresent()) {
+      return commands * COMMAND_BYTES + disk.get().takeEffort();
+    }
     return commands * COMMAND_BYTES * FILES / Math.max(FILES, state.tree.inodes.size());
   }
 
@@ -263,7 +291,10 @@ public final class Namespace implements StateMachine, Catalog {
   public Frozen freeze() {
     lock.writeLock().lock();
     try {
-      return new NamespaceSnapshot(state, lock, sink);
+      NamespaceSnapshot onHeap = new NamespaceSnapshot(state, lock, sink);
+      return disk.isEmpty()
+          ? onHeap
+          : new DiskSnapshot(state, disk.get(), lock.writeLock(), onHeap, this::measure);
     } finally {
       lock.writeLock().unlock();
     }
@@ -279,7 +310,11 @@ public final class Namespace implements StateMachine, Catalog {
   public void restore(InputStream snapshot) throws IOException {
     lock.writeLock().lock();
     try {
-      new SnapshotLoader(state, other).load(snapshot);
+      if (disk.isPresent()) {
+        DiskSnapshot.load(state, disk.get(), snapshot);
+      } else {
+        new SnapshotLoader(state, other).load(snapshot);
+      }
       state.changes.forget();
       measure();
       state.locks.takeEnded();
@@ -288,6 +323,20 @@ public final class Namespace implements StateMachine, Catalog {
     }
     lockWaits.allEnded();
     sink.restored();
+  }
+
+  @Override
+  public boolean isOnDisk() {
+    return disk.isPresent();
+  }
+
+  @Override
+  public void export(InputStream snapshot, OutputStream out) throws IOException {
+    if (disk.isPresent()) {
+      DiskSnapshot.export(disk.get().store, snapshot, out);
+    } else {
+      snapshot.transferTo(out);
+    }
   }
 
   // --- Reading ---
@@ -574,6 +623,11 @@ public final class Namespace implements StateMachine, Catalog {
   /** Returns a number that changes whenever {@link #partialUses} may have changed on this node. */
   public long blockUseChanges() {
     return reading(n -> n.blocks.useChanges);
+  }
+
+  /** Returns a number that changes whenever an extent has changed on this node. */
+  public long extentChanges() {
+    return reading(n -> n.extents.changes + n.blocks.useChanges);
   }
 
   /** Returns true if the file is part of a tree copy, whose readers rely on its block ids. */

@@ -57,12 +57,17 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   /** Under the lock. */
   private boolean closed;
 
-  /** Freezes the state; the caller holds the write lock. */
+  /** Freezes the tables that are on the heap; the caller holds the write lock. */
   NamespaceSnapshot(NamespaceState namespace, ReentrantReadWriteLock lock, BlockSink sink) {
     this.lock = lock;
     this.sink = sink;
-    this.header = header(namespace);
-    this.parts = parts(namespace);
+    NamespaceHeader all = header(namespace);
+    this.header =
+        namespace.tree.inodes instanceof FrozenMap<?, ?>
+            ? all
+            : all.toBuilder().clearInodes().clearDentries().clearExtents().clearBlocks().build();
+    this.parts =
+        parts(namespace).stream().filter(part -> part.map instanceof FrozenMap<?, ?>).toList();
     parts.forEach(part -> part.onHeap().freeze());
   }
 

@@ -4,6 +4,7 @@ import io.sandstore.wire.FileType;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.function.Consumer;
 
 /**
  * How the entries of one of the large maps lie in a snapshot: each as what differs from the one
@@ -23,7 +24,7 @@ interface Packing<K, V> {
 
   /** Identity, times and parent mostly differ little from the neighbour's. */
   final class Inodes implements Packing<Long, Inode> {
-    private final Index index;
+    private final Consumer<Long> index;
     private long id;
     private long ctimeMs;
     private long parent;
@@ -34,14 +35,25 @@ interface Packing<K, V> {
      * @param posix with what version 4 has: parts of milliseconds, and devices
      */
     Inodes(Index index, boolean posix) {
-      this.index = index;
+      this.index = index::add;
       this.posix = posix;
+    }
+
+    /** For the value of one inode, whose key is stored elsewhere. */
+    Inodes(long id) {
+      this.index = _ -> {};
+      this.posix = true;
+      this.id = id;
     }
 
     @Override
     public void pack(Packed.Out out, Long key, Inode inode) {
       out.signed(key - id);
       id = key;
+      packValue(out, inode);
+    }
+
+    void packValue(Packed.Out out, Inode inode) {
       out.unsigned(inode.type().getNumber());
       out.signed(inode.bits()); // Only the mode before version 5.
       out.signed(inode.uid());
@@ -68,7 +80,7 @@ interface Packing<K, V> {
     public Long key(Packed.In in) throws IOException {
       id += in.signed();
       Long key = id;
-      index.add(key);
+      index.accept(key);
       return key;
     }
 

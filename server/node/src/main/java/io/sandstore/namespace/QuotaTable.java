@@ -12,8 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The quotas, and the usage of every user and project. A project is a directory with a quota; each
- * inode has the number of the nearest one. Usage follows every change to the inode table and is
- * never stored, so it cannot drift from it.
+ * inode has the number of the nearest one. Usage follows every change to the inode table.
  */
 final class QuotaTable {
   static final int PROJECTS_MAX = 65_535;
@@ -24,7 +23,7 @@ final class QuotaTable {
   final FrozenMap<Long, QuotaRecord> records = new FrozenMap<>(Weights::message);
 
   /** By the same IDs. That of a project includes the projects inside it. */
-  private final Map<Long, Usage> usage = new HashMap<>();
+  final Map<Long, Usage> usage = new HashMap<>();
 
   private boolean suspended;
 

@@ -20,8 +20,10 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Frees the space of truncated and overwritten bytes. On the primary, it finds blocks that are
@@ -47,6 +49,10 @@ final class BlockCompactor {
 
   private static final int BYTES_PER_SECOND = 16 << 20;
   private static final int PAGE = 2048;
+
+  /** A scan reads this many pages per call, and continues in the next. */
+  private static final int PAGES = 16;
+
   private static final Duration PAGE_PAUSE = Duration.ofMillis(8);
 
   /** Extents held in memory: about 5 MiB, and up to 15 MiB if each has a block of its own. */
@@ -59,6 +65,7 @@ final class BlockCompactor {
   private static final Duration PAUSE_MAX = Duration.ofMinutes(1);
   private static final Duration CALL_LIMIT = Duration.ofSeconds(20);
   private static final long NEVER = -1;
+  private static final Piece START = new Piece(0, 0, 0, 0, 0);
 
   private final Clock clock;
   private final Retries retries;
@@ -76,6 +83,10 @@ final class BlockCompactor {
   /** {@link Namespace#blockUseChanges} at the start of the pass; {@link #NEVER} after a failure. */
   private long scannedChanges = NEVER;
 
+  /** The scan in progress, and the last extent that it has seen. */
+  private @Nullable SparseBlockScan scanning;
+
+  private Piece position = START;
   private boolean failed;
   private int packedBytes = PACKED_BYTES_MAX;
 
@@ -109,7 +120,7 @@ final class BlockCompactor {
         || !namespace.level().includes(FeatureLevel.RELEASE_0_3)) {
       return;
     }
-    if (cursor == 0) {
+    if (cursor == 0 && scanning == null) {
       long changes = namespace.blockUseChanges();
       if (changes == scannedChanges) {
         return;
@@ -119,7 +130,11 @@ final class BlockCompactor {
     failed = false;
     long before = rewritten();
     try {
-      round();
+      Optional<SparseBlockScan> scan = scanSome();
+      if (scan.isEmpty()) {
+        return;
+      }
+      round(scan.get());
       packedBytes = scannedChanges == NEVER ? packedBytes : PACKED_BYTES_MAX;
     } catch (IOException | RuntimeException | Error e) {
       failed(e);
@@ -140,8 +155,7 @@ final class BlockCompactor {
     scannedChanges = NEVER;
   }
 
-  private void round() throws IOException, InterruptedException {
-    SparseBlockScan scan = scan();
+  private void round(SparseBlockScan scan) throws IOException, InterruptedException {
     // The readers of a tree copy rely on its block ids. Deleting the copy causes another pass.
     List<SparseBlock> sparse =
         scan.result().stream()
@@ -161,17 +175,22 @@ final class BlockCompactor {
     cursor = scan.next();
   }
 
-  private SparseBlockScan scan() throws InterruptedException {
-    SparseBlockScan scan = new SparseBlockScan(cursor, PIECES_MAX);
-    List<Piece> page = namespace.piecesFrom(0, 0, PAGE);
-    while (true) {
+  /** Returns the scan once it has seen all extents. */
+  private Optional<SparseBlockScan> scanSome() throws InterruptedException {
+    SparseBlockScan scan = scanning == null ? new SparseBlockScan(cursor, PIECES_MAX) : scanning;
+    scanning = scan;
+    for (int pages = 0; pages < PAGES; pages++) {
+      List<Piece> page = namespace.piecesFrom(position.inode(), position.end(), PAGE);
       namespace.partialUses(page).forEach(scan::add);
       if (page.size() < PAGE) {
-        return scan;
+        scanning = null;
+        position = START;
+        return Optional.of(scan);
       }
+      position = page.getLast();
       clock.sleep(PAGE_PAUSE);
-      page = namespace.piecesFrom(page.getLast().inode(), page.getLast().end(), PAGE);
     }
+    return Optional.empty();
   }
 
   private List<List<SparseBlock>> packs(List<SparseBlock> sparse) {

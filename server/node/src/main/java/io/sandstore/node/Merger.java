@@ -61,6 +61,9 @@ public final class Merger {
   private long nextInode;
   private long nextOffset;
 
+  /** {@link Namespace#extentChanges} at the start of a pass that has found nothing to merge. */
+  private long walkedChanges = -1;
+
   /**
    * @param coordinates true while this member is the one that merges
    */
@@ -122,8 +125,15 @@ public final class Merger {
     }
   }
 
-  /** Looks at some more files, from the first again after the last. */
+  /** Looks at some more files, from the first again after the last if any has changed. */
   private void walk() throws IOException, InterruptedException {
+    if (nextInode == 0) {
+      long changes = namespace.extentChanges();
+      if (changes == walkedChanges) {
+        return;
+      }
+      walkedChanges = changes;
+    }
     for (int looked = 0; running && looked < WALK; looked += PAGE) {
       List<Piece> page = namespace.piecesFrom(nextInode, nextOffset, PAGE);
       boolean last = page.size() < PAGE;
@@ -139,6 +149,7 @@ public final class Merger {
         for (List<Piece> part : MergePlan.of(page.subList(from, to))) {
           long inode = part.getFirst().inode();
           if (!namespace.isKeptAsItWas(inode) && !namespace.isCloned(inode)) {
+            walkedChanges = -1;
             merge(part);
           }
         }

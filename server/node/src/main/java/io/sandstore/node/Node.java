@@ -12,6 +12,7 @@ import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Site;
+import io.sandstore.replication.SortedStore;
 import io.sandstore.replication.Views;
 import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
@@ -63,6 +64,7 @@ public final class Node implements Closeable {
   private final StatusReport status;
   private final Doors doors;
   private volatile TokenIssuer issuer = TokenIssuer.NOBODY;
+  private volatile Optional<SortedStore> metadata = Optional.empty();
   private volatile boolean draining;
   private volatile boolean closed;
 
@@ -207,6 +209,7 @@ public final class Node implements Closeable {
       // somebody who never promised anything, and keeps its blocks.
       log.error(
           "the log is unusable and was set aside; rejoining as a new member: {}", e.getMessage());
+      metadata.ifPresent(SortedStore::close);
       profile.dropAside(disk);
       founding.startOver(); // first: under its old name a part of the log would pass for all of it
       profile.setAside(disk);
@@ -231,8 +234,10 @@ public final class Node implements Closeable {
         host.threads().runAtOnce()
             ? Optional.of(task -> host.threads().startDedicated("snapshot ahead", task))
             : Optional.empty();
+    metadata = profile.metadata(site);
     Namespace namespace =
-        new Namespace(blocks.sink(), blocks.whereabouts(), build.known(), founding.level(), other);
+        new Namespace(
+            blocks.sink(), blocks.whereabouts(), build.known(), founding.level(), other, metadata);
     if (!config.profile().survivesRestart()) {
       namespace.limitTreesForMemoryProfile();
     }
@@ -380,6 +385,7 @@ public final class Node implements Closeable {
       p.blocks().close();
       p.log().close();
     }
+    metadata.ifPresent(SortedStore::close);
     traffic.close();
     peers.close();
     log.info("{} stopped", config.name());

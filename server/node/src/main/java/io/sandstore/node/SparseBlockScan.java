@@ -47,7 +47,12 @@ final class SparseBlockScan {
     }
     uses.pieces.add(use.piece());
     pieces++;
-    if (pieces > piecesMax) {
+    // The files of a pack have adjacent inodes, so full packs take no lasting memory.
+    if (uses.pieces.size() == uses.references
+        && !new SparseBlock(uses.blockLength, uses.pieces).isWorthRewriting()) {
+      blocks.remove(block);
+      pieces -= uses.pieces.size();
+    } else if (pieces > piecesMax) {
       upTo = blocks.lastKey() - 1;
       pieces -= blocks.pollLastEntry().getValue().pieces.size();
     }

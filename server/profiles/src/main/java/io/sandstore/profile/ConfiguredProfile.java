@@ -6,6 +6,7 @@ import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
+import io.sandstore.replication.SortedStore;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.replication.Succession;
 import io.sandstore.replication.Views;
@@ -184,6 +185,11 @@ public record ConfiguredProfile(
   @Override
   public BlockPlane blocks(Site site) throws IOException {
     return made.blocks().blocks(site, made.copies());
+  }
+
+  @Override
+  public Optional<SortedStore> metadata(Site site) throws IOException {
+    return made.log().metadata(site);
   }
 
   @Override

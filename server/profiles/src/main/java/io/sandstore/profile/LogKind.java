@@ -6,6 +6,7 @@ import io.sandstore.replication.Configurations;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
+import io.sandstore.replication.SortedStore;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.replication.Succession;
 import io.sandstore.replication.Views;
@@ -95,4 +96,9 @@ public interface LogKind {
 
   /** As {@link io.sandstore.replication.Profile#standAlone}. */
   void standAlone(Disk disk, RandomGenerator random, Identity identity) throws IOException;
+
+  /** As {@link io.sandstore.replication.Profile#metadata}. */
+  default Optional<SortedStore> metadata(Site site) throws IOException {
+    return Optional.empty();
+  }
 }

@@ -59,7 +59,8 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
   }
 
   /** The keys by which a profile chooses, in the order in which they are shown. */
-  static final List<String> KEYS = List.of("log", "store", "blocks", "replicas", "copies", "reads");
+  static final List<String> KEYS =
+      List.of("log", "store", "metadata", "blocks", "replicas", "copies", "reads");
 
   /**
    * @throws IllegalArgumentException with the reason why these do not go together
@@ -122,11 +123,24 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
     Map<String, Reads> reads = named(List.of(Reads.values()), Parts::word);
     reads.put("leader", Reads.PRIMARY); // as Raft says
     return new Parts(
-        log,
+        words.containsKey("metadata") ? withMetadata(log, words) : log,
         words.containsKey("store") ? chosen(words, "store", stores) : log.store(),
         words.containsKey("replicas") ? withReplicas(blocks, words) : blocks,
         words.containsKey("copies") ? chosen(words, "copies", copies) : Copies.STAR,
         words.containsKey("reads") ? chosen(words, "reads", reads) : Reads.PRIMARY);
+  }
+
+  private static LogKind withMetadata(LogKind log, Map<String, String> words) {
+    String engine = chosen(words, "metadata", named(List.of("heap", "rocksdb"), word -> word));
+    if (engine.equals("heap")) {
+      return log;
+    }
+    require(
+        log instanceof RaftLogKind,
+        "metadata",
+        "is incompatible with log = %s, which stores nothing on disk".formatted(log.name()),
+        engine);
+    return RocksDbLogKind.INSTANCE;
   }
 
   private static BlockKind withReplicas(BlockKind blocks, Map<String, String> words) {
@@ -175,7 +189,14 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
     parts.add(new Profile.Part("log", log.name(), log.promise()));
     parts.add(new Profile.Part("store", word(store), store.meaning));
     parts.add(new Profile.Part("blocks", blocks.name(), blocks.promise()));
-    // Deployments store this list, and earlier releases reject the key.
+    // Deployments store this list, and earlier releases reject these keys.
+    if (log instanceof RocksDbLogKind) {
+      parts.add(
+          new Profile.Part(
+              "metadata",
+              "rocksdb",
+              "metadata is on disk, so the heap does not limit the number of files"));
+    }
     if (blocks.replicas() != ReplicatedBlocks.COPIES) {
       parts.add(
           new Profile.Part(

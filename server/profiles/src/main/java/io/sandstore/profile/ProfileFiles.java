@@ -24,7 +24,7 @@ public final class ProfileFiles implements ProfileSource {
   private static final List<String> NAMES = find();
 
   /** Built in since 0.3.0, so a cluster may already have a profile of its own with such a name. */
-  private static final Set<String> UNRESERVED = Set.of("kvcache", "training");
+  private static final Set<String> UNRESERVED = Set.of("kvcache", "large", "training");
 
   private static List<String> find() {
     try {

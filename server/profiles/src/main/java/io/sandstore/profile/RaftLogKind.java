@@ -19,7 +19,7 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /** {@code log = raft}: Raft orders commands and keeps them on its members' disks. */
-final class RaftLogKind implements LogKind {
+class RaftLogKind implements LogKind {
 
   private static final Settings.Key HEARTBEAT =
       new Settings.Key(

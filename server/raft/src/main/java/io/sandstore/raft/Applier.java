@@ -18,6 +18,7 @@ import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -171,6 +172,10 @@ final class Applier {
     }
   }
 
+  Optional<StateMachine> machineOnDisk() {
+    return Optional.of(machine).filter(StateMachine::isOnDisk);
+  }
+
   boolean hasRoom() {
     return waitingBytes.get() < WAITING_BYTES_MAX;
   }
@@ -185,6 +190,7 @@ final class Applier {
     long bytes = committed.stream().mapToLong(Entry::bytes).sum();
     if (bytes <= AT_ONCE_BYTES_MAX
         && undone.get() == 0
+        && !machine.isOnDisk()
         && committed.stream().noneMatch(this::isSlow)) {
       applyAll(committed);
     } else {
@@ -281,7 +287,11 @@ final class Applier {
         for (Work work : inbox.take(Duration.ofSeconds(60))) {
           switch (work) {
             case Entries(List<Entry> entries) -> {
-              applyAll(entries);
+              if (machine.isOnDisk()) {
+                applyWithinMemory(entries);
+              } else {
+                applyAll(entries);
+              }
               waitingBytes.addAndGet(-entries.stream().mapToLong(Entry::bytes).sum());
             }
             case Restore(SnapshotMeta meta) -> restoreFrom(meta);
@@ -302,6 +312,26 @@ final class Applier {
       host.halt().halt("cannot apply the log: " + e.getMessage(), e);
     } finally {
       ended.complete(true);
+    }
+  }
+
+  /**
+   * Changes stay in memory until a snapshot writes them, so entries wait while snapshots fall
+   * behind. On a full disk they continue as long as the heap allows, since they may delete files.
+   */
+  private void applyWithinMemory(List<Entry> entries) throws InterruptedException {
+    for (Entry entry : entries) {
+      while (running
+          && (postponed
+              ? !host.memory().hasRoom(machine.bytes())
+              : replayed.get() / 2 >= snapshotBytes)) {
+        host.clock().sleep(TURN_PAUSE);
+        snapshotIfDue();
+      }
+      if (!running) {
+        return;
+      }
+      applyAll(List.of(entry));
     }
   }
 
@@ -385,7 +415,8 @@ final class Applier {
       machine.restore(reader);
       applied = meta.getIndex();
       terms = new Terms(meta);
-      replayed.set(0);
+      // A snapshot of its own replaces the received one, which duplicates the files on disk.
+      replayed.set(machine.isOnDisk() ? snapshotBytes : 0);
     }
     wake();
   }
@@ -484,6 +515,7 @@ final class Applier {
         frozen.writeTo(new Paced(writer, host.clock(), this::awaitTurn));
         writer.finish();
         snapshots.publish(temporary, meta.getIndex());
+        frozen.published();
       } catch (NoRoomException e) {
         log.warn("the snapshot at index {} is postponed: {}", meta.getIndex(), e.getMessage());
         postponedUntilNanos = host.clock().nanos() + POSTPONED.toNanos();

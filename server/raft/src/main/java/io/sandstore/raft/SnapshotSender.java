@@ -1,10 +1,12 @@
 package io.sandstore.raft;
 
 import io.sandstore.replication.CorruptLogException;
+import io.sandstore.replication.StateMachine;
 import io.sandstore.rpc.LostException;
 import io.sandstore.wire.SnapshotChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,6 +27,7 @@ final class SnapshotSender {
   }
 
   private final SnapshotStore snapshots;
+  private final Optional<StateMachine> onDisk;
   private final Transport transport;
   private final Renewal renewal;
   private final long self;
@@ -32,6 +35,20 @@ final class SnapshotSender {
 
   SnapshotSender(
       SnapshotStore snapshots, Transport transport, Renewal renewal, long self, int pieceBytes) {
+    this(snapshots, Optional.empty(), transport, renewal, self, pieceBytes);
+  }
+
+  /**
+   * If the state is on disk, each member gets a temporary copy of the snapshot that includes it.
+   */
+  SnapshotSender(
+      SnapshotStore snapshots,
+      Optional<StateMachine> onDisk,
+      Transport transport,
+      Renewal renewal,
+      long self,
+      int pieceBytes) {
+    this.onDisk = onDisk;
     this.snapshots = snapshots;
     this.transport = transport;
     this.renewal = renewal;
@@ -58,6 +75,38 @@ final class SnapshotSender {
   private long sendNewest(String name, long to, long term, BooleanSupplier wanted)
       throws IOException, InterruptedException {
     SnapshotStore.Stored stored = snapshots.newest().orElseThrow();
+    if (onDisk.isEmpty()) {
+      return sendFile(stored, name, to, term, wanted);
+    }
+    // An export is too expensive to repeat for a member that is down.
+    SnapshotChunk probe =
+        SnapshotChunk.newBuilder()
+            .setFrom(self)
+            .setTo(to)
+            .setTerm(term)
+            .setIndex(stored.index())
+            .build();
+    var _ = transport.sendChunk(name, probe, ByteBuffer.allocate(0));
+    String path = SnapshotStore.temporary("export-" + Long.toHexString(to));
+    try {
+      export(onDisk.get(), stored.path(), path);
+      return sendFile(new SnapshotStore.Stored(path, stored.index()), name, to, term, wanted);
+    } finally {
+      snapshots.discard(path);
+    }
+  }
+
+  private void export(StateMachine machine, String from, String to) throws IOException {
+    try (SnapshotStore.Reader reader = snapshots.read(from);
+        SnapshotStore.Writer writer = snapshots.write(to, reader.meta(), machine.featureLevel())) {
+      machine.export(reader, writer);
+      writer.finish();
+    }
+  }
+
+  private long sendFile(
+      SnapshotStore.Stored stored, String name, long to, long term, BooleanSupplier wanted)
+      throws IOException, InterruptedException {
     try (SnapshotStore.Reader file = snapshots.read(stored.path())) {
       int crc = file.verify();
       SnapshotChunk.Builder piece =

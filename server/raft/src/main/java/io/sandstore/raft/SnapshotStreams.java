@@ -25,6 +25,7 @@ final class SnapshotStreams {
   /** Delay before a failed stream is reported to the core, which then retries it. */
   private static final Duration RETRY_DELAY = Duration.ofMillis(200);
 
+  private static final Duration EXPORT_RETRY_DELAY = Duration.ofSeconds(2);
   private static final Duration RENEWAL_TIMEOUT = Duration.ofMinutes(5);
 
   private final Host host;
@@ -51,7 +52,9 @@ final class SnapshotStreams {
     this.core = core;
     this.applier = applier;
     this.status = status;
-    this.sender = new SnapshotSender(snapshots, transport, this::renew, self, chunkBytes);
+    this.sender =
+        new SnapshotSender(
+            snapshots, applier.machineOnDisk(), transport, this::renew, self, chunkBytes);
   }
 
   /** Starts a stream to the member with this id. Raft thread only. */
@@ -82,7 +85,7 @@ final class SnapshotStreams {
 
   private void delayRetry() {
     try {
-      clock.sleep(RETRY_DELAY);
+      clock.sleep(applier.machineOnDisk().isPresent() ? EXPORT_RETRY_DELAY : RETRY_DELAY);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

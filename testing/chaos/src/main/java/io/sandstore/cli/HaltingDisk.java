@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -64,6 +65,11 @@ final class HaltingDisk implements Disk {
   @Override
   public List<String> list(String directory) throws IOException {
     return disk.list(directory);
+  }
+
+  @Override
+  public Optional<Path> directory() {
+    return disk.directory();
   }
 
   @Override

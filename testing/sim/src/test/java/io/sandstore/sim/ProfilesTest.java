@@ -30,6 +30,7 @@ class ProfilesTest {
             "chain",
             "flash",
             "kvcache",
+            "large",
             "memory",
             "other",
             "raft",
@@ -40,7 +41,7 @@ class ProfilesTest {
     assertThatThrownBy(() -> Profile.named("rafd"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage(
-            "unknown profile 'rafd'; available profiles: [chain, flash, kvcache, memory, other, raft, read, relay, toy, training]");
+            "unknown profile 'rafd'; available profiles: [chain, flash, kvcache, large, memory, other, raft, read, relay, toy, training]");
   }
 
   /** Other words would keep every disk that there is out of its own cluster. */

@@ -57,6 +57,11 @@ public final class FileDisk implements Disk {
   }
 
   @Override
+  public Optional<Path> directory() {
+    return Optional.of(root);
+  }
+
+  @Override
   public DiskFile open(String path, boolean create) throws IOException {
     return new ChannelFile(channel(path, create), Optional.empty());
   }

@@ -1,0 +1,43 @@
+package io.sandstore.namespace;
+
+import java.io.IOException;
+
+/**
+ * Stores what the heap engine recounts while it loads a snapshot, so that a node with metadata on
+ * disk starts without reading its tables.
+ */
+final class Totals {
+  private Totals() {}
+
+  static Packed.Out write(NamespaceState state, DiskTables disk) {
+    Packed.Out out = new Packed.Out();
+    disk.all.forEach(table -> out.unsigned(table.size()));
+    out.unsigned(state.tree.directories);
+    out.unsigned(state.xattrs.marked.size());
+    state.xattrs.marked.forEach(out::unsigned);
+    out.unsigned(state.quotas.usage.size());
+    state.quotas.usage.forEach(
+        (id, usage) -> {
+          out.unsigned(id);
+          out.signed(usage.bytes());
+          out.signed(usage.files());
+          out.signed(usage.heldBytes());
+          out.signed(usage.heldFiles());
+        });
+    return out;
+  }
+
+  static void read(NamespaceState state, DiskTables disk, Packed.In in) throws IOException {
+    for (DiskTable<?, ?> table : disk.all) {
+      table.attach(in.unsigned());
+    }
+    state.tree.directories = in.unsigned();
+    for (int left = in.count(); left > 0; left--) {
+      state.xattrs.marked.add(in.unsigned());
+    }
+    for (int left = in.count(); left > 0; left--) {
+      state.quotas.usage.put(
+          in.unsigned(), new Usage(in.signed(), in.signed(), in.signed(), in.signed()));
+    }
+  }
+}

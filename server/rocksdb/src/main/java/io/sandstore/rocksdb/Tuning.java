@@ -1,0 +1,102 @@
+package io.sandstore.rocksdb;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.rocksdb.BlockBasedTableConfig;
+import org.rocksdb.BloomFilter;
+import org.rocksdb.CompressionType;
+import org.rocksdb.IndexType;
+import org.rocksdb.InfoLogLevel;
+import org.rocksdb.LRUCache;
+import org.rocksdb.NativeLibraryLoader;
+import org.rocksdb.Options;
+import org.rocksdb.RocksDB;
+import org.rocksdb.TablePropertiesCollectorFactory;
+import org.rocksdb.WriteBufferManager;
+
+/** RocksDB's options, and the native objects that they refer to. */
+final class Tuning implements AutoCloseable {
+  /** Part of the stored format: the library's default rises with its releases. */
+  private static final int TABLE_FORMAT = 6;
+
+  private static final int LEVEL_0_FILES_MAX = 24;
+
+  final Options options;
+  private final LRUCache cache;
+  private final BloomFilter filter;
+  private final WriteBufferManager memtables;
+  private final TablePropertiesCollectorFactory deletions;
+
+  /** The budget covers cached data, indexes, filters and memtables. */
+  Tuning(long cacheBytes) throws IOException {
+    loadLibrary();
+    cache = new LRUCache(cacheBytes, 3, false, 0.5);
+    filter = new BloomFilter(10);
+    memtables = new WriteBufferManager(cacheBytes / 2, cache);
+    // Searches step over deleted rows, so a file with long runs of them is compacted early.
+    deletions = TablePropertiesCollectorFactory.NewCompactOnDeletionCollectorFactory(8192, 4096, 0);
+    BlockBasedTableConfig table =
+        new BlockBasedTableConfig()
+            .setFormatVersion(TABLE_FORMAT)
+            .setBlockCache(cache)
+            .setFilterPolicy(filter)
+            .setIndexType(IndexType.kTwoLevelIndexSearch)
+            .setPartitionFilters(true)
+            .setCacheIndexAndFilterBlocks(true)
+            .setPinL0FilterAndIndexBlocksInCache(true);
+    options =
+        new Options()
+            .setCreateIfMissing(true)
+            .setTableFormatConfig(table)
+            .setWriteBufferManager(memtables)
+            .setCompressionType(CompressionType.LZ4_COMPRESSION)
+            .setWriteBufferSize(cacheBytes / 4)
+            .setMaxWriteBufferNumber(4)
+            .setTargetFileSizeBase(8 << 20)
+            .setMaxBytesForLevelBase(16 << 20)
+            .setMaxCompactionBytes(64 << 20) // Bounds the free space that one compaction needs.
+            .setLevel0SlowdownWritesTrigger(LEVEL_0_FILES_MAX)
+            .setLevel0StopWritesTrigger(LEVEL_0_FILES_MAX)
+            .setMaxManifestFileSize(256 << 10) // Each checkpoint copies it.
+            .setMaxOpenFiles(-1) // A read never fails for lack of a descriptor.
+            .setMaxFileOpeningThreads(2)
+            .setAllowFAllocate(false)
+            .setAvoidFlushDuringShutdown(true)
+            .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
+            .setMaxLogFileSize(1 << 20)
+            .setKeepLogFileNum(2)
+            .setStatsDumpPeriodSec(0);
+    options.setTablePropertiesCollectorFactory(List.of(deletions));
+  }
+
+  /** RocksDB's own loader would leave 17 MB in the temporary directory after every kill. */
+  @SuppressWarnings("restricted")
+  private static synchronized void loadLibrary() throws IOException {
+    try {
+      System.loadLibrary(org.rocksdb.util.Environment.getJniLibraryName("rocksdb"));
+    } catch (UnsatisfiedLinkError notInstalled) {
+      Path directory = Files.createTempDirectory("sandstore-rocksdb");
+      try {
+        NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
+      } catch (UnsatisfiedLinkError | RuntimeException e) {
+        throw new IOException(
+            "cannot load RocksDB; the temporary directory must allow programs: " + e.getMessage(),
+            e);
+      } finally {
+        Checkpoints.delete(directory);
+      }
+    }
+    RocksDB.loadLibrary();
+  }
+
+  @Override
+  public void close() {
+    options.close();
+    deletions.close();
+    memtables.close();
+    filter.close();
+    cache.close();
+  }
+}
