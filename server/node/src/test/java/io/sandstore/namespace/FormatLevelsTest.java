@@ -55,6 +55,8 @@ class FormatLevelsTest {
   /** Every later version, with the format by which its writer checks the level. */
   private static final Map<String, Format> LATER_VERSIONS =
       Map.of(
+          "DiskSnapshot 6",
+          Format.NAMESPACE_ON_DISK,
           "SnapshotStore 3",
           Format.SNAPSHOT_FILE_V3,
           "NamespaceSnapshot 3",
@@ -74,6 +76,8 @@ class FormatLevelsTest {
           Format.NAMESPACE_V4,
           FeatureLevel.POSIX,
           Format.NAMESPACE_V5,
+          FeatureLevel.RELEASE_0_3,
+          Format.NAMESPACE_ON_DISK,
           FeatureLevel.RELEASE_0_3,
           Format.ELAPSED_TIME,
           FeatureLevel.BASE,

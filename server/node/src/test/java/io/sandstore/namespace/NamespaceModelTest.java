@@ -307,6 +307,15 @@ class NamespaceModelTest {
     return wanted.equals(got) ? "" : "in the end%n%s%nshould be%n%s".formatted(got, wanted);
   }
 
+  /** Returns the log of five random sequences in a row. */
+  static List<Batch> batches(long seed) {
+    Subject subject = new Subject(FeatureLevel.newest());
+    for (int i = 0; i < 5; i++) {
+      generate(5 * seed + i, FeatureLevel.newest()).forEach(subject::apply);
+    }
+    return subject.log;
+  }
+
   /** Blocks in memory. */
   static final class Memory implements BlockSink {
     final Map<Long, byte[]> blocks = new HashMap<>();
@@ -334,6 +343,7 @@ class NamespaceModelTest {
   /** The namespace, driven as the log drives it: every command twice, as a retry would. */
   private static final class Subject {
     private final Memory memory = new Memory();
+    private final List<Batch> log = new ArrayList<>();
     private Namespace namespace;
     private long session;
     private long nonce;
@@ -450,6 +460,7 @@ class NamespaceModelTest {
               .addCommands(numbered)
               .build();
       long bytes = namespace.bytes();
+      log.add(batch);
       Outcome first = namespace.apply(index, batch).getFirst();
       long grown = namespace.bytes() - bytes;
       if (grown > namespace.growth(numbered)) {

@@ -7,6 +7,8 @@ import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.Outcome;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 
 /** That of a cluster of one node, in memory; commands are applied to it one by one. */
@@ -15,6 +17,7 @@ final class TestNamespace {
   private static final long BEGAN_MS = 1_700_000_000_000L;
 
   final Namespace namespace = empty();
+  final List<Batch> log = new ArrayList<>();
   private long index;
 
   static Namespace empty() {
@@ -38,6 +41,7 @@ final class TestNamespace {
             .setElapsedMs(1)
             .addCommands(command)
             .build();
+    log.add(batch);
     return namespace.apply(index, batch).getFirst();
   }
 

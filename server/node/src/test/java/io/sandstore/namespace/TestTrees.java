@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.TextFormat;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
@@ -19,6 +20,7 @@ final class TestTrees {
   private final TestNamespace store = new TestNamespace();
   final Namespace namespace = store.namespace;
   final NamespaceState state = namespace.state;
+  final List<Batch> log = store.log;
 
   static Command command(String text, Object... values) {
     try {

@@ -21,6 +21,7 @@ import static io.sandstore.namespace.TestTrees.xattr;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Outcome;
@@ -66,22 +67,7 @@ class TreeModelTest {
   @Test
   void randomCommandsMatchTheModel() throws IOException {
     for (int seed = 1; seed <= SEEDS; seed++) {
-      random.setSeed(seed);
-      trees = new TestTrees();
-      originals.clear();
-      trees.ok(set("/", "mode: 0777"), mkdir("/a"), mkdir("/a/a"), put("/a/b", "data"));
-      for (int i = 0; i < COMMANDS; i++) {
-        Command command = random.nextInt(4) == 0 ? as(7, next()) : next();
-        try {
-          step(command);
-        } catch (AssertionError | RuntimeException e) {
-          throw new AssertionError("seed %d, step %d: %s".formatted(seed, i, command), e);
-        }
-        if (i % 50 == 49) {
-          restart();
-        }
-      }
-      assertAllSpaceReturns();
+      batches(seed);
     }
     assertThat(results)
         .contains(
@@ -94,6 +80,27 @@ class TreeModelTest {
             "WRITE EDQUOT",
             "WRITE EROFS",
             "LINK EXDEV");
+  }
+
+  /** Runs one seed against the model, and returns its log. */
+  List<Batch> batches(int seed) throws IOException {
+    random.setSeed(seed);
+    trees = new TestTrees();
+    originals.clear();
+    trees.ok(set("/", "mode: 0777"), mkdir("/a"), mkdir("/a/a"), put("/a/b", "data"));
+    for (int i = 0; i < COMMANDS; i++) {
+      Command command = random.nextInt(4) == 0 ? as(7, next()) : next();
+      try {
+        step(command);
+      } catch (AssertionError | RuntimeException e) {
+        throw new AssertionError("seed %d, step %d: %s".formatted(seed, i, command), e);
+      }
+      if (i % 50 == 49) {
+        restart();
+      }
+    }
+    assertAllSpaceReturns();
+    return trees.log;
   }
 
   // --- Commands ---

@@ -64,6 +64,17 @@ class SparseBlockScanTest {
   }
 
   @Test
+  void fullPacksDoNotCountTowardTheMemoryBound() {
+    SparseBlockScan scan = new SparseBlockScan(0, 4);
+    for (int i = 2; i < 100; i++) {
+      scan.add(use(i / 2, i % 2 * LENGTH / 2, LENGTH / 2, 2));
+    }
+    scan.add(use(50, 0, 10, 1));
+    assertThat(ids(scan)).containsExactly(50L);
+    assertThat(scan.next()).isZero();
+  }
+
+  @Test
   void sharedBytesAreCopiedOnce() {
     List<Piece> pieces =
         List.of(new Piece(2, 0, 2, 1, 9), new Piece(3, 0, 4, 1, 2), new Piece(4, 0, 2, 1, 3));

@@ -1,12 +1,12 @@
 package io.sandstore.profile;
 
-import io.sandstore.client.Identity;
 import io.sandstore.host.Disk;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
 import io.sandstore.replication.SortedStore;
 import io.sandstore.rocksdb.MetadataDirectory;
 import io.sandstore.rocksdb.RocksStore;
+import io.sandstore.wire.Identity;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

@@ -284,7 +284,10 @@ final class Applier {
   private void run() {
     try {
       while (running) {
-        for (Work work : inbox.take(Duration.ofSeconds(60))) {
+        if (machine.isOnDisk()) {
+          snapshotIfDue(); // A postponed one holds memory, even if no more entries come.
+        }
+        for (Work work : inbox.take(Duration.ofSeconds(machine.isOnDisk() ? 1 : 60))) {
           switch (work) {
             case Entries(List<Entry> entries) -> {
               if (machine.isOnDisk()) {

@@ -1,0 +1,70 @@
+package io.sandstore.namespace;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.rocksdb.RocksStore;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DiskTableTest {
+  private static final String[] LETTERS = {"a", "b", "c", "é", "\uFFFD", "😀"};
+
+  private final Random random = new Random(1);
+
+  private Keys.Dentry key(int parents) {
+    return new Keys.Dentry(
+        random.nextInt(parents) - 2L,
+        random
+            .ints(random.nextInt(4), 0, LETTERS.length)
+            .mapToObj(i -> LETTERS[i])
+            .collect(Collectors.joining()));
+  }
+
+  @Test
+  void agreesWithTheHeapInEveryPhaseOfACommit(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      DiskTables tables = new DiskTables(store);
+      Table<Keys.Dentry, Long> disk = tables.tables.dentries();
+      Table<Keys.Dentry, Long> heap = new FrozenMap<>(Weights::dentry, Keys.Dentry.BY_BYTES);
+      for (int round = 3; round < 15; round++) {
+        exercise(heap, disk, round);
+        var changes = tables.freeze();
+        exercise(heap, disk, round);
+        if (round % 4 != 0) { // Otherwise the commit fails.
+          long next = store.commit(tables.checkpoint, changes);
+          exercise(heap, disk, round);
+          tables.committed(tables.checkpoint, next);
+        }
+      }
+      tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+      assertThat(disk.bytes()).isZero();
+      assertThat(Map.copyOf(disk.all())).hasSizeGreaterThan(600).isEqualTo(heap.all());
+    }
+  }
+
+  private void exercise(Table<Keys.Dentry, Long> heap, Table<Keys.Dentry, Long> disk, int parents) {
+    for (int i = 0; i < 150; i++) {
+      Keys.Dentry from = key(parents);
+      Keys.Dentry to = key(parents);
+      assertThat(disk.get(from)).isEqualTo(heap.get(from));
+      assertThat(disk.first(from, to)).isEqualTo(heap.first(from, to));
+      assertThat(disk.last(from, to)).isEqualTo(heap.last(from, to));
+      if (Keys.Dentry.BY_BYTES.compare(from, to) <= 0) {
+        assertThat(Table.head(disk.range(from, to), 40))
+            .isEqualTo(Table.head(heap.range(from, to), 40));
+      }
+      if (i % 2 == 0) {
+        assertThat(disk.remove(to)).isEqualTo(heap.remove(to));
+      }
+      long value = random.nextLong();
+      heap.put(from, value);
+      disk.put(from, value);
+      assertThat(disk.size()).isEqualTo(heap.size());
+    }
+  }
+}

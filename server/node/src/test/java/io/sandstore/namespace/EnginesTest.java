@@ -1,0 +1,122 @@
+package io.sandstore.namespace;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.replication.StateMachine;
+import io.sandstore.wire.Batch;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs the commands of the model tests on both engines, and compares outcomes, answers and digests.
+ */
+@Tag("seeds")
+class EnginesTest {
+  private static final int SEEDS = Math.max(3, Integer.getInteger("model.seeds", 15_000) / 100);
+  private static final Path FIXTURE = Path.of("src/test/resources/formats/namespace-v6");
+
+  @TempDir Path directory;
+
+  @Test
+  void fileCommandsAgree() throws IOException {
+    for (int seed = 1; seed <= SEEDS; seed++) {
+      compare(seed, NamespaceModelTest.batches(seed));
+    }
+  }
+
+  @Test
+  void treeAndQuotaCommandsAgree() throws IOException {
+    for (int seed = 1; seed <= SEEDS; seed++) {
+      compare(seed, new TreeModelTest().batches(seed));
+    }
+  }
+
+  /**
+   * Each round takes a snapshot while commands continue, and may restart from it or send it to a
+   * new node.
+   */
+  private void compare(int seed, List<Batch> log) throws IOException {
+    Random random = new Random(seed);
+    Namespace heap = TestNamespace.empty();
+    Path home = directory.resolve("seed-" + seed);
+    DiskNamespace disk = new DiskNamespace(home);
+    for (int next = 0; next < log.size(); ) {
+      int frozenAt = next;
+      StateMachine.Frozen frozen = disk.namespace.freeze();
+      for (int left = 1 + random.nextInt(50); left > 0 && next < log.size(); left--, next++) {
+        assertThat(disk.namespace.apply(next + 1, log.get(next)))
+            .as("seed %d, batch %d", seed, next)
+            .isEqualTo(heap.apply(next + 1, log.get(next)));
+      }
+      assertSame(heap, disk.namespace);
+      byte[] snapshot = DiskNamespace.write(frozen);
+      if (random.nextBoolean()) {
+        if (random.nextBoolean()) {
+          snapshot = disk.export(snapshot);
+          home = directory.resolve(seed + "-" + next);
+        }
+        disk.close();
+        disk = new DiskNamespace(home, snapshot);
+        for (int i = frozenAt; i < next; i++) {
+          disk.namespace.apply(i + 1, log.get(i));
+        }
+      }
+      assertSame(heap, disk.namespace);
+    }
+    disk.close();
+  }
+
+  private static void assertSame(Namespace heap, Namespace disk) {
+    assertThat(disk.digest()).isEqualTo(heap.digest());
+    assertThat(disk.state.quotas.usage).isEqualTo(heap.state.quotas.usage);
+    assertThat(disk.state.tree.directories).isEqualTo(heap.state.tree.directories);
+    assertThat(disk.state.xattrs.marked).isEqualTo(heap.state.xattrs.marked);
+    assertThat(disk.lastBlock()).isEqualTo(heap.lastBlock());
+    for (Inode inode : heap.state.tree.inodes.all().values()) {
+      Query query =
+          TestTrees.query(
+              inode.isDirectory()
+                  ? "read_directory { location { base: %d } contents: true }"
+                  : "layout { inode: %d offset: 3 length: 30 }",
+              inode.id());
+      assertThat(disk.ask(query)).isEqualTo(heap.ask(query));
+    }
+  }
+
+  @Test
+  void aSnapshotOfVersion6Opens() throws IOException {
+    TestTrees trees = new TestTrees();
+    trees.ok(
+        TestTrees.mkdir("/d"),
+        TestTrees.quota("/d", 100, 10),
+        TestTrees.put("/d/é", "data"),
+        TestTrees.link("/d/é", "/d/link"),
+        TestTrees.xattr("/d", Keys.CACHE_MARK, "off"),
+        TestTrees.snapshot("/d", "s"),
+        TestTrees.command("symlink { location { path: '/l' } target: 'd' }"));
+    if (Boolean.getBoolean("formats.write")) {
+      try (DiskNamespace disk = new DiskNamespace(directory.resolve("new"))) {
+        for (int i = 0; i < trees.log.size(); i++) {
+          disk.namespace.apply(i + 1, trees.log.get(i));
+        }
+        Files.write(
+            FIXTURE,
+            disk.export(DiskNamespace.write(disk.namespace.freeze())),
+            StandardOpenOption.CREATE_NEW);
+      }
+    }
+    for (int start = 0; start < 2; start++) { // The second finds the checkpoint unpacked.
+      try (DiskNamespace disk = new DiskNamespace(directory, Files.readAllBytes(FIXTURE))) {
+        assertSame(trees.namespace, disk.namespace);
+      }
+    }
+  }
+}

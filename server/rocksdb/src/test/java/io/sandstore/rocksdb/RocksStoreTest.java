@@ -1,0 +1,138 @@
+package io.sandstore.rocksdb;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.host.Host;
+import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.replication.CorruptLogException;
+import io.sandstore.replication.SortedStore.Row;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class RocksStoreTest {
+  private static final int ROWS = 3000;
+
+  private final List<String> halts = new ArrayList<>();
+  private final Host host = JvmHost.create(2).with((reason, _) -> halts.add(reason));
+
+  @TempDir Path data;
+
+  private RocksStore store() throws IOException {
+    return new RocksStore(host, new MetadataDirectory(data), 32 << 20);
+  }
+
+  private static byte[] key(int number) {
+    return ByteBuffer.allocate(4).putInt(number).array();
+  }
+
+  private static Iterator<Row> rows(int from, int to) {
+    return IntStream.range(from, to).mapToObj(i -> new Row(key(i), key(-i))).iterator();
+  }
+
+  private static List<Row> all(RocksStore store) {
+    return store.scan(key(0), key(-1), 2 * ROWS);
+  }
+
+  private long fill() throws IOException {
+    try (RocksStore store = store()) {
+      return store.commit(store.commit(0, rows(0, ROWS)), rows(0, 1));
+    }
+  }
+
+  private Path file(long checkpoint, String part) throws IOException {
+    try (Stream<Path> files =
+        Files.list(new Checkpoints(data.resolve("metadata")).path(checkpoint))) {
+      return files
+          .filter(file -> file.getFileName().toString().contains(part))
+          .sorted()
+          .findFirst()
+          .orElseThrow();
+    }
+  }
+
+  @Test
+  void aRestartForgetsCommitsAfterItsCheckpoint() throws IOException {
+    long checkpoint = fill();
+    for (int start = 0; start < 2; start++) {
+      try (RocksStore store = store()) {
+        store.open(checkpoint);
+        assertThat(all(store)).hasSize(ROWS);
+        store.commit(checkpoint, rows(ROWS, ROWS + 1));
+        assertThat(all(store)).hasSize(ROWS + 1);
+        assertThatThrownBy(() -> store.commit(checkpoint, rows(0, 1)))
+            .isInstanceOf(InterruptedIOException.class);
+      }
+    }
+  }
+
+  @Test
+  void aCheckpointSharesUnchangedFilesAndReplacesOlderOnes() throws IOException {
+    long first = fill();
+    try (RocksStore store = store()) {
+      store.open(first);
+      long second = store.commit(first, rows(0, 1));
+      assertThat(Files.isSameFile(file(first, ".sst"), file(second, ".sst"))).isTrue();
+      store.keepOnly(second);
+      assertThatThrownBy(() -> store.open(first)).isInstanceOf(CorruptLogException.class);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"get", "scan", "export", "scrub"})
+  void aFlippedBitHaltsAndIsRemembered(String reader) throws IOException {
+    long checkpoint = fill();
+    byte[] bytes = Files.readAllBytes(file(checkpoint, ".sst"));
+    bytes[bytes.length / 2] ^= 1;
+    Files.write(file(checkpoint, ".sst"), bytes);
+    try (RocksStore store = store()) {
+      store.open(checkpoint);
+      assertThatThrownBy(
+              () -> {
+                switch (reader) {
+                  case "get" ->
+                      rows(0, ROWS)
+                          .forEachRemaining(
+                              row -> assertThat(store.get(row.key())).isEqualTo(row.value()));
+                  case "scan" -> all(store);
+                  case "export" -> store.export(checkpoint, OutputStream.nullOutputStream());
+                  default -> store.verifyTable(0);
+                }
+              })
+          .isInstanceOf(IllegalStateException.class);
+    }
+    assertThat(halts).singleElement().asString().contains("checksum mismatch");
+    assertThatThrownBy(this::store).isInstanceOf(CorruptLogException.class);
+    new MetadataDirectory(data).setAside();
+    try (RocksStore store = store()) {
+      assertThat(all(store)).isEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {".sst", "MANIFEST", "CURRENT"})
+  void aTruncatedOrMissingFileDoesNotOpen(String name) throws IOException {
+    long checkpoint = fill();
+    Path file = file(checkpoint, name);
+    Files.write(file, Arrays.copyOf(Files.readAllBytes(file), (int) Files.size(file) * 3 / 4));
+    try (RocksStore store = store()) {
+      assertThatThrownBy(() -> store.open(checkpoint)).isInstanceOf(CorruptLogException.class);
+      Files.delete(file);
+      assertThatThrownBy(() -> store.open(checkpoint)).isInstanceOf(CorruptLogException.class);
+    }
+  }
+}

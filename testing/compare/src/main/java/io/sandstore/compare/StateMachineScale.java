@@ -1,0 +1,208 @@
+package io.sandstore.compare;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.host.jvm.FileDisk;
+import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.Profile;
+import io.sandstore.replication.Settings;
+import io.sandstore.replication.Site;
+import io.sandstore.replication.SortedStore;
+import io.sandstore.replication.StateMachine;
+import io.sandstore.replication.Traffic;
+import io.sandstore.replication.ViewsInMemory;
+import io.sandstore.wire.AllocateBlocks;
+import io.sandstore.wire.Batch;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
+import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Identity;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Member;
+import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Publish;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.RaiseBlockFloor;
+import io.sandstore.wire.ReadDirectory;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Fills the state machine of one profile with packed one-byte files, without a log or a network.
+ * Snapshots follow a node's rule. Prints one line of CSV at 1 and 3 times each power of ten.
+ */
+@NullMarked
+final class StateMachineScale {
+  private static final int FILES_PER_DIRECTORY = 1000;
+  private static final long SNAPSHOT_BYTES = 64 << 20;
+
+  private final Profile profile;
+  private final Site site;
+  private final BlockPlane blocks;
+  private final Path snapshot;
+  private final Random random = new Random(1);
+  private Optional<SortedStore> store = Optional.empty();
+  private Namespace namespace;
+  private Future<?> writing = CompletableFuture.completedFuture(true);
+  private long index;
+  private long effort;
+
+  private StateMachineScale(Profile profile, Path directory) throws IOException {
+    this.profile = profile;
+    this.site =
+        new Site(
+            JvmHost.create(2),
+            new FileDisk(directory),
+            Identity.newBuilder().setName("n").setMemberId(1).build(),
+            Settings.of(profile.keys(), System.getenv()),
+            new NoTraffic(),
+            new ViewsInMemory());
+    this.blocks = profile.blocks(site);
+    this.snapshot = directory.resolve("snapshot");
+    this.namespace = open();
+  }
+
+  /** Takes a profile, an empty directory and the number of files. */
+  public static void main(String[] args) throws Exception {
+    new StateMachineScale(Profile.named(args[0]), Path.of(args[1])).run(Long.parseLong(args[2]));
+    System.exit(0);
+  }
+
+  private Namespace open() throws IOException {
+    store.ifPresent(SortedStore::close);
+    store = profile.metadata(site);
+    Namespace opened =
+        new Namespace(
+            blocks.sink(),
+            blocks.whereabouts(),
+            FeatureLevel.newest(),
+            FeatureLevel.newest(),
+            Optional.empty(),
+            store);
+    opened.configure(
+        Configuration.newBuilder().addMembers(Member.newBuilder().setId(1).setName("n")).build());
+    return opened;
+  }
+
+  private void run(long total) throws Exception {
+    System.out.println("files,files_per_second,peak_resident_mib,reopen_ms");
+    long files = 0;
+    for (long mark = 100_000; mark <= total; mark = mark % 3 == 0 ? mark / 3 * 10 : mark * 3) {
+      long before = files;
+      long start = System.nanoTime();
+      for (; files < mark; files += FILES_PER_DIRECTORY) {
+        addDirectory("/" + files / FILES_PER_DIRECTORY);
+      }
+      double rate = 1e9 * (double) (files - before) / (double) (System.nanoTime() - start);
+      long reopenMs = reopen(files);
+      System.out.printf(
+          "%d,%.0f,%d,%d%n",
+          files, rate, ResidentMemory.peakMebibytes(ProcessHandle.current()), reopenMs);
+    }
+    store.ifPresent(SortedStore::close);
+  }
+
+  private long reopen(long files) throws Exception {
+    startSnapshot();
+    writing.get();
+    long start = System.nanoTime();
+    namespace = open();
+    try (InputStream in = Files.newInputStream(snapshot)) {
+      namespace.restore(in);
+    }
+    long millis = (System.nanoTime() - start) / 1_000_000;
+    Location directory = at("/" + random.nextLong(files / FILES_PER_DIRECTORY));
+    Query listing =
+        Query.newBuilder()
+            .setReadDirectory(ReadDirectory.newBuilder().setLocation(directory))
+            .build();
+    if (namespace.ask(listing).getEntriesCount() != FILES_PER_DIRECTORY) {
+      throw new IOException(directory.getPath() + " has lost files");
+    }
+    return millis;
+  }
+
+  private void addDirectory(String path) throws Exception {
+    apply(Command.newBuilder().setMkdir(Mkdir.newBuilder().setLocation(at(path)).setMode(0755)));
+    long block =
+        apply(Command.newBuilder().setAllocateBlocks(AllocateBlocks.newBuilder().setCount(1)))
+            .getValue();
+    apply(Command.newBuilder().setRaiseBlockFloor(RaiseBlockFloor.newBuilder().setFloor(block)));
+    Compound.Builder pack =
+        Compound.newBuilder()
+            .setBlock(
+                NewExtent.newBuilder()
+                    .setBlock(block)
+                    .setLength(FILES_PER_DIRECTORY)
+                    .setWhere(blocks.whereabouts().everywhere(namespace.configuration())));
+    for (int i = 0; i < FILES_PER_DIRECTORY; i++) {
+      Location to = at(path + "/" + Long.toHexString(random.nextLong()) + ".jpg");
+      pack.addSteps(
+          Compound.Step.newBuilder()
+              .setPublish(Publish.newBuilder().setTo(to).setMode(0644))
+              .setBlockOffset(i)
+              .setBlockLength(1));
+    }
+    apply(Command.newBuilder().setCompound(pack));
+    if (effort >= (writing.isDone() ? 1 : 2) * SNAPSHOT_BYTES) {
+      startSnapshot();
+    }
+  }
+
+  private Outcome apply(Command.Builder command) throws IOException {
+    Batch batch =
+        Batch.newBuilder().setTimeMs(System.currentTimeMillis()).addCommands(command).build();
+    Outcome outcome = namespace.apply(++index, batch).getFirst();
+    effort += namespace.effort(1) + batch.getSerializedSize();
+    if (outcome.hasFault() || outcome.getStepsList().stream().anyMatch(Outcome::hasFault)) {
+      throw new IOException("a command failed: " + outcome);
+    }
+    return outcome;
+  }
+
+  private void startSnapshot() throws Exception {
+    writing.get();
+    effort = 0;
+    StateMachine.Frozen frozen = namespace.freeze();
+    FutureTask<Boolean> task =
+        new FutureTask<>(
+            () -> {
+              try (frozen;
+                  OutputStream out = Files.newOutputStream(snapshot)) {
+                frozen.writeTo(out);
+                frozen.published();
+              }
+              return true;
+            });
+    writing = task;
+    Thread.ofPlatform().start(task);
+  }
+
+  private static final class NoTraffic implements Traffic {
+    @Override
+    public void cast(String to, ByteString message) {}
+
+    @Override
+    public Optional<ByteString> call(String to, ByteString request, ByteBuffer payload) {
+      return Optional.empty();
+    }
+  }
+
+  private static Location at(String path) {
+    return Location.newBuilder().setPath(path).build();
+  }
+}
