@@ -5,3 +5,4 @@
 
 run_tagged metadata
 make chaos PROFILE=large MINUTES=2 FAULTS=16
+.ci/documented-commands docs/guides/many-files.md

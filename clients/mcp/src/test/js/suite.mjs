@@ -1,4 +1,4 @@
-// The user "agent" may change /work and read /shared. Only its trees keep it out of /private, whose modes allow all.
+// The user "agent" may change /team and read /shared. Only its trees keep it out of /private, whose modes allow all.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -11,13 +11,13 @@ const saved = ({ snapshot }, path) => `${snapshot.path}/.snapshots/${snapshot.na
 
 writeFileSync(`${CLUSTER}/secret`, "classified");
 for (const command of [
-  "mkdir /work /shared /private",
+  "mkdir /team /shared /private",
   `put ${CLUSTER}/secret /private/secret`,
-  "chmod -R 777 /work /shared /private",
-  "user add agent --uid 2001 --tree /work=user --tree /shared=reader",
+  "chmod -R 777 /team /shared /private",
+  "user add agent --uid 2001 --tree /team=user --tree /shared=reader",
   `certs create ${CLUSTER}/certs --client agent --role user`,
-  "ln -s ../private /work/out",
-  "ln -s /private/secret /work/leak",
+  "ln -s ../private /team/out",
+  "ln -s /private/secret /team/leak",
 ]) {
   await sandstore(...command.split(" "));
 }
@@ -85,7 +85,7 @@ async function staysInItsTrees(agent) {
 for (const connect of [stdio, http]) {
   for (const version of [LEGACY, MODERN]) {
     test(`${connect.name}, protocol ${version}`, async (t) => {
-      const agent = await connect(t, "agent", version, writable(`/work/${connect.name}-${version}`));
+      const agent = await connect(t, "agent", version, writable(`/team/${connect.name}-${version}`));
       await t.test("every tool works", () => usesEveryTool(agent));
       await t.test("'..' and links do not leave the user's trees", () => staysInItsTrees(agent));
     });
@@ -93,7 +93,7 @@ for (const connect of [stdio, http]) {
 }
 
 test("plans and automatic snapshots", async (t) => {
-  const agent = await stdio(t, "agent", LEGACY, writable("/work/plans"));
+  const agent = await stdio(t, "agent", LEGACY, writable("/team/plans"));
 
   await t.test("a token works once, for its own arguments", async () => {
     await agent.create("f", "1");
@@ -145,7 +145,7 @@ test("plans and automatic snapshots", async (t) => {
       ["snapshot", { action: "restore", name: "clean" }],
     ]) {
       await agent.call("clone", { source: "base", target: "nested" });
-      assert.equal((await agent.apply("delete", { path: "nested/d/f" })).snapshot.path, "/work/plans/nested");
+      assert.equal((await agent.apply("delete", { path: "nested/d/f" })).snapshot.path, "/team/plans/nested");
       await agent.apply(...removal);
       await agent.fails(/ENOENT/, "stat", { path: "nested" });
     }
@@ -165,7 +165,7 @@ test("plans and automatic snapshots", async (t) => {
     await agent.call("clone", { source: "base", target: "tight" });
     const path = "tight/d/f";
     const write = (i) => agent.apply("write", { path, content: `${i}`.padEnd(1000) });
-    await sandstore("quota", "set", "/work/plans/tight", "--max-bytes", "1000");
+    await sandstore("quota", "set", "/team/plans/tight", "--max-bytes", "1000");
     for (let i = 1; i <= 300; i++) await write(i);
     const kept = await agent.entries("snapshots", { path: "tight", limit: 3 });
     assert.deepEqual(kept.map((snapshot) => "expires" in snapshot), [true, true, true, true]);
@@ -185,7 +185,7 @@ test("plans and automatic snapshots", async (t) => {
 });
 
 test("an expired token changes nothing", async (t) => {
-  const agent = await stdio(t, "agent", LEGACY, [...writable("/work"), "--plan-ttl", "1"]);
+  const agent = await stdio(t, "agent", LEGACY, [...writable("/team"), "--plan-ttl", "1"]);
   await agent.create("late", "kept");
   const plan = await agent.plan("delete", { path: "late" });
   await sleep(1100);
@@ -194,7 +194,7 @@ test("an expired token changes nothing", async (t) => {
 });
 
 test("bounds, over HTTPS", async (t) => {
-  const agent = await http(t, "agent", MODERN, [...writable("/work/big"), "--tls-cert", `${CLUSTER}/certs/https`]);
+  const agent = await http(t, "agent", MODERN, [...writable("/team/big"), "--tls-cert", `${CLUSTER}/certs/https`]);
 
   await t.test("cursors return every byte", async () => {
     const samples = ["", "\x01".repeat(1e5), '"\\'.repeat(5e4), `a${"😀".repeat(4e4)}`, randomBytes(2e5)];
@@ -267,8 +267,8 @@ test("the audit log has the agent's changes and denials", () => {
     .map((line) => JSON.parse(line))
     .map(({ what, files, outcome }) => `${what} ${files} ${outcome}`);
   for (const expected of [
-    /^publish \/work\/plans\/f ok$/,
-    /^create.snapshot \/work\/plans ok$/,
+    /^publish \/team\/plans\/f ok$/,
+    /^create.snapshot \/team\/plans ok$/,
     /^promote.clone .*copy.* ok$/,
     /\/private\/secret EACCES$/,
   ]) {
@@ -277,7 +277,7 @@ test("the audit log has the agent's changes and denials", () => {
 });
 
 test("status explains a full quota, a dead node and an outage", async (t) => {
-  const agent = await stdio(t, "agent", LEGACY, ["--root", "/work/plans/tight", "--timeout", "10"]);
+  const agent = await stdio(t, "agent", LEGACY, ["--root", "/team/plans/tight", "--timeout", "10"]);
   const kill = (i) => process.kill(parseInt(readFileSync(`${CLUSTER}/sandstore-${i}/pid`, "utf8")), "SIGKILL");
   async function reports(health, problem) {
     for (const deadline = Date.now() + 60_000; ; await sleep(500)) {
@@ -286,7 +286,7 @@ test("status explains a full quota, a dead node and an outage", async (t) => {
       assert.ok(Date.now() < deadline, JSON.stringify(status));
     }
   }
-  await reports("healthy", /quota of \/work\/plans\/tight is used up/);
+  await reports("healthy", /quota of \/team\/plans\/tight is used up/);
   kill(2);
   await reports("degraded", /sandstore-2 does not respond/);
   kill(1);

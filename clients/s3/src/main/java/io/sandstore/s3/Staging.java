@@ -31,8 +31,8 @@ final class Staging {
   }
 
   /**
-   * Returns an unnamed file for the object's bytes. Whoever can enter its directory could read it
-   * by its inode, so the successor of a private file is a {@link #privateFile}.
+   * Returns an unnamed file for the object's bytes. A user who can enter its directory could read
+   * it by its inode, so the successor of a private file is a {@link #privateFile}.
    */
   SandFile file() throws IOException {
     return replacesPrivateFile()

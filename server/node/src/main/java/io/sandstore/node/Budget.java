@@ -40,12 +40,14 @@ final class Budget {
       case GROWS -> heapShortage(total).or(() -> diskShortage(cost.diskBytes()));
       case ADJUSTS -> heapShortage(withoutReserves(total, 1));
       // The second term keeps removal possible when the state is far above the limit, as after a
-      // restart with a smaller heap.
+      // restart with a smaller heap. With metadata on disk, removal itself takes heap for a while.
       case FREES ->
-          heapShortage(
-              Math.min(
-                  withoutReserves(total, 2),
-                  RESERVE_DIVISOR * (namespace.sessionBytes() + cost.heapBytes())));
+          namespace.isOnDisk()
+              ? heapShortage(withoutReserves(total, 2))
+              : heapShortage(
+                  Math.min(
+                      withoutReserves(total, 2),
+                      RESERVE_DIVISOR * (namespace.sessionBytes() + cost.heapBytes())));
     };
   }
 

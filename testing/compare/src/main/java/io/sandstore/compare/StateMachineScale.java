@@ -144,6 +144,7 @@ final class StateMachineScale {
     apply(Command.newBuilder().setRaiseBlockFloor(RaiseBlockFloor.newBuilder().setFloor(block)));
     Compound.Builder pack =
         Compound.newBuilder()
+            .setAtomic(true)
             .setBlock(
                 NewExtent.newBuilder()
                     .setBlock(block)
