@@ -55,6 +55,9 @@ public interface Telemetry {
    */
   default void blockWritten(long named, long copied) {}
 
+  /** A block was copied to this node for a move, whether or not the move then commits. */
+  default void blockMoved(int bytes) {}
+
   /**
    * Bytes of a block were read for a client.
    *

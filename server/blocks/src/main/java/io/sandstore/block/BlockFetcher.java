@@ -70,6 +70,7 @@ final class BlockFetcher {
       return false;
     }
     try (Frame whole = reader.fetchWhole(row.block(), row.length())) {
+      local.host.telemetry().blockMoved(row.length());
       store.put(
           row.block(), whole.payload(), store.sums(Payloads.sums(whole.header()), whole.payload()));
     }

@@ -83,6 +83,8 @@ public final class Metrics implements Telemetry {
   private final CounterDataPoint sentBytes = network.labelValues("sent");
   private final CounterDataPoint receivedBytes = network.labelValues("received");
   private final Counter summed = counter("checksum_bytes", "Bytes checksummed");
+  private final Counter moved =
+      counter("blocks_moved_bytes", "Bytes copied to this node for rebalancing and draining");
 
   private final Recorder latencies = new Recorder(HIGHEST_MICROS, 2);
   private final ArrayDeque<Event> events = new ArrayDeque<>();
@@ -216,6 +218,11 @@ public final class Metrics implements Telemetry {
           millis(replicated),
           millis(applied));
     }
+  }
+
+  @Override
+  public void blockMoved(int bytes) {
+    moved.inc(bytes);
   }
 
   @Override
