@@ -96,6 +96,9 @@ final class Dashboard {
     message.put("from", config.name());
     message.put("time_ms", System.currentTimeMillis());
     message.put("nodes", StatusJson.nodes(all));
+    MemberView members = new MemberView(all);
+    message.put("bytes_to_move", members.bytesToMove());
+    message.put("advice", members.advice());
     message.put("configuration", NodeConfig.values(settings));
     return message;
   }

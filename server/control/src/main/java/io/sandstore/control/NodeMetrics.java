@@ -13,6 +13,9 @@ import io.prometheus.metrics.instrumentation.jvm.JvmThreadsMetrics;
 import io.prometheus.metrics.instrumentation.jvm.ProcessMetrics;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.sandstore.node.Node;
+import io.sandstore.replication.Configurations;
+import io.sandstore.wire.Member;
+import io.sandstore.wire.MemberStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -84,6 +87,7 @@ final class NodeMetrics {
                     .getDoorsList()
                     .forEach(d -> callback.call(d.getClients(), d.getKind(), d.getName())))
         .register(registry);
+    registerMembers();
     gauge("blocks", "Blocks stored on this node", NodeStatus::getBlocks);
     gauge(
         "blocks_under_replicated",
@@ -107,6 +111,48 @@ final class NodeMetrics {
         "log_snapshots_damaged",
         "Corrupt local snapshots found and replaced",
         NodeStatus::getSnapshotsDamaged);
+  }
+
+  private void registerMembers() {
+    GaugeWithCallback.builder()
+        .name("sandstore_member_state")
+        .help("1 for each member, with its role, state, zone and host as this node knows them")
+        .labelNames("member", "role", "state", "zone", "host")
+        .callback(
+            callback -> {
+              for (Member member : status().getMembersList()) {
+                callback.call(
+                    1,
+                    member.getName(),
+                    Configurations.role(member),
+                    Configurations.state(member),
+                    member.getZone(),
+                    member.getHost());
+              }
+            })
+        .register(registry);
+    memberGauge("stored_bytes", "Bytes of the blocks recorded on a member", MemberStatus::getBytes);
+    memberGauge(
+        "drain_bytes", "Bytes that still have to leave a member", MemberStatus::getBytesToMove);
+    gauge(
+        "move_pending_bytes",
+        "This node's estimated share of the data to move; sum it over all nodes",
+        NodeStatus::getBytesToMove);
+    gauge("disk_fill_ratio", "Used fraction of the data file system", MemberView::fill);
+  }
+
+  private void memberGauge(String name, String help, ToDoubleFunction<MemberStatus> value) {
+    GaugeWithCallback.builder()
+        .name("sandstore_member_" + name)
+        .help(help)
+        .labelNames("member")
+        .callback(
+            callback -> {
+              for (MemberStatus member : status().getMemberStatusesList()) {
+                callback.call(value.applyAsDouble(member), member.getMember().getName());
+              }
+            })
+        .register(registry);
   }
 
   private static double flag(boolean value) {

@@ -4,10 +4,12 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import io.sandstore.replication.Configurations;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Door;
 import io.sandstore.wire.Event;
 import io.sandstore.wire.Member;
+import io.sandstore.wire.MemberStatus;
 import io.sandstore.wire.NodeStatus;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -32,6 +34,7 @@ public final class StatusJson {
 
   static List<Map<String, Object>> nodes(ClusterStatus all) {
     List<Map<String, Object>> nodes = new ArrayList<>();
+    MemberView view = new MemberView(all);
     for (ClusterStatus.Entry entry : all.getNodesList()) {
       Map<String, Object> node = new LinkedHashMap<>();
       node.put("name", entry.getName());
@@ -40,6 +43,8 @@ public final class StatusJson {
       if (entry.hasStatus()) {
         put(node, entry.getStatus());
       }
+      view.member(entry.getName()).ifPresent(status -> node.put("member", member(status)));
+      node.put("unavailable_blocks", all.getUnavailableBlocks());
       nodes.add(node);
     }
     return nodes;
@@ -52,11 +57,29 @@ public final class StatusJson {
       }
     }
     node.put("leader", s.getPrimary()); // Deprecated: the name of "primary" in 0.1.0.
+    node.put("fill", MemberView.fill(s));
     node.put("not_ready", List.copyOf(s.getNotReadyList()));
     node.put("members", s.getMembersList().stream().map(Member::getName).toList());
     node.put("behind", s.getBehindMap());
     node.put("doors", s.getDoorsList().stream().map(StatusJson::door).toList());
     node.put("events", s.getEventsList().stream().map(StatusJson::event).toList());
+  }
+
+  private static Map<String, Object> member(MemberStatus status) {
+    Member member = status.getMember();
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("role", Configurations.role(member));
+    fields.put("state", Configurations.state(member));
+    fields.put("leaving", member.getLeaving());
+    fields.put("zone", member.getZone());
+    fields.put("host", member.getHost());
+    fields.put("weight", member.getWeight());
+    fields.put("blocks", status.getBlocks());
+    fields.put("bytes", status.getBytes());
+    fields.put("last_copies", status.getLastCopies());
+    fields.put("bytes_to_drain", status.getBytesToMove());
+    fields.put("waiting_for", status.getWaitingFor());
+    return fields;
   }
 
   private static Map<String, Object> event(Event event) {

@@ -40,9 +40,15 @@ public final class SecretMaintenance {
 
   private final Secrets secrets;
   private final int nodes;
+  private final int prepared;
   private final Consumer<String> report;
 
   SecretMaintenance(Secrets secrets, int nodes, Consumer<String> report) {
+    this(secrets, nodes, nodes, report);
+  }
+
+  private SecretMaintenance(Secrets secrets, int nodes, int prepared, Consumer<String> report) {
+    this.prepared = prepared;
     this.secrets = secrets;
     this.nodes = nodes;
     this.report = report;
@@ -60,6 +66,11 @@ public final class SecretMaintenance {
           "this command runs only in a Kubernetes pod; see docs/operations/kubernetes.md");
     }
     return new SecretMaintenance(new ApiSecrets(instance), nodes, report);
+  }
+
+  /** Returns a maintenance that issues certificates for this many nodes. Other issuers need not. */
+  public SecretMaintenance preparing(int maxNodes) {
+    return new SecretMaintenance(secrets, nodes, Math.max(nodes, maxNodes), report);
   }
 
   /**
@@ -105,7 +116,8 @@ public final class SecretMaintenance {
     if (renewed || issued) {
       write(AuthorityArchive.SECRET, stored, AuthorityArchive.pack(work));
     }
-    for (TlsSecret secret : TlsSecret.all(nodes)) {
+    // Pods wait for the first node's Secret, but not for the optional ones after it.
+    for (TlsSecret secret : TlsSecret.all(prepared).reversed()) {
       publish(secret, work);
     }
     if (!httpsHosts.isEmpty()) {
@@ -140,7 +152,7 @@ public final class SecretMaintenance {
 
   private boolean issueMissing(Path work) throws IOException {
     boolean issued = false;
-    for (TlsSecret secret : TlsSecret.all(nodes)) {
+    for (TlsSecret secret : TlsSecret.all(prepared)) {
       if (!Files.exists(directory(work, secret))) {
         Authority.in(work.resolve(secret.authority()))
             .naming(secret.hosts())

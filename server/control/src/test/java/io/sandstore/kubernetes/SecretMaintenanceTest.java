@@ -166,4 +166,12 @@ class SecretMaintenanceTest {
     assertThat(Authority.hosts(issued)).containsExactly("s3.example");
     assertThat(Certificates.named(issued).orElseThrow().role()).isEqualTo(Subject.Role.GUEST);
   }
+
+  @Test
+  void spareCertificatesAreIssuedButNotRequiredOfAnotherIssuer() throws Exception {
+    SecretMaintenance growing = namespace.maintenance.preparing(2);
+    growing.checkExisting(Files.createTempDirectory(temporary, ""));
+    growing.provide(Files.createTempDirectory(temporary, ""), Instant.now());
+    assertThat(namespace.written).containsExactly(AuthorityArchive.SECRET, "sandstore-1-tls");
+  }
 }

@@ -16,7 +16,6 @@ import java.io.RandomAccessFile;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +36,7 @@ import picocli.CommandLine.Spec;
 /** The local cluster behind {@code make up} and {@code make down}. */
 @Command(
     name = "cluster",
-    description = "Run a local three-node cluster for development and testing.",
+    description = "Run a local cluster of three to nine nodes for development and testing.",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "(up | down)")
 final class ClusterCommand {
@@ -54,7 +53,7 @@ final class ClusterCommand {
 
   @Spec @Nullable CommandSpec spec;
 
-  /** The nodes listen on the next three ports. Tests change it. */
+  /** The nodes listen on the next ports. Tests change it. */
   int basePort = 9070;
 
   private LocalCluster cluster(Path home, Map<String, String> environment) {
@@ -92,7 +91,8 @@ final class ClusterCommand {
                   "Java heap of each node, such as 2GiB (default: SANDSTORE_HEAP, else the size "
                       + "that this cluster last had, else 364MiB)")
           @Nullable String heap,
-      @Mixin BucketOptions buckets)
+      @Mixin BucketOptions buckets,
+      @Mixin LocalSize clusterSize)
       throws Exception {
     List<String> gatewayOptions = buckets.arguments();
     if (!s3 && !gatewayOptions.isEmpty()) {
@@ -114,11 +114,12 @@ final class ClusterCommand {
     }
     LocalNodes.warnings(profile, caller).forEach(LocalNodes::warn);
     Map<String, String> environment = LocalNodes.environment(profile, 0, caller);
+    clusterSize.validate(cluster(directory, environment), Profile.named(profile));
     return alone(
         () -> {
           new LocalGateway(directory).requireApplicable(gatewayOptions);
           reconcile(environment, LocalNodes.chosen(profile, caller), LocalNodes::warn);
-          return start(profile, environment, s3, gatewayOptions, insecure);
+          return start(profile, environment, s3, gatewayOptions, insecure, clusterSize);
         });
   }
 
@@ -170,7 +171,8 @@ final class ClusterCommand {
       Map<String, String> environment,
       boolean s3,
       List<String> gatewayOptions,
-      boolean insecure)
+      boolean insecure,
+      LocalSize size)
       throws Exception {
     long begin = System.nanoTime();
     LocalCluster cluster = LocalNodes.complete(cluster(directory, environment), profile);
@@ -191,13 +193,16 @@ final class ClusterCommand {
     if (!certificate.isEmpty()) {
       ServerCertificate.load(certificate, key, LocalCluster.HTTP_CERT); // fail before nodes do
     }
-    cluster.startAll();
-    String primary = cluster.awaitPrimary(cluster.names().size(), Duration.ofSeconds(60));
+    String primary = size.start(cluster);
     refuseOthers(cluster, Profile.named(profile).name());
     giveRootDirectoryToUser(cluster);
+    primary = size.apply(cluster, primary);
     System.out.printf(
-        "three nodes at %s, primary %s, after %.1f s%n",
-        cluster.seeds(), primary, (System.nanoTime() - begin) / 1e9);
+        "%s nodes at %s, primary %s, after %.1f s%n",
+        cluster.names().size() == 3 ? "three" : cluster.names().size(),
+        cluster.seeds(),
+        primary,
+        (System.nanoTime() - begin) / 1e9);
     System.out.println(
         LocalCluster.clientCertificates(directory.toAbsolutePath())
             .map(own -> "TLS required; client certificate: SANDSTORE_CERTS=" + own)
@@ -242,7 +247,7 @@ final class ClusterCommand {
     try (SandstoreClient client = cluster.client()) {
       for (ClusterStatus.Entry node : client.status().getNodesList()) {
         String runs = node.getStatus().getProfile();
-        if (!runs.equals(profile)) {
+        if (node.hasStatus() && !runs.equals(profile)) {
           throw new IllegalArgumentException(
               "%s is running with profile '%s', not '%s': stop the cluster, then use another --dir"
                       .formatted(node.getName(), runs, profile)

@@ -38,17 +38,20 @@ final class Commands {
                       "sandstore demo"),
                   new Entry(
                       "cluster",
-                      "Start or stop a local three-node cluster.",
-                      "sandstore cluster up"),
+                      "Start, resize or stop a local cluster.",
+                      "sandstore cluster up",
+                      "sandstore cluster up --nodes 5"),
                   new Entry(
                       "prepare",
                       "Write configuration and certificates for several machines.",
                       "sandstore prepare prod node1,node2,node3"),
                   new Entry(
                       "node",
-                      "Run a node, configured by a file or environment variables.",
+                      "Run a node, or add, drain, remove and replace nodes.",
                       "sandstore node --config prod/node1/node.env",
-                      "sandstore node --variables"),
+                      "sandstore node --variables",
+                      "sandstore node add prod node4",
+                      "sandstore node remove node2"),
                   new Entry(
                       "status",
                       "Show the role and health of each node.",

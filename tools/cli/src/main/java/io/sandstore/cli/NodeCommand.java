@@ -11,6 +11,8 @@ import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.kubernetes.ApiServer;
+import io.sandstore.kubernetes.MachineZone;
 import io.sandstore.node.Node;
 import io.sandstore.replication.LeftOutException;
 import io.sandstore.replication.Views;
@@ -41,6 +43,17 @@ import picocli.CommandLine.Command;
 @Command(
     name = "node",
     mixinStandardHelpOptions = true,
+    subcommands = {
+      MemberCommands.Add.class,
+      MemberCommands.Drain.class,
+      MemberCommands.Remove.class,
+      MemberCommands.Replace.class,
+      MemberCommands.Voters.class,
+      MemberCommands.Wait.class,
+      MemberCommands.Scale.class
+    },
+    description =
+        "Without a command, run a node, configured by a file or environment variables. The commands change a running cluster and can be repeated after an interruption. See docs/operations/scaling.md.",
     footer = {
       "",
       "Environment:",
@@ -98,6 +111,7 @@ final class NodeCommand implements Callable<Integer> {
                   System.out.printf("%-26s %-14s %s%n", key.name(), key.standard(), key.meaning()));
       return 0;
     }
+    addZoneOfMachine(settings);
     NodeConfig config = NodeConfig.of(settings);
     if (config.operations().certificates().isBlank() && !insecure) {
       throw new IllegalArgumentException(
@@ -116,6 +130,16 @@ final class NodeCommand implements Callable<Integer> {
       run(config, settings, diskWrapper.apply(new FileDisk(data)));
     }
     return 0;
+  }
+
+  /** Not every Kubernetes copies a machine's zone to its pods. */
+  private static void addZoneOfMachine(Map<String, String> settings) throws InterruptedException {
+    String machine = settings.getOrDefault("SANDSTORE_HOST", "");
+    if (ApiServer.isThere()
+        && !machine.isEmpty()
+        && settings.getOrDefault("SANDSTORE_ZONE", "").isEmpty()) {
+      settings.put("SANDSTORE_ZONE", MachineZone.of(machine));
+    }
   }
 
   /** True if a node runs on a directory. */

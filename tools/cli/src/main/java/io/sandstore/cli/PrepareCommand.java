@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
 final class PrepareCommand implements Callable<Integer> {
 
   private static final String ADMIN = "admin";
-  private static final String AUTHORITY = "authority";
+  static final String AUTHORITY = "authority";
   private static final int PORT = 9070;
   private static final int HTTP_OFFSET = 10;
   private static final Pattern MACHINE =
@@ -61,7 +61,7 @@ final class PrepareCommand implements Callable<Integer> {
       description = "Java heap of each node, such as 2GiB (default: 364MiB)")
   String heap = "";
 
-  private record Machine(String name, String host, int port) {
+  record Machine(String name, String host, int port) {
 
     static Machine parse(String text) {
       Matcher parts = MACHINE.matcher(text.strip());
@@ -81,6 +81,17 @@ final class PrepareCommand implements Callable<Integer> {
             "the port of %s must be from 1 to 65525, not %d".formatted(name, port));
       }
       return new Machine(name, parts.group(2), port);
+    }
+
+    /** Returns the settings that differ between machines. */
+    Map<String, String> settings() {
+      Map<String, String> settings = new LinkedHashMap<>();
+      settings.put("SANDSTORE_NAME", name);
+      settings.put("SANDSTORE_LISTEN", (host.startsWith("[") ? "[::]:" : "0.0.0.0:") + port);
+      settings.put("SANDSTORE_HTTP", "127.0.0.1:" + (port + HTTP_OFFSET));
+      settings.put("SANDSTORE_DATA_DIR", "data");
+      settings.put("SANDSTORE_CERTS", "certs");
+      return settings;
     }
 
     String address() {
@@ -129,25 +140,23 @@ final class PrepareCommand implements Callable<Integer> {
           "profile '%s' needs etcd, which this command does not set up: choose raft, flash or read"
               .formatted(chosen.name()));
     }
-    Map<String, String> settings = new LinkedHashMap<>();
-    settings.put("SANDSTORE_NAME", machine.name());
+    Map<String, String> settings = machine.settings();
     settings.put(
         "SANDSTORE_MEMBERS",
         all.stream()
             .map(each -> each.name() + "=" + each.address())
             .collect(Collectors.joining(",")));
-    settings.put(
-        "SANDSTORE_LISTEN",
-        (machine.host().startsWith("[") ? "[::]:" : "0.0.0.0:") + machine.port());
-    settings.put("SANDSTORE_HTTP", "127.0.0.1:" + (machine.port() + HTTP_OFFSET));
-    settings.put("SANDSTORE_DATA_DIR", "data");
-    settings.put("SANDSTORE_CERTS", "certs");
     settings.put("SANDSTORE_DRAIN_MS", "4000");
     settings.putAll(NodeConfig.environment(chosen));
     NodeConfig.of(settings);
     if (!heap.isEmpty()) {
       settings.put(NodeMemory.HEAP, NodeMemory.heapMebibytes("--heap", heap) + "MiB");
     }
+    return text(settings);
+  }
+
+  /** Returns the contents of a node's file. Empty settings are dropped. */
+  static String text(Map<String, String> settings) {
     StringBuilder text =
         new StringBuilder(
             "# See 'sandstore node --variables'. Relative paths start at this file's directory.\n");
@@ -175,7 +184,7 @@ final class PrepareCommand implements Callable<Integer> {
         path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
   }
 
-  private static void copy(Path from, Path to) throws IOException {
+  static void copy(Path from, Path to) throws IOException {
     createPrivately(to);
     try (Stream<Path> files = Files.list(from)) {
       for (Path file : files.toList()) {

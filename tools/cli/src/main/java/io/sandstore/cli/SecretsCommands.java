@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
 /** The subcommands of {@code certs} that the Kubernetes manifests and flows run. */
 final class SecretsCommands {
 
-  private static final String NODES = "number of nodes, 1 to 7 (default: ${DEFAULT-VALUE})";
+  private static final String NODES = "number of nodes, 1 to 32 (default: ${DEFAULT-VALUE})";
 
   private SecretsCommands() {}
 
@@ -47,6 +47,12 @@ final class SecretsCommands {
 
     @Option(names = "--nodes", paramLabel = "N", description = NODES)
     int nodes = 3;
+
+    @Option(
+        names = "--max-nodes",
+        paramLabel = "N",
+        description = "issue certificates in advance for a cluster of N nodes, at most 32")
+    int maxNodes = 1;
 
     @Option(
         names = "--instance",
@@ -89,7 +95,8 @@ final class SecretsCommands {
       Instant due =
           Instant.now().plus(Duration.ofDays(inRange("--renew-days", renewDays, 1, 3650)));
       SecretMaintenance secrets =
-          SecretMaintenance.inPod(instance, inRange("--nodes", nodes, 1, 7), System.out::println);
+          SecretMaintenance.inPod(instance, inRange("--nodes", nodes, 1, 32), System.out::println)
+              .preparing(inRange("--max-nodes", maxNodes, 1, 32));
       Instant deadline = Instant.now().plus(LIMIT);
       Path work = Files.createTempDirectory("sandstore-secrets");
       try {
@@ -153,7 +160,7 @@ final class SecretsCommands {
 
     @Override
     public Integer call() {
-      List<String> problems = SecretCheck.problems(directory, inRange("--nodes", nodes, 1, 7));
+      List<String> problems = SecretCheck.problems(directory, inRange("--nodes", nodes, 1, 32));
       problems.forEach(System.out::println);
       return (problems.isEmpty() ? ExitCode.DONE : ExitCode.DATA).number();
     }

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import picocli.CommandLine.Option;
 
 /** Where the cluster is. */
@@ -18,7 +19,10 @@ final class Seeds {
   /** Where 'cluster up' keeps what it has, unless it is told. */
   private static final Path LOCAL = Path.of(".cluster");
 
-  private static final List<String> LOCAL_ADDRESSES = Addresses.split(LocalCluster.SEEDS);
+  private static final List<String> LOCAL_ADDRESSES =
+      IntStream.rangeClosed(1, LocalCluster.NODES_MAX)
+          .mapToObj(i -> "127.0.0.1:" + (9070 + i))
+          .toList();
 
   @Option(
       names = {"-t", "--target"},

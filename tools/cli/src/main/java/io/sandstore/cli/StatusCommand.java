@@ -1,6 +1,7 @@
 package io.sandstore.cli;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.control.MemberView;
 import io.sandstore.control.StatusJson;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Door;
@@ -28,9 +29,11 @@ import picocli.CommandLine.Option;
 @Command(
     name = "status",
     description =
-        "Show each node's role, readiness, term, log position, blocks and disk usage. "
+        "Show each node's role, readiness, term, log position, blocks, disk usage, "
+            + "zone and data still to move. "
             + "Exits with 69 if there is no primary, and with 3 if the cluster is degraded: "
-            + "a node cannot store its replicas, for example because its disk is full.",
+            + "a node cannot store its replicas, for example because its disk is full, "
+            + "or all replicas of a block are on unresponsive nodes.",
     mixinStandardHelpOptions = true)
 final class StatusCommand implements Callable<Integer> {
 
@@ -75,7 +78,8 @@ final class StatusCommand implements Callable<Integer> {
     if (nodes.stream().allMatch(node -> node.getPrimary().isEmpty())) {
       return ExitCode.UNAVAILABLE;
     }
-    return nodes.stream().allMatch(node -> node.getDegraded().isEmpty())
+    return all.getUnavailableBlocks() == 0
+            && nodes.stream().allMatch(node -> node.getDegraded().isEmpty())
         ? ExitCode.DONE
         : ExitCode.DEGRADED;
   }
@@ -118,7 +122,12 @@ final class StatusCommand implements Callable<Integer> {
       NodeStatus s = node.getStatus();
       List<String> members = new ArrayList<>();
       for (Member member : s.getMembersList()) {
-        members.add(member.getName() + (member.getLearner() ? " (learner)" : ""));
+        if (!member.getStorage()) {
+          members.add(member.getName() + (member.getLearner() ? " (learner)" : ""));
+        }
+      }
+      if (members.size() < s.getMembersCount()) {
+        members.add((s.getMembersCount() - members.size()) + " storage");
       }
       System.out.printf(
           "%-12s " + address + " %-9s %-5s %6d %9d %5d %7d %7d %9s %9s  %s%n",
@@ -148,6 +157,7 @@ final class StatusCommand implements Callable<Integer> {
         .filter(warning -> !warning.isEmpty())
         .distinct()
         .forEach(warning -> System.out.println("warning: " + warning));
+    MemberTable.lines(new MemberView(all)).forEach(System.out::println);
     printLevels(all);
     printGeneration(all);
     printDoors(all);

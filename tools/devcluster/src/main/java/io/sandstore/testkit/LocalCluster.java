@@ -25,18 +25,25 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Three nodes on this machine, a JVM each, as a person or a test starts them: the very program that
- * runs anywhere else, on loopback. They are open unless they were made {@link #secure}.
+ * Three or more nodes on this machine, a JVM each, as a person or a test starts them: the very
+ * program that runs anywhere else, on loopback. They are open unless they were made {@link
+ * #secure}.
  */
 public final class LocalCluster {
 
   /** Addresses of the cluster that {@code make up} starts. */
   public static final String SEEDS = "127.0.0.1:9071,127.0.0.1:9072,127.0.0.1:9073";
 
-  private static final List<String> NAMES = List.of("sandstore-0", "sandstore-1", "sandstore-2");
+  /** The most nodes: the dashboards' ports start ten above the nodes'. */
+  public static final int NODES_MAX = 9;
+
+  private static final List<String> NAMES =
+      IntStream.range(0, NODES_MAX).mapToObj(i -> "sandstore-" + i).toList();
+  private static final List<String> FOUNDERS = NAMES.subList(0, 3);
 
   /** A process that was asked to end and does not is killed then. */
   public static final Duration ENDS_WITHIN = Duration.ofSeconds(15);
@@ -63,7 +70,7 @@ public final class LocalCluster {
 
   /**
    * @param directory where data, logs and process ids go
-   * @param basePort nodes listen on the three ports behind it
+   * @param basePort nodes listen on the ports after it
    * @param environment variables of the nodes beside those that every node needs
    */
   public LocalCluster(Path directory, int basePort, Map<String, String> environment) {
@@ -140,7 +147,7 @@ public final class LocalCluster {
    */
   public void secure() throws IOException {
     boolean before = Authority.isIn(certificates());
-    for (String name : NAMES) {
+    for (String name : names()) {
       if (!before && process(name).isPresent()) {
         throw new IllegalArgumentException(
             "cannot enable TLS: the nodes are running without TLS; stop them first "
@@ -149,7 +156,7 @@ public final class LocalCluster {
     }
     Authority authority =
         before ? Authority.in(certificates()) : Authority.create(certificates(), "");
-    for (String name : NAMES) {
+    for (String name : names()) {
       authority.issueIfMissing(Subject.Role.NODE, name);
     }
     authority.issueIfMissing(Subject.Role.ADMIN, CLIENT);
@@ -180,8 +187,39 @@ public final class LocalCluster {
     return basePort + 11 + NAMES.indexOf(name);
   }
 
+  /** Returns the three founders and the nodes that were added. */
   public List<String> names() {
-    return NAMES;
+    return NAMES.stream()
+        .filter(name -> FOUNDERS.contains(name) || Files.isDirectory(directory.resolve(name)))
+        .toList();
+  }
+
+  /**
+   * Starts the first {@code nodes} nodes, with certificates if the cluster has TLS. New ones join
+   * it.
+   */
+  public void grow(int nodes) throws IOException {
+    for (String name : NAMES.subList(0, nodes)) {
+      if (Authority.isIn(certificates())) {
+        Authority.in(certificates()).issueIfMissing(Subject.Role.NODE, name);
+      }
+      if (process(name).isEmpty()) {
+        requireFree(name);
+      }
+    }
+    for (String name : NAMES.subList(0, nodes)) {
+      start(name);
+    }
+  }
+
+  /** Stops a node if it runs, and waits until it has exited. */
+  public void stop(String name) throws IOException {
+    processFile(name).end(ENDS_WITHIN);
+  }
+
+  /** Deletes the data and log of a stopped node that was removed from the cluster. */
+  public void discard(String name) throws IOException {
+    wipe(directory.resolve(name));
   }
 
   public String address(String name) {
@@ -189,7 +227,7 @@ public final class LocalCluster {
   }
 
   public String seeds() {
-    return String.join(",", NAMES.stream().map(this::address).toList());
+    return String.join(",", FOUNDERS.stream().map(this::address).toList());
   }
 
   public Path data(String name) {
@@ -228,7 +266,10 @@ public final class LocalCluster {
     }
     env.put(
         "SANDSTORE_MEMBERS",
-        String.join(",", NAMES.stream().map(n -> n + "=" + address(n)).toList()));
+        String.join(",", FOUNDERS.stream().map(n -> n + "=" + address(n)).toList()));
+    if (!FOUNDERS.contains(name)) {
+      env.put("SANDSTORE_ADDRESS", address(name));
+    }
     if (pages) {
       env.put("SANDSTORE_HTTP", "127.0.0.1:" + pagePort(name));
     }
@@ -320,7 +361,7 @@ public final class LocalCluster {
 
   /** Returns true if a node that was started in this directory is running. */
   public boolean isRunning() throws IOException {
-    for (String name : NAMES) {
+    for (String name : names()) {
       if (process(name).isPresent()) {
         return true;
       }
@@ -338,7 +379,7 @@ public final class LocalCluster {
   }
 
   public void startAll() throws IOException {
-    for (String name : NAMES) {
+    for (String name : names()) {
       start(name);
     }
   }
@@ -354,7 +395,7 @@ public final class LocalCluster {
   /** Asks all nodes to stop, and makes them after a while; then the etcd beside them, if any. */
   public void stopAll() throws IOException {
     List<ProcessHandle> processes = new ArrayList<>();
-    for (String name : NAMES) {
+    for (String name : names()) {
       process(name).ifPresent(processes::add);
     }
     processes.forEach(ProcessHandle::destroy);
@@ -369,7 +410,7 @@ public final class LocalCluster {
    * have named one that has more. The nodes must be stopped.
    */
   public void wipe() throws IOException {
-    for (String name : NAMES) {
+    for (String name : names()) {
       wipe(directory.resolve(name));
     }
     etcd().wipe();
