@@ -27,6 +27,11 @@ override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,%)
 override ALLOW_DOWNTIME := $(call boolean,ALLOW_DOWNTIME,%)
 override FOLLOW := $(if $(and $(strip $(FOLLOW)),$(filter k8s-logs,$(MAKECMDGOALS))),$(or $(call parse_boolean,FOLLOW),0),1)
 
+# Job schedulers export NODES, so only the command line counts.
+ifeq ($(origin NODES),environment)
+NODES :=
+endif
+
 # Many shells have a NAMESPACE for other tools. Taken or ignored, it could wipe a store that was not meant.
 ifeq ($(origin NAMESPACE),environment)
 ifneq ($(filter k8s-% parity e2e% $(if $(filter k8s,$(WHERE)),experiment),$(MAKECMDGOALS)),)
@@ -35,7 +40,7 @@ endif
 endif
 
 .PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim linted jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
-	k8s-rollback k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
+	k8s-rollback k8s-scale k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | awk -F ':[^#]*## ' '{ printf "%-17s %s\n", $$1, $$2 }'
@@ -43,8 +48,9 @@ help: ## list the targets
 demo: build ## start three nodes, copy files in and out, kill the primary, then clean up: PROFILE=raft
 	@bin/sandstore demo --profile '$(PROFILE)'
 
-up: build ## start a local three-node cluster: PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB; for the gateway: ATTACH=NAME=s3://BUCKET, ATTACH_TTL=3600, BUCKET_MODE=700
+up: build ## start a local cluster: NODES=5 grows or shrinks it; VOTERS=3 or 5; PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB; for the gateway: ATTACH=NAME=s3://BUCKET, ATTACH_TTL=3600, BUCKET_MODE=700
 	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(HTTPS),--https) $(if $(INSECURE),--insecure) $(if $(HEAP),--heap '$(HEAP)') \
+	  $(if $(NODES),--nodes '$(NODES)') $(if $(VOTERS),--voters '$(VOTERS)') \
 	  $(foreach bucket,$(ATTACH),--attach '$(bucket)') $(if $(ATTACH_TTL),--attach-ttl '$(ATTACH_TTL)') $(if $(BUCKET_MODE),--bucket-mode '$(BUCKET_MODE)')
 
 status: build ## show the status of the local cluster
@@ -170,6 +176,9 @@ k8s-update: build ## build, push and roll out code and configuration under load,
 
 k8s-rollback: ## roll back to the image and configuration from before the last update
 	@deploy/flows/rollback.sh
+
+k8s-scale: build ## grow the running cluster, or drain nodes and shrink it: NODES=5, VOTERS=3 or 5
+	@deploy/flows/scale.sh
 
 k8s-certs: build ## fetch the client certificates, or manage them: DO=rotate, DO='create --client ann --role user', DO='revoke ann'
 	@deploy/flows/certs.sh

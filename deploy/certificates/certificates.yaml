@@ -27,6 +27,8 @@ rules:
       - sandstore-4-tls
       - sandstore-5-tls
       - sandstore-6-tls
+      - sandstore-7-tls
+      - sandstore-8-tls
     verbs: [get, create, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -70,7 +72,7 @@ spec:
           containers:
             - name: certificates
               image: sandstore-node:raft-latest
-              args: [certs, maintain-secrets, --nodes=3, --instance=by-hand, --etcd-prefix=/sandstore]
+              args: [certs, maintain-secrets, --nodes=3, --max-nodes=9, --instance=by-hand, --etcd-prefix=/sandstore]
               resources:
                 requests: {cpu: 50m, memory: 128Mi}
                 limits: {cpu: "1", memory: 384Mi}

@@ -9,7 +9,8 @@ read -r verb options <<<"${DO:-}"
 new_keys=
 
 change_authorities() {
-  local pod keep=''
+  local pod keep='' nodes
+  nodes=$(holders | sed -n 's|^sandstore-[0-9]*-tls=store/||p')
   [ "$verb" != rotate ] || keep=--keep-node-keys # a pod reads its key only at start
   # shellcheck disable=SC2086 # they are words
   certs "$verb" "$authorities/store" $options $keep
@@ -17,7 +18,7 @@ change_authorities() {
   # etcd reads a new certificate while it runs, but no new authority.
   [ "$verb$options" != rotate ] || certs rotate "$authorities/etcd"
   # Who was revoked and is needed gets a new one.
-  for pod in $(all_pods); do
+  for pod in $nodes; do
     [ ! -d "$authorities/store/$pod" ] || continue
     certs create "$authorities/store" --node "$pod"
     new_keys="$new_keys $pod"
@@ -32,12 +33,7 @@ publish() {
 }
 
 keep_authorities() {
-  local archive
-  ask archive get secret $AUTHORITIES --ignore-not-found -o 'jsonpath={.data.archive}'
-  if [ -n "$archive" ]; then
-    mkdir "$authorities"
-    printf '%s\n' "$archive" | base64 --decode | tar -xzf - -C "$authorities"
-  else
+  if ! fetch_authorities; then
     ask answer get secret sandstore-0-tls --ignore-not-found -o name
     [ -z "$answer" ] || die "the Secret $AUTHORITIES is missing, and the nodes trust no other CA" \
       "restore it, or run: make k8s-deploy (deletes all data)"
@@ -78,7 +74,7 @@ fi
 fetch_client
 for own in "$authorities"/store/*/; do
   name=$(basename "$own")
-  case " $(all_pods)client * " in *" $name "*) continue ;; esac
+  case $name in sandstore-[0-9] | sandstore-[0-9][0-9] | client | '*') continue ;; esac
   cp -R "${own%/}" "$clients"
   say "the certificate of $name: $clients/$name"
 done

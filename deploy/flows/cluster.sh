@@ -186,7 +186,7 @@ find_endpoint() {
 
 # --- What runs ---
 
-# Of as many nodes as the deploy chose, which is in node_count.
+# The names of node_count pods.
 all_pods() { local i; for ((i = 0; i < node_count; i++)); do printf 'sandstore-%s ' $i; done; }
 
 # see_pods: one look at all nodes. Then 'look POD' sets pod_... to what was seen of one; all are empty

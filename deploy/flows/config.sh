@@ -58,13 +58,8 @@ fill_in_choices() {
   swap $set 'storage: 20Gi' "storage: ${CLAIM_GB}Gi"
   # The one variable that a JVM puts above its command line.
   [ -z "$java_options" ] || swap $set ' env:' "&\\"$'\n'"            - {name: _JAVA_OPTIONS, value: \"$java_options\"}"
-  # One line for each node's Secret: the manifest has three.
-  awk -v nodes="$REPLICAS" '
-    !match($0, /name: sandstore-[0-2]-tls/) || substr($0, RSTART + 16, 1) + 0 < nodes + 0 { print }
-    /name: sandstore-2-tls/ { for (i = 3; i < nodes; i++) { gsub(/sandstore-[0-9]/, "sandstore-" i); print } }' \
-    "$rendered/$set.yaml" >"$scratch/swapped"
-  mv "$scratch/swapped" "$rendered/$set.yaml"
-  swap certificates nodes=3 "nodes=$REPLICAS"
+  list_node_secrets
+  swap certificates --nodes=3 "--nodes=$REPLICAS"
   swap certificates etcd-prefix=/sandstore "etcd-prefix=$(config_of "$rendered/configmap.yaml" | sed -n 's/^SANDSTORE_ETCD_PREFIX=//p')"
   swap service-nodeport ', nodePort: 30080' "${port%, nodePort: any}"
   if [ "$STORAGE_CLASS" != "$OWN_CLASS" ]; then
@@ -75,6 +70,27 @@ fill_in_choices() {
     swap gateway 'nodePort: 30900' "nodePort: $S3_PORT"
     swap gateway "sandstore-0$peer,sandstore-1$peer,sandstore-2$peer" "${pods// /$peer,}$peer"
   fi
+}
+
+# The manifest mounts the Secrets of three nodes. Spare ones are optional, since your own issuer need not provide them.
+list_node_secrets() {
+  local i
+  awk -v founders="$REPLICAS" -v nodes="$prepared_nodes" '
+    !/name: sandstore-[0-2]-tls/ { print }
+    /name: sandstore-0-tls/ {
+      for (i = 0; i < nodes; i++) {
+        line = $0
+        gsub(/sandstore-0/, "sandstore-" i, line)
+        if (i >= founders && i < 9) sub(/-tls, items/, "-tls, optional: true, items", line)
+        print line
+      }
+    }' "$rendered/statefulset-sandstore.yaml" >"$scratch/swapped"
+  mv "$scratch/swapped" "$rendered/statefulset-sandstore.yaml"
+  swap certificates max-nodes=9 "max-nodes=$prepared_nodes"
+  for ((i = 9; i < prepared_nodes; i++)); do
+    swap rbac ", sandstore-$((i - 1))" "&, sandstore-$i"
+    swap certificates "- sandstore-$((i - 1))-tls" "&\\"$'\n'"      - sandstore-$i-tls"
+  done
 }
 
 # swap MANIFEST FROM TO: a choice must not get lost because somebody edited its place.

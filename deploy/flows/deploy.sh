@@ -9,6 +9,8 @@ source "$flows/explain.sh"
 source "$flows/teardown.sh"
 source "$flows/preflight.sh"
 source "$flows/gateway.sh"
+source "$flows/rollout.sh"
+source "$flows/scaling.sh"
 names_its_end=yes
 : "${DEPLOY_TIMEOUT:=180}"
 
@@ -54,10 +56,23 @@ await_load_balancer() {
   until bin/sandstore status --target "$target" --timeout 10 >/dev/null 2>&1 || [ $? = 3 ] || [ "$(now)" -ge "$deadline" ]; do sleep 1; done
 }
 
+# Sets kept_size if this deploy replaces a cluster that was grown. Only Raft profiles can grow.
+find_kept_size() {
+  local node_count
+  kept_size=''
+  [ -z "$size_given$SUBSTRATE_MOUNT" ] && [ -n "$(setting SANDSTORE_ELECTION_MS)" ] || return 0
+  see_set
+  recall REPLICAS
+  [ -n "$set_instance" ] && [ "$node_count" != "$recalled" ] && [ "$node_count" -gt "$REPLICAS" ] || return 0
+  kept_size=$node_count
+  say "the cluster was scaled to $kept_size nodes and keeps that size; REPLICAS=$REPLICAS resets it"
+}
+
 require_profile
 require_registry k8s-deploy
 require_docker
 read_profile
+size_given=${REPLICAS:-}
 choose_environment
 node_count=$REPLICAS
 [ -z "$S3" ] || require_gateway
@@ -67,6 +82,7 @@ require_architecture
 require_storage_class
 provide_namespace restricted
 lock k8s-deploy
+find_kept_size
 instance=$(date -u +%Y%m%d-%H%M%S)-$$
 render "$instance" "$image"
 preflight
@@ -105,6 +121,10 @@ doing="running the smoke test"
 find_endpoint "$DEPLOY_TIMEOUT"
 fetch_client
 if has_load_balancer; then await_load_balancer; fi
+if [ -n "$kept_size" ]; then
+  see_set
+  scale_to "$kept_size"
+fi
 ENDPOINT=$target "$flows/smoke.sh" || { state=failed && exit 1; }
 [ -z "$S3" ] || deploy_gateway
 say "Sand Store runs at $target"

@@ -53,7 +53,7 @@ override() { settings=$(grep -v "^$1=" <<<"$settings")$'\n'$1=$2; }
 
 # Sets pod_mb, and java_options where those of the image do not fit: it is made for 640 MiB and 256 of blocks.
 divide_memory() {
-  local blocks buffers_mb=144 jvm_mb=$((92 + NODE_MB / 16)) compiler=''
+  local blocks metadata buffers_mb=144 jvm_mb=$((92 + NODE_MB / 16)) compiler=''
   blocks=$(setting SANDSTORE_MEMORY_MB) # those of a profile that keeps them in memory, on top of all else
   if [ -n "$blocks" ] && [ -n "$CACHE_MB" ]; then
     blocks=$CACHE_MB
@@ -65,6 +65,9 @@ divide_memory() {
     override SANDSTORE_BUFFERS 2
   fi
   pod_mb=$((NODE_MB + ${blocks:-0})) java_options=''
+  # RocksDB's memory is outside the JVM's.
+  metadata=$(setting SANDSTORE_METADATA_MB)
+  [ -z "$metadata" ] || pod_mb=$((pod_mb + metadata + 64))
   if [ "$NODE_MB" != 640 ] || [ "${blocks:-0}" -gt 256 ]; then
     java_options="-Xmx$((NODE_MB - buffers_mb - jvm_mb))m -Xmn$((NODE_MB / 20))m -XX:MaxDirectMemorySize=$((144 + ${blocks:-0}))m$compiler"
   fi

@@ -17,7 +17,7 @@ now() { date +%s; }
 
 # --- How a flow ends ---
 # Every flow that changes the cluster ends with one line 'state: ...':
-#   deployed, destroyed, updated, rolled-back, certified   it did what it is for
+#   deployed, destroyed, updated, rolled-back, scaled, certified   it did what it is for
 #   refused      something was missing or wrong; nothing was changed
 #   halted       an update stopped at a pod that does not work; the others were left alone
 #   failed       it changed something and could not go on; the words before say what to do

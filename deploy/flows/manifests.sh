@@ -31,6 +31,7 @@ adapt_nodes() {
   swap $set 'nodeSelectorTerms:' '- weight: 100'
   swap $set '- matchExpressions:' "preference:$newline                matchExpressions:"
   swap $set 'podManagementPolicy: Parallel' "&$newline  minReadySeconds: 5"
+  swap $set "replicas: $REPLICAS" "replicas: ${NODES:-$REPLICAS}"
   # A changed configuration gets a new name, so applying it replaces the pods one at a time.
   config=sandstore-config-$(config_of "$rendered/configmap.yaml" | checksum)
   swap configmap 'name: sandstore-config' "name: $config"
@@ -62,6 +63,8 @@ YAML
 read_profile_of_image
 choose_environment
 node_count=$REPLICAS
+[ -z "${NODES:-}" ] || require_number NODES 3 32 "the size of a cluster that was scaled"
+[ "${NODES:-0}" -le "$prepared_nodes" ] || prepared_nodes=$NODES
 [ -z "$S3" ] || require_gateway_port
 render_base $INSTANCE "$image"
 adapt_nodes

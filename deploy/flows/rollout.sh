@@ -6,15 +6,17 @@ rolled=   # the pods that this flow has replaced
 # Sets set_... to what the StatefulSet says. set_name is empty where there is none.
 see_set() {
   local seen
-  ask seen get statefulset sandstore --ignore-not-found -o 'jsonpath={.metadata.name}|{.metadata.labels.sandstore\.io/instance}|{.spec.replicas}|{.spec.updateStrategy.rollingUpdate.partition}|{.spec.template.spec.containers[*].image}|{.status.currentRevision}|{.status.updateRevision}|{.metadata.generation}|{.status.observedGeneration}|{.metadata.annotations.sandstore\.io/previous-image}|{.metadata.annotations.sandstore\.io/manifests}|{.metadata.annotations.sandstore\.io/choices}|{.spec.template.spec.containers[*].envFrom[0].configMapRef.name}|{.metadata.annotations.sandstore\.io/previous-config}'
+  ask seen get statefulset sandstore --ignore-not-found -o 'jsonpath={.metadata.name}|{.metadata.labels.sandstore\.io/instance}|{.spec.replicas}|{.spec.updateStrategy.rollingUpdate.partition}|{.spec.template.spec.containers[*].image}|{.status.currentRevision}|{.status.updateRevision}|{.metadata.generation}|{.status.observedGeneration}|{.metadata.annotations.sandstore\.io/previous-image}|{.metadata.annotations.sandstore\.io/manifests}|{.metadata.annotations.sandstore\.io/choices}|{.spec.template.spec.containers[*].envFrom[0].configMapRef.name}|{.metadata.annotations.sandstore\.io/previous-config}|{.metadata.annotations.sandstore\.io/nodes}'
   # Which of these a flow reads is its own affair.
   # shellcheck disable=SC2034
-  IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests set_choices set_config set_previous_config <<<"$seen"
+  IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests set_choices set_config set_previous_config set_nodes <<<"$seen"
   : "${set_previous_config:=$set_config}"
   # Applied by hand, or before there was a choice.
   : "${set_choices:=ENVIRONMENT=laptop ARCH=amd64 REPLICAS=3 NODE_MB=640 CPUS=2 CLAIM_GB=20 STORAGE_CLASS=$OWN_CLASS NODE_PORT=30080}"
   recall REPLICAS
-  node_count=$recalled
+  # Pods that 'kubectl scale' added have joined. Those that it stopped are still members.
+  node_count=${set_nodes:-$recalled}
+  [ "${set_replicas:-0}" -le "$node_count" ] || node_count=$set_replicas
 }
 
 # recall NAME: sets recalled to what the deploy chose for it.
@@ -42,7 +44,7 @@ require_running() {
     "if it is yours, run: $kube_words label statefulset/sandstore $MARK=adopted, and label its pods, services and claims too; or deploy again"
   [ "$set_instance" != helm ] || die "Helm manages this deployment: use 'helm upgrade' or 'helm rollback'"
   [ "$set_replicas" = "$node_count" ] || die "the StatefulSet has $set_replicas replicas, not $node_count: it was scaled manually" \
-    "run: $kube_words scale statefulset sandstore --replicas=$node_count"
+    "run: $kube_words scale statefulset sandstore --replicas=$node_count" "to shrink the cluster: make k8s-scale NODES=N"
 }
 
 require_certificates() {

@@ -7,16 +7,23 @@ authorities=$scratch/authorities # store/ and etcd/, as 'sandstore certs' makes 
 brought=                         # not empty: somebody else makes the Secrets
 clients=$PWD/target/k8s/certs/${KUBE_CONTEXT//[^A-Za-z0-9_-]/_}/$NAMESPACE
 
+# Nodes that get a certificate in advance, so that growing to this size restarts no pod.
+prepared_nodes=9
+
 # As SECRET=DIRECTORY words.
 holders() {
   local pod
   for pod in $(all_pods); do say "$pod-tls=store/$pod"; done
+  for ((pod = node_count; pod < 32; pod++)); do
+    [ ! -d "$authorities/store/sandstore-$pod" ] || say "sandstore-$pod-tls=store/sandstore-$pod"
+  done
   say sandstore-client-tls=store/client sandstore-etcd-tls=etcd/sandstore etcd-cluster-tls=etcd/root
 }
 
 # Sets brought. Secrets of our names without our mark are another authority's, and it has to make them all.
 find_brought() {
   local names each lacking=''
+  brought=''
   ask names get secret -l "!$MARK" -o 'jsonpath={.items[*].metadata.name}'
   for each in $(holders); do
     each=${each%=*}
@@ -49,8 +56,17 @@ update_renewal() {
 
 certs() { bin/sandstore certs "$@" >"$scratch/words" 2>&1 || die "sandstore certs $1 failed" "$(cat "$scratch/words")"; }
 
+# Unpacks the CAs; false if the cluster has none.
+fetch_authorities() {
+  local archive
+  ask archive get secret $AUTHORITIES --ignore-not-found -o 'jsonpath={.data.archive}'
+  [ -n "$archive" ] || return 1
+  mkdir -p "$authorities"
+  printf '%s\n' "$archive" | base64 --decode | tar -xzf - -C "$authorities" || die "cannot unpack the Secret $AUTHORITIES"
+}
+
 make_authorities() {
-  local pods
+  local pods node_count=$prepared_nodes
   pods=$(all_pods)
   pods=${pods% }
   certs create "$authorities/store" --node "${pods// /,}" --client client

@@ -45,6 +45,11 @@ if [ -n "$set_name" ]; then
     say "$pod  ${pod_revision:-missing}  ready: ${pod_ready:-no}  restarts: ${pod_restarts:-0}${pod_waiting:+  $pod_waiting}  $pod_image"
   done
   report_services
+  if [ "$set_replicas" -lt "$node_count" ]; then
+    say "problem    scaled from $node_count to $set_replicas pods without draining; their volumes are kept"
+    say "           recover: $kube_words scale statefulset sandstore --replicas=$node_count"
+    [ "$code" != 0 ] || code=3
+  fi
 else
   say "there is no StatefulSet sandstore in namespace $NAMESPACE"
 fi

@@ -20,7 +20,7 @@ why_fixed() {
   ETCD | ETCD_PREFIX) say "it locates this cluster's records in etcd" ;;
   CERTS | ETCD_CERTS) say "the Secrets are mounted there" ;;
   LISTEN | HTTP | POD_LABEL) say "the Services and probes rely on it" ;;
-  MEMORY_MB | BUFFERS) say "the pods' memory was sized for it" ;;
+  MEMORY_MB | METADATA_MB | BUFFERS) say "the pods' memory was sized for it" ;;
   esac
 }
 

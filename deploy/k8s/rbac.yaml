@@ -1,4 +1,4 @@
-# A node may patch the nodes' pods (at most seven), for their labels, and nothing else in the cluster.
+# A node may patch the nodes' pods, for their labels, and nothing else in the cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -14,7 +14,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    resourceNames: [sandstore-0, sandstore-1, sandstore-2, sandstore-3, sandstore-4, sandstore-5, sandstore-6]
+    resourceNames: [sandstore-0, sandstore-1, sandstore-2, sandstore-3, sandstore-4, sandstore-5, sandstore-6, sandstore-7, sandstore-8]
     verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -67,6 +67,8 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - {name: SANDSTORE_CERTS, value: "$(SANDSTORE_CERTS)/$(SANDSTORE_NAME)"}
             - {name: SANDSTORE_KEY_FILE, value: /key/key.pem}
+            - {name: SANDSTORE_HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: SANDSTORE_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
           ports:
             - {name: client, containerPort: 9070}
             - {name: http, containerPort: 9080}

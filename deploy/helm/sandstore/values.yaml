@@ -11,8 +11,11 @@ settings: {}
 # laptop, edge or cloud. It decides where pods run, and the defaults of the values that are null below.
 environment: laptop
 
-# The number of nodes, 1 to 7. It cannot change later.
+# The number of nodes, 1 to 32. An upgrade grows the cluster, or drains nodes and shrinks it: see
+# docs/operations/scaling.md. The profiles chain, relay and kvcache have 1 to 7, which cannot change.
 replicas: 3
+# The number of nodes that vote, 3 or 5. Default: unchanged, at first 3.
+voters: null
 # Memory per node in MiB: 640, 256 or 2048 by environment.
 nodeMb: null
 # Memory for blocks in MiB, for profiles that keep them in memory: 256, 64 or 2048. Set it for a custom one.

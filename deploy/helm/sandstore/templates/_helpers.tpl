@@ -9,9 +9,12 @@ app: sandstore, sandstore.io/instance: helm
   "laptop" (dict "nodeMb" 640 "cacheMb" 256 "cpus" 2 "claimGb" 20)
   "edge" (dict "nodeMb" 256 "cacheMb" 64 "cpus" 1 "claimGb" 4)
   "cloud" (dict "nodeMb" 2048 "cacheMb" 2048 "cpus" 4 "claimGb" 100)) .Values.environment }}
-{{- $inMemory := or (has .Values.profile (list "chain" "relay" "kvcache")) (and .Values.cacheMb (not (has .Values.profile (list "raft" "flash" "read" "training")))) }}
+{{- $inMemory := or (has .Values.profile (list "chain" "relay" "kvcache")) (and .Values.cacheMb (not (has .Values.profile (list "raft" "flash" "read" "training" "large")))) }}
 nodeMb: {{ .Values.nodeMb | default $defaults.nodeMb | int }}
 cacheMb: {{ if $inMemory }}{{ .Values.cacheMb | default $defaults.cacheMb | int }}{{ else }}0{{ end }}
+{{- $metadata := dig "SANDSTORE_METADATA_MB" (ternary 128 0 (eq .Values.profile "large")) (default dict .Values.settings) }}
+{{- if and $metadata (not (int $metadata)) }}{{ fail "settings.SANDSTORE_METADATA_MB must be a number of MiB, without a unit" }}{{ end }}
+metadataMb: {{ if $metadata }}{{ add $metadata 64 }}{{ else }}0{{ end }}
 cpus: {{ .Values.cpus | default $defaults.cpus | int }}
 claimGb: {{ .Values.claimGb | default $defaults.claimGb | int }}
 storageClass: {{ .Values.storageClass | default "sandstore-local-ssd" | quote }}
@@ -63,8 +66,24 @@ topologySpreadConstraints:
       matchLabels: {app: sandstore, component: {{ . }}}
 {{- end }}
 
+{{/* Not empty for the profiles whose members cannot change. */}}
+{{- define "sandstore.fixedSize" -}}
+{{- if has .Values.profile (list "chain" "relay" "kvcache") }}true{{ end }}
+{{- end }}
+
+{{/* The number of nodes that bootstrap the cluster. Further ones join it. A custom profile may not support that. */}}
+{{- define "sandstore.founders" -}}
+{{- $most := ternary 3 7 (has .Values.profile (list "raft" "flash" "read" "training" "large")) }}
+{{- dig "data" "SANDSTORE_NODES" (min .Values.replicas $most) (lookup "v1" "ConfigMap" .Release.Namespace "sandstore-config-helm") }}
+{{- end }}
+
+{{/* The number of nodes with a certificate. The pod template lists them, so scaling up to nine restarts no pod. */}}
+{{- define "sandstore.prepared" -}}
+{{- max 9 .Values.replicas }}
+{{- end }}
+
 {{- define "sandstore.addresses" -}}
-{{- range $i := until (int .Values.replicas) }}{{ if $i }},{{ end }}sandstore-{{ $i }}.sandstore-headless:9070{{ end }}
+{{- range $i := until (include "sandstore.founders" . | int) }}{{ if $i }},{{ end }}sandstore-{{ $i }}.sandstore-headless:9070{{ end }}
 {{- end }}
 
 {{/* The Secret with the HTTPS certificate of "s3" or "nodes"; empty for plain HTTP. Takes the root and that name. */}}
@@ -88,7 +107,7 @@ topologySpreadConstraints:
 {{/* The values that cannot change after the installation. */}}
 {{- define "sandstore.fixed" -}}
 {{- $sizes := include "sandstore.sizes" . | fromYaml -}}
-profile={{ .Values.profile }} environment={{ .Values.environment }} replicas={{ .Values.replicas }} claimGb={{ $sizes.claimGb }} storageClass={{ $sizes.storageClass }} tls.mode={{ .Values.tls.mode }}
+profile={{ .Values.profile }} environment={{ .Values.environment }}{{ if include "sandstore.fixedSize" . }} replicas={{ .Values.replicas }}{{ end }} claimGb={{ $sizes.claimGb }} storageClass={{ $sizes.storageClass }} tls.mode={{ .Values.tls.mode }}
 {{- end }}
 
 {{/* The fields that the CSI driver's two pods on each machine share. */}}

@@ -1,6 +1,6 @@
 {{- if eq .Values.tls.mode "cert-manager" }}
 {{- $holders := dict "sandstore-client-tls" "client/client" }}
-{{- range until (int .Values.replicas) }}
+{{- range until (include "sandstore.prepared" . | int) }}
 {{- $_ := set $holders (printf "sandstore-%d-tls" .) (printf "node/sandstore-%d" .) }}
 {{- end }}
 {{- range $secret, $holder := $holders }}

@@ -24,7 +24,8 @@ template:
           {{- else if include "sandstore.httpsHosts" . }}
           - {{ printf "--https-host=%s" (include "sandstore.httpsHosts" .) | quote }}
           {{- end }}
-          - --nodes={{ .Values.replicas }}
+          - --nodes={{ eq .Values.tls.mode "generate" | ternary (include "sandstore.founders" .) .Values.replicas }}
+          - --max-nodes={{ include "sandstore.prepared" . }}
           - --instance=helm
           - --etcd-prefix=/sandstore
         resources:
@@ -61,13 +62,9 @@ rules:
       - sandstore-etcd-tls
       - etcd-cluster-tls
       - sandstore-s3
-      - sandstore-0-tls
-      - sandstore-1-tls
-      - sandstore-2-tls
-      - sandstore-3-tls
-      - sandstore-4-tls
-      - sandstore-5-tls
-      - sandstore-6-tls
+      {{- range until (include "sandstore.prepared" . | int) }}
+      - sandstore-{{ . }}-tls
+      {{- end }}
       {{- if include "sandstore.httpsHosts" . }}
       - sandstore-https-tls
       {{- end }}

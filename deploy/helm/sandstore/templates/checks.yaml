@@ -5,6 +5,17 @@
 {{- if not .Values.image }}
   {{- fail "image is required: run 'make k8s-build', then add --set image=$(cat target/k8s/raft.image)" }}
 {{- end }}
+{{- if and (include "sandstore.fixedSize" .) (or .Values.voters (gt (int .Values.replicas) 7)) }}
+  {{- fail (printf "profile %s has fixed members: replicas must be at most 7, and voters cannot be set" .Values.profile) }}
+{{- end }}
+{{- if gt (int .Values.voters) (int .Values.replicas) }}
+  {{- fail (printf "voters=%v needs at least as many replicas, not %v" .Values.voters .Values.replicas) }}
+{{- end }}
+{{- range list "SANDSTORE_ZONE" "SANDSTORE_HOST" }}
+  {{- if hasKey (default dict $.Values.settings) . }}
+    {{- fail (printf "settings.%s cannot be set: it comes from the pod's machine" .) }}
+  {{- end }}
+{{- end }}
 {{- if and $cloud (not (and .Values.storageClass .Values.clients)) }}
   {{- fail "environment cloud needs storageClass, and clients with the address ranges that may reach the load balancer" }}
 {{- end }}
@@ -94,9 +105,18 @@
   {{- if and $deployed (ne $deployed $fixed) }}
     {{- fail (printf "the stored data depends on values that an upgrade cannot change. Deployed: %s. Requested: %s" $deployed $fixed) }}
   {{- end }}
+  {{- $wanted := int $.Values.replicas }}
+  {{- $running := int .spec.replicas }}
+  {{- $recorded := dig "metadata" "annotations" "sandstore.io/nodes" "0" . | int }}
+  {{- if and (eq $recorded $wanted) (gt $running $wanted) }}
+    {{- fail (printf "the cluster was grown to %d nodes without Helm: upgrade with --set replicas=%d first" $running $running) }}
+  {{- end }}
+  {{- if and $recorded (ne $recorded $wanted) (lt $wanted 3) }}
+    {{- fail (printf "replicas can change only to 3 or more, not %d" $wanted) }}
+  {{- end }}
   {{- /* Kubernetes stops the last pod first, whatever the state of the others. */}}
   {{- if and $deployed (eq .status.currentRevision .status.updateRevision) (gt (int (.status.readyReplicas | default 0)) 0) }}
-    {{- range until (sub $.Values.replicas 1 | int) }}
+    {{- range until (sub (min $wanted $running) 1 | int) }}
       {{- $ready := false }}
       {{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace (printf "sandstore-%d" .)) }}
         {{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}

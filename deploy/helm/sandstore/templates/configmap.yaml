@@ -9,7 +9,7 @@ data:
   SANDSTORE_DATA_DIR: /data/sandstore
   SANDSTORE_CERTS: /certs
   SANDSTORE_DISCOVERY: dns
-  SANDSTORE_NODES: {{ quote .Values.replicas }}
+  SANDSTORE_NODES: {{ include "sandstore.founders" . | quote }}
   SANDSTORE_SERVICE: sandstore-headless
   {{- if eq .Values.environment "cloud" }}
   SANDSTORE_ETCD: https://etcd-cluster-0.etcd-cluster:2379,https://etcd-cluster-1.etcd-cluster:2379,https://etcd-cluster-2.etcd-cluster:2379

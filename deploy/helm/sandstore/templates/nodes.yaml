@@ -1,4 +1,6 @@
 {{- $sizes := include "sandstore.sizes" . | fromYaml }}
+{{- $founders := include "sandstore.founders" . | int }}
+{{- $prepared := include "sandstore.prepared" . | int }}
 {{- $edge := eq .Values.environment "edge" }}
 {{- $https := include "sandstore.httpsSecret" (list . "nodes") }}
 {{- $scheme := ternary ", scheme: HTTPS" "" (ne $https "") }}
@@ -10,7 +12,8 @@ metadata:
   labels: { {{ include "sandstore.labels" $ }}, component: node}
   annotations:
     sandstore.io/fixed: {{ include "sandstore.fixed" . | quote }}
-    sandstore.io/choices: ENVIRONMENT={{ .Values.environment }} REPLICAS={{ .Values.replicas }}
+    sandstore.io/choices: ENVIRONMENT={{ .Values.environment }} REPLICAS={{ $founders }}
+    sandstore.io/nodes: {{ quote .Values.replicas }}
 spec:
   serviceName: sandstore-headless
   replicas: {{ .Values.replicas }}
@@ -78,6 +81,8 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - {name: SANDSTORE_CERTS, value: "$(SANDSTORE_CERTS)/$(SANDSTORE_NAME)"}
             - {name: SANDSTORE_KEY_FILE, value: /key/key.pem}
+            - {name: SANDSTORE_HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: SANDSTORE_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
             {{- if $https }}
             - {name: SANDSTORE_HTTP_CERT, value: /https}
             {{- end }}
@@ -115,8 +120,8 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 8
           resources:
-            requests: {cpu: {{ mul $sizes.cpus 125 }}m, memory: {{ add $sizes.nodeMb $sizes.cacheMb }}Mi}
-            limits: {cpu: {{ quote $sizes.cpus }}, memory: {{ add $sizes.nodeMb $sizes.cacheMb }}Mi}
+            requests: {cpu: {{ mul $sizes.cpus 125 }}m, memory: {{ add $sizes.nodeMb $sizes.cacheMb $sizes.metadataMb }}Mi}
+            limits: {cpu: {{ quote $sizes.cpus }}, memory: {{ add $sizes.nodeMb $sizes.cacheMb $sizes.metadataMb }}Mi}
           securityContext: {{ include "sandstore.restricted" $ }}
           volumeMounts:
             - {name: data, mountPath: /data}
@@ -136,18 +141,18 @@ spec:
           projected:
             defaultMode: 288 # 0440
             sources:
-              {{- range until (int .Values.replicas) }}
-              - secret: {name: sandstore-{{ . }}-tls, items: [{key: tls.crt, path: sandstore-{{ . }}/cert.pem}, {key: ca.crt, path: sandstore-{{ . }}/ca.pem}]}
+              {{- range until $prepared }}
+              - secret: {name: sandstore-{{ . }}-tls,{{ if and (ge . $founders) (lt . 9) }} optional: true,{{ end }} items: [{key: tls.crt, path: sandstore-{{ . }}/cert.pem}, {key: ca.crt, path: sandstore-{{ . }}/ca.pem}]}
               {{- end }}
-              {{- range until (int .Values.replicas) }}
+              {{- range until $prepared }}
               - secret: {name: sandstore-{{ . }}-tls, optional: true, items: [{key: crl.pem, path: sandstore-{{ . }}/crl.pem}]}
               {{- end }}
         - name: keys
           projected:
             defaultMode: 288
             sources:
-              {{- range until (int .Values.replicas) }}
-              - secret: {name: sandstore-{{ . }}-tls, items: [{key: tls.key, path: sandstore-{{ . }}/key.pem}]}
+              {{- range until $prepared }}
+              - secret: {name: sandstore-{{ . }}-tls,{{ if and (ge . $founders) (lt . 9) }} optional: true,{{ end }} items: [{key: tls.key, path: sandstore-{{ . }}/key.pem}]}
               {{- end }}
         - name: etcd-certs
           secret: {secretName: sandstore-etcd-tls, defaultMode: 288}

@@ -14,7 +14,10 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    resourceNames: [sandstore-0, sandstore-1, sandstore-2, sandstore-3, sandstore-4, sandstore-5, sandstore-6]
+    resourceNames:
+      {{- range until (include "sandstore.prepared" . | int) }}
+      - sandstore-{{ . }}
+      {{- end }}
     verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -661,9 +661,9 @@ class BadDayTest {
     hard.put("services", "4");
     hard.put("count/statefulsets.apps", "1");
     refusedBeforeAnythingIsDeleted("statefulsets.apps is limited to 1; others use 0");
-    hard.put("secrets", "7");
-    used.put("secrets", "8");
-    refusedBeforeAnythingIsDeleted("secrets is limited to 7; others use 1");
+    hard.put("secrets", "13");
+    used.put("secrets", "14");
+    refusedBeforeAnythingIsDeleted("secrets is limited to 13; others use 1");
   }
 
   @Test

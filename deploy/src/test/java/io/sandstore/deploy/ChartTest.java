@@ -63,6 +63,8 @@ class ChartTest {
       delimiter = '|',
       value = {
         "PROFILE=raft | profile=raft",
+        "PROFILE=large NODES=5 | profile=large replicas=5",
+        "NODES=32 | replicas=32",
         "PROFILE=flash S3=1 S3_PORT=31000 PULL_SECRET=login | profile=flash s3.enabled=true s3.nodePort=31000 imagePullSecrets={login}",
         "PROFILE=read REPLICAS=1 NODE_MB=1024 NODE_PORT=any | profile=read replicas=1 nodeMb=1024 nodePort=any",
         "PROFILE=relay CACHE_MB=512 CPUS=3 CLAIM_GB=9 | profile=relay cacheMb=512 cpus=3 claimGb=9",
@@ -79,6 +81,9 @@ class ChartTest {
       Map<String, String> manifests =
           normalized(SimulatedKubectl.manifests(flows.repository.resolve("manifests")));
       Map<String, String> chart = normalized(objects(values));
+      assertThat(chart.remove("Job/sandstore-drain") == null)
+          .as("lacks the drain hook")
+          .isEqualTo(values.matches("profile=(chain|relay).*"));
       assertThat(chart.keySet()).isEqualTo(manifests.keySet()).contains("Job/sandstore-setup");
       chart.forEach((name, object) -> assertThat(object).as(name).isEqualTo(manifests.get(name)));
     }
@@ -135,7 +140,10 @@ class ChartTest {
       value = {
         "image= | image is required",
         "replica=5 | replica",
-        "replicas=8 | replicas",
+        "replicas=33 | replicas",
+        "profile=chain replicas=8 | at most 7",
+        "voters=4 | voters",
+        "voters=5 | at least as many replicas",
         "nodeMb=1Gi | nodeMb",
         "nodePort=80 | nodePort",
         "environment=moon | environment",
@@ -184,7 +192,8 @@ class ChartTest {
                         "{.spec.secretName} {.spec.issuerRef.name} {.spec.commonName} {.spec.uris[*]}",
                         object)
                     .strip())
-        .containsExactlyInAnyOrder(
+        .hasSize(12)
+        .contains(
             "sandstore-0-tls store sandstore-0 sandstore://default/node/sandstore-0",
             "sandstore-1-tls store sandstore-1 sandstore://default/node/sandstore-1",
             "sandstore-client-tls store client sandstore://default/client/client",

@@ -92,7 +92,7 @@ class HelmTest {
   @Order(2)
   void changeThatTheDataDependsOnIsRejected() throws Exception {
     String before = here.field("statefulset/sandstore", "{.metadata.generation}");
-    for (String value : List.of("profile=flash", "replicas=5", "claimGb=1")) {
+    for (String value : List.of("profile=flash", "claimGb=1")) {
       upgrade(value, WAIT).fails("an upgrade cannot change", value);
     }
     here.make("k8s-update").fails("use 'helm upgrade'");
