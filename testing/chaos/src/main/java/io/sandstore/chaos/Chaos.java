@@ -51,7 +51,8 @@ public final class Chaos implements Callable<Integer> {
       names = "--kinds",
       split = ",",
       description =
-          "faults to inject: ${COMPLETION-CANDIDATES} (default: all that apply to the profile)")
+          "faults to inject: ${COMPLETION-CANDIDATES} (default: all that apply to the profile, "
+              + "except RESIZE, which takes a minute)")
   List<Fault> kinds = List.of();
 
   @Option(names = "--profile", description = "profile name or file (default: raft)")
@@ -106,7 +107,10 @@ public final class Chaos implements Callable<Integer> {
       }
     }
     if (kinds.isEmpty()) {
-      kinds = Arrays.stream(Fault.values()).filter(kind -> kind.happensTo(chosen)).toList();
+      kinds =
+          Arrays.stream(Fault.values())
+              .filter(kind -> kind != Fault.RESIZE && kind.happensTo(chosen))
+              .toList();
     }
     Files.createDirectories(out);
     Random random = new Random(seed);
@@ -232,7 +236,7 @@ public final class Chaos implements Callable<Integer> {
                     verdict.get("verdict")),
             happened,
             load.perSecond));
-    for (Lab.LabNode machine : lab.machines) {
+    for (Lab.LabNode machine : counts.containsKey(Fault.RESIZE) ? lab.all() : lab.machines) {
       Files.copy(
           machine.log(),
           out.resolve(machine.name + ".log"),

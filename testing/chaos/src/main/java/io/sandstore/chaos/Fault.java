@@ -41,7 +41,8 @@ enum Fault {
   CORRUPT_SNAPSHOT(true),
   CORRUPT_BLOCKS(true),
   WIPE(true),
-  CLOCK_JUMP;
+  CLOCK_JUMP,
+  RESIZE(true);
 
   private final boolean ofDisks;
 
@@ -68,7 +69,7 @@ enum Fault {
    */
   boolean waitsForAllCopies(Profile profile) {
     return switch (this) {
-      case CORRUPT_LOG, CORRUPT_SNAPSHOT, CORRUPT_BLOCKS, WIPE, SILENT -> true;
+      case CORRUPT_LOG, CORRUPT_SNAPSHOT, CORRUPT_BLOCKS, WIPE, SILENT, RESIZE -> true;
       default -> !profile.survivesRestart();
     };
   }
@@ -134,6 +135,9 @@ enum Fault {
       case STOP -> {
         any.stop();
         scene.hold(0, 1000);
+      }
+      case RESIZE -> {
+        return Resize.run(scene);
       }
       case PAUSE -> pause(scene, any);
       case PAUSE_PRIMARY -> {

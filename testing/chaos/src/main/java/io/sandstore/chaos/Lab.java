@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Three machines on one: each node is a process in a network namespace of its own, behind a bridge,
@@ -117,6 +118,9 @@ final class Lab implements AutoCloseable {
       environment.put("SANDSTORE_LISTEN", endpoint());
       environment.put("SANDSTORE_DATA_DIR", data().toString());
       environment.put("SANDSTORE_MEMBERS", members());
+      if (number >= NODES) {
+        environment.put("SANDSTORE_ADDRESS", endpoint());
+      }
       if (client.isPresent()) {
         environment.put(Certificates.VARIABLE, certificates().resolve(name).toString());
       } else {
@@ -185,6 +189,16 @@ final class Lab implements AutoCloseable {
       Files.deleteIfExists(haltOrder());
     }
 
+    /** Creates a spare machine at its first use. Later it keeps the disk of a removed member. */
+    void provide() throws IOException {
+      if (device.isEmpty()) {
+        create();
+        if (client.isPresent()) {
+          Authority.in(certificates()).issue(Subject.Role.NODE, name, "-1d", 365);
+        }
+      }
+    }
+
     private void create() throws IOException {
       Files.createDirectories(mount);
       Files.writeString(clock(), "0");
@@ -242,6 +256,9 @@ final class Lab implements AutoCloseable {
 
   final List<LabNode> machines;
 
+  /** Machines that are members only during a {@link Resize}. */
+  final List<LabNode> spares;
+
   /**
    * @param root where disks and logs go; needs room for three times what is written
    * @param profile of the nodes, or its file
@@ -253,6 +270,7 @@ final class Lab implements AutoCloseable {
     this.settings = new TreeMap<>(Profile.environment(profile, SMALL));
     this.etcd = new LocalEtcd(root.resolve("etcd"), NET + "254");
     this.machines = IntStream.range(0, NODES).mapToObj(LabNode::new).toList();
+    this.spares = List.of(new LabNode(NODES), new LabNode(NODES + 1));
     Path lock = Path.of(System.getProperty("java.io.tmpdir"), BRIDGE + ".lock");
     this.only = FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
     if (only.tryLock() == null) {
@@ -314,8 +332,12 @@ final class Lab implements AutoCloseable {
     return new SandstoreClient(host(), ClientConfig.of(seeds()).withTimeout(timeout));
   }
 
+  List<LabNode> all() {
+    return Stream.concat(machines.stream(), spares.stream()).toList();
+  }
+
   LabNode named(String name) {
-    return machines.stream().filter(m -> m.name.equals(name)).findFirst().orElseThrow();
+    return all().stream().filter(m -> m.name.equals(name)).findFirst().orElseThrow();
   }
 
   /** What those nodes say of themselves that answer. */
@@ -372,7 +394,7 @@ final class Lab implements AutoCloseable {
   private void clean() throws IOException {
     etcd.stop();
     LocalCluster.wipe(root.resolve("etcd"));
-    for (LabNode machine : machines) {
+    for (LabNode machine : all()) {
       killThoseIn(machine.namespace);
       Shell.attempt("ip link del " + BRIDGE + "-" + machine.number);
       Shell.attempt("umount -l " + machine.mount);
@@ -398,7 +420,7 @@ final class Lab implements AutoCloseable {
 
   @Override
   public void close() {
-    machines.forEach(LabNode::remove);
+    all().forEach(LabNode::remove);
     try (only) {
       etcd.stop();
     } catch (IOException e) {
