@@ -3,14 +3,18 @@ package io.sandstore.node;
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.replication.CommandLog;
+import io.sandstore.replication.MemberControl;
 import io.sandstore.replication.Route;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.wire.Adopt;
+import io.sandstore.wire.ChangeMembers;
+import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Join;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Probe;
 import io.sandstore.wire.StatusRequest;
 import java.io.IOException;
 
@@ -32,8 +36,17 @@ final class AdminRequests {
   }
 
   /** Reports this node's bootstrap state to another node. */
-  Reply probe() {
-    return Reply.of(Header.newBuilder().setProbeReply(node.founding().probe()));
+  Reply probe(Probe request) {
+    boolean removed =
+        request.getMemberId() != 0
+            && node.parts()
+                .filter(
+                    parts ->
+                        DrainRules.wasRemoved(
+                            parts.namespace().configuration(), request.getMemberId()))
+                .isPresent();
+    return Reply.of(
+        Header.newBuilder().setProbeReply(node.founding().probe().toBuilder().setRemoved(removed)));
   }
 
   /** Makes this node an initial member of a new cluster, durably. */
@@ -54,18 +67,23 @@ final class AdminRequests {
 
   /** Hands the primary role to the named node, or to any node if the name is empty. */
   void transferPrimary(String to, Deadline deadline) throws IOException, InterruptedException {
+    if (node.book().isStorage(to)) {
+      throw new PosixException(
+          Errno.EINVAL, to + " is a storage node: only a voter can be the primary");
+    }
     node.serving().log().stepAside(to, deadline);
   }
 
   /**
    * Adds a node to the log's members, forwarding the request to the primary at most once.
    *
-   * @throws PosixException EINVAL if discovery does not list the node, MISMATCH if its release is
-   *     too old for the cluster's feature level
+   * @throws PosixException EINVAL if the node has no known address, EOPNOTSUPP if the membership is
+   *     fixed, MISMATCH if its release is too old for the cluster's feature level
    */
   void join(Join join, Deadline deadline) throws IOException, InterruptedException {
     CommandLog commands = node.serving().log();
-    if (!node.discovery().addresses().containsKey(join.getName()) || join.getMemberId() == 0) {
+    boolean listed = node.discovery().addresses().containsKey(join.getName());
+    if ((!listed && join.getDescription().getAddress().isEmpty()) || join.getMemberId() == 0) {
       throw new PosixException(
           Errno.EINVAL, "'" + join.getName() + "' is not a configured node of this cluster");
     }
@@ -79,6 +97,64 @@ final class AdminRequests {
       node.serving().router().peer(name).call(forward, deadline).close();
       return;
     }
-    commands.join(join.getName(), join.getMemberId(), deadline);
+    if (node.profile().isResizable()) {
+      commands.readBarrier(deadline); // The level may have risen in entries not applied yet.
+    }
+    if (listed && !node.isResizable() && !join.getUpdate()) {
+      commands.join(join.getName(), join.getMemberId(), deadline);
+      return;
+    }
+    JoinRules.check(join);
+    long slotsInUse = node.serving().namespace().census().slotsInUse();
+    control().change(roster -> JoinRules.admit(roster, join, slotsInUse), deadline);
+  }
+
+  /** Commits an admin's change, forwarding the request to the primary at most once. */
+  void changeMembers(ChangeMembers request, Deadline deadline)
+      throws IOException, InterruptedException {
+    Node.Parts parts = node.serving();
+    try {
+      if (parts.log().commands() instanceof Route.At(String name) && !request.getForwarded()) {
+        node.peers()
+            .get(name)
+            .call(
+                Header.newBuilder().setChangeMembers(request.toBuilder().setForwarded(true)),
+                deadline)
+            .close();
+        return;
+      }
+      parts.log().readBarrier(deadline);
+      MemberControl control = control();
+      DrainCheck check =
+          new DrainCheck(
+              StatusReport.responses(node.status().ofAll(deadline)), parts.namespace().census());
+      control.change(
+          roster -> {
+            Configuration next = DrainRules.apply(roster.members(), request);
+            check.verify(roster.members(), next);
+            return next;
+          },
+          deadline);
+    } catch (PosixException e) {
+      throw e;
+    } catch (IOException e) {
+      throw new PosixException(
+          Errno.EAGAIN, "the primary did not confirm the change: " + e.getMessage());
+    }
+  }
+
+  private MemberControl control() throws PosixException {
+    if (!node.profile().isResizable()) {
+      throw new PosixException(
+          Errno.EOPNOTSUPP, "profile " + node.profile().name() + " has a fixed membership");
+    }
+    if (!node.isResizable()) {
+      throw new PosixException(
+          Errno.EOPNOTSUPP,
+          "changing the members needs feature level %d, but the cluster is at %d: finish the upgrade first"
+              .formatted(
+                  FeatureLevel.RELEASE_0_3.number(), node.serving().namespace().level().number()));
+    }
+    return node.serving().log().memberControl().orElseThrow();
   }
 }

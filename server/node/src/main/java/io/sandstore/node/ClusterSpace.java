@@ -2,20 +2,28 @@ package io.sandstore.node;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.Configurations;
+import io.sandstore.wire.Configuration;
 import io.sandstore.wire.FileSystemStats;
+import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.ToLongFunction;
+import java.util.stream.IntStream;
 
 /**
- * Computes how much file data the cluster can store with all its replicas. Blocks are spread
- * evenly, so the node with the least space sets the limit, and nodes that share a file system
- * divide it. Nodes that do not respond are left out. Thread-safe.
+ * Computes how much file data the cluster can store with all its replicas. With up to three members
+ * or a fixed membership, the node with the least space sets the limit. A larger cluster can fill
+ * all its active nodes. Nodes that share a file system divide it. Nodes that do not respond are
+ * left out. Thread-safe.
  */
 final class ClusterSpace {
 
@@ -27,7 +35,7 @@ final class ClusterSpace {
   /** The metadata of a file with a short name and one block. */
   private static final int SMALL_FILE_HEAP_BYTES = 400;
 
-  private record Space(String diskId, long totalBytes, long availableBytes) {}
+  private record Space(long member, String diskId, long totalBytes, long availableBytes) {}
 
   private final Node node;
   private final Clock clock;
@@ -48,7 +56,12 @@ final class ClusterSpace {
     BlockPlane blocks = parts.blocks();
     BlockPlane.Capacity own = blocks.capacity();
     List<Space> spaces = new ArrayList<>();
-    spaces.add(new Space(blocks.diskId(), own.totalBytes(), own.availableBytes()));
+    spaces.add(
+        new Space(
+            node.founding().identity().getMemberId(),
+            blocks.diskId(),
+            own.totalBytes(),
+            own.availableBytes()));
     boolean degraded = !blocks.degraded().isEmpty();
     for (NodeStatus other : others(deadline)) {
       degraded |= !other.getDegraded().isEmpty();
@@ -58,17 +71,66 @@ final class ClusterSpace {
               ? other.getDiskAvailableBytes()
               : Math.max(0, other.getDiskFreeBytes() - (own.freeBytes() - own.availableBytes()));
       if (other.getDiskTotalBytes() > 0) { // 0 while it joins
-        spaces.add(new Space(other.getDiskId(), other.getDiskTotalBytes(), available));
+        spaces.add(
+            new Space(
+                other.getMemberId(), other.getDiskId(), other.getDiskTotalBytes(), available));
       }
     }
     int members = Math.max(1, parts.namespace().configuration().getMembersCount());
     int replicas = blocks.replicas(members);
-    stats.setCapacityBytes(smallestShare(spaces, Space::totalBytes) * members / replicas);
-    // What a degraded node has left is not even enough for the existing data.
-    long share = degraded ? 0 : smallestShare(spaces, Space::availableBytes);
-    stats.setAvailableBytes(share * members / replicas);
+    if (node.isResizable() && members > DrainRules.ACTIVE_MIN) {
+      describeLarge(stats, spaces, parts.namespace(), replicas);
+    } else {
+      stats.setCapacityBytes(smallestShare(spaces, Space::totalBytes) * members / replicas);
+      // What a degraded node has left is not even enough for the existing data.
+      long share = degraded ? 0 : smallestShare(spaces, Space::availableBytes);
+      stats.setAvailableBytes(share * members / replicas);
+    }
     long heapBytes = node.memory().stateBytesMax() - parts.namespace().bytes();
     stats.setAvailableFiles(Math.max(0, heapBytes / SMALL_FILE_HEAP_BYTES));
+  }
+
+  private static void describeLarge(
+      FileSystemStats.Builder stats, List<Space> spaces, Namespace namespace, int replicas) {
+    Configuration members = namespace.configuration();
+    List<Space> active =
+        spaces.stream()
+            .filter(
+                space ->
+                    Configurations.byId(members, space.member)
+                        .filter(Configurations::isActive)
+                        .isPresent())
+            .toList();
+    BlockCensus census = namespace.census();
+    long arriving =
+        members.getMembersList().stream()
+            .filter(Member::getDraining)
+            .mapToLong(member -> census.heldBy(member).bytes())
+            .sum();
+    stats.setCapacityBytes(storable(active, Space::totalBytes, replicas));
+    stats.setAvailableBytes(
+        Math.max(0, storable(active, Space::availableBytes, replicas) - arriving / replicas));
+  }
+
+  /**
+   * Returns the data that fits with each replica on another node. The k largest nodes hold at most
+   * k replicas of it, so the others must have space for the rest.
+   */
+  private static long storable(List<Space> spaces, ToLongFunction<Space> bytes, int replicas) {
+    long[] shares =
+        spaces.stream()
+            .mapToLong(space -> bytes.applyAsLong(space) / sharers(space, spaces))
+            .sorted()
+            .toArray();
+    int copies = Math.min(replicas, shares.length);
+    return (long)
+        IntStream.range(0, copies)
+            .mapToDouble(
+                k ->
+                    Arrays.stream(shares, 0, shares.length - k).asDoubleStream().sum()
+                        / (copies - k))
+            .min()
+            .orElse(0);
   }
 
   private static long smallestShare(List<Space> spaces, ToLongFunction<Space> bytes) {

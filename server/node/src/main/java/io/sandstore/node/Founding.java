@@ -62,6 +62,7 @@ final class Founding {
   private final Peers peers;
   private final Profile profile;
   private final FeatureLevel known;
+  private final Member description;
 
   /** Held while the identity changes, on the disk first. */
   private final ReentrantLock changing = new ReentrantLock();
@@ -91,7 +92,9 @@ final class Founding {
       Peers peers,
       Profile profile,
       Identity identity,
-      FeatureLevel known) {
+      FeatureLevel known,
+      Member description) {
+    this.description = description;
     this.host = host;
     this.clock = host.clock();
     this.disk = disk;
@@ -106,6 +109,20 @@ final class Founding {
     this.attempt = HexFormat.of().formatHex(random);
     this.notTakenIn = new LogLimit(SAY_EVERY, clock::nanos);
     this.wrongNames = new LogLimit(SAY_EVERY, clock::nanos);
+  }
+
+  /** Returns this node's address, zone, host and weight. */
+  Member description() {
+    return description;
+  }
+
+  Join.Builder joinRequest() {
+    Identity self = identity;
+    return Join.newBuilder()
+        .setName(self.getName())
+        .setMemberId(self.getMemberId())
+        .setKnownLevel(known.number())
+        .setDescription(description);
   }
 
   Identity identity() {
@@ -150,6 +167,7 @@ final class Founding {
         .setClusterId(now.getClusterId())
         .setFounders(now.getFounders())
         .setFormerCluster(now.getFormerCluster())
+        .setDescription(description)
         .setKnownLevel(known.number())
         .build();
   }
@@ -265,17 +283,26 @@ final class Founding {
     long sayAt = clock.nanos();
     while (!belongs()) {
       List<ProbeReply> replies = probeAll();
-      int others = discovery.expected() - 1;
+      Set<String> listed = discovery.addresses().keySet();
+      boolean founder = listed.contains(identity.getName());
+      int others = discovery.expected() - (founder ? 1 : 0);
+      boolean removed = replies.stream().anyMatch(ProbeReply::getRemoved);
       ProbeReply settled =
           replies.stream().filter(r -> !r.getClusterId().isEmpty()).findFirst().orElse(null);
-      boolean all = replies.size() == others;
+      replies.removeIf(reply -> !listed.contains(reply.getName()));
+      // With etcd, more nodes than the founders may have registered.
+      boolean all = profile.isResizable() ? replies.size() >= others : replies.size() == others;
       String answers =
           "%d of %d other nodes responded%s".formatted(replies.size(), others, refused);
       waiting = answers;
-      if (settled != null) {
+      if (removed) {
+        startOver();
+      } else if (settled != null) {
         join(settled);
+      } else if (!founder) {
+        waiting = answers + "; this node only joins a cluster, and none of them has one";
       } else if (anew || (all && mayFound(replies) && isFirst())) {
-        found(replies);
+        found(replies.subList(0, anew ? replies.size() : others));
       } else if (!all && endsWithItsProcesses()) {
         waiting = answers + lastWord;
       }
@@ -334,7 +361,7 @@ final class Founding {
             .setName(identity().getName())
             .setMemberId(identity().getMemberId())
             .build();
-    for (String name : new TreeSet<>(discovery.addresses().keySet())) {
+    for (String name : peers.addresses().keySet()) {
       if (name.equals(identity().getName())) {
         continue;
       }
@@ -370,6 +397,9 @@ final class Founding {
         replies.stream().mapToInt(ProbeReply::getKnownLevel).reduce(known.number(), Math::min);
     Configuration founders =
         Configurations.founders(members).toBuilder().setLevel(Math.max(0, level)).build();
+    if (profile.isResizable() && level >= FeatureLevel.RELEASE_0_3.number()) {
+      founders = VoterRules.bootstrap(described(founders, replies));
+    }
     String clusterId;
     try {
       clusterId = claim(attempt, founders);
@@ -391,6 +421,17 @@ final class Founding {
         log.info("cannot notify {} of the new cluster: {}", reply.getName(), e.getMessage());
       }
     }
+  }
+
+  private Configuration described(Configuration founders, List<ProbeReply> replies) {
+    Configuration.Builder next = founders.toBuilder();
+    for (int i = 0; i < founders.getMembersCount(); i++) {
+      next.setMembers(
+          i,
+          JoinRules.described(
+              founders.getMembers(i), i == 0 ? description : replies.get(i - 1).getDescription()));
+    }
+    return next.build();
   }
 
   /** The id to found a cluster under; without anything to agree by, any will do. */
@@ -461,12 +502,7 @@ final class Founding {
       return;
     }
     if (Configurations.byId(settled.getFounders(), self.getMemberId()).isEmpty()) {
-      Join join =
-          Join.newBuilder()
-              .setName(self.getName())
-              .setMemberId(self.getMemberId())
-              .setKnownLevel(known.number())
-              .build();
+      Join join = joinRequest().build();
       try {
         peers
             .get(settled.getName())

@@ -12,7 +12,6 @@ import io.sandstore.wire.Identity;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.TreeMap;
 
 /** Admits or rejects a new connection and describes the cluster to the caller. Thread-safe. */
 final class Handshake {
@@ -37,7 +36,7 @@ final class Handshake {
   HelloReply accept(Caller caller, Hello hello) throws PosixException {
     checkCluster(hello);
     if (caller instanceof Caller.Node(String name)) {
-      checkNode(name);
+      checkNode(name, hello);
     }
     checkLogin(caller);
     Identity identity = node.founding().identity();
@@ -64,9 +63,16 @@ final class Handshake {
     }
   }
 
-  private void checkNode(String name) throws PosixException {
+  private void checkNode(String name, Hello hello) throws PosixException {
     if (name.equals(node.config().name())) {
       throw new PosixException(Errno.MISMATCH, "two nodes share the name: " + name);
+    }
+    if (node.profile().isResizable() && Addresses.isValid(hello.getAddress())) {
+      // The certificate has proved the name. A blank node must not redirect its namesake.
+      if (!hello.getClusterId().isEmpty()) {
+        node.book().announce(name, hello.getAddress());
+      }
+      return;
     }
     boolean listed = node.discovery().addresses().containsKey(name);
     boolean member =
@@ -83,7 +89,8 @@ final class Handshake {
 
   /** Adds each node's client addresses, if known, followed by its peer address. */
   private HelloReply.Builder withNodes(HelloReply.Builder reply) {
-    new TreeMap<>(node.discovery().addresses())
+    node.peers()
+        .addresses()
         .forEach(
             (name, address) -> {
               List<String> own =

@@ -3,7 +3,7 @@ package io.sandstore.node;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.CommandLog;
-import io.sandstore.wire.Member;
+import io.sandstore.replication.Configurations;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -62,7 +62,7 @@ public final class Inspection {
   public boolean ready() {
     CommandLog.Standing s = standing();
     return s.notReady().isEmpty()
-        && s.members().getMembersList().stream().noneMatch(Member::getLearner)
+        && s.members().getMembersList().stream().noneMatch(Configurations::isCatchingUp)
         && blocks().health().complete()
         && !namespace().isFrozen();
   }

@@ -1,5 +1,6 @@
 package io.sandstore.node;
 
+import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
@@ -18,9 +19,11 @@ import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcServer;
 import io.sandstore.rpc.Token;
+import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.Identity;
+import io.sandstore.wire.Member;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
@@ -41,6 +44,9 @@ public final class Node implements Closeable {
   /** Release, as told in status. */
   public static final String VERSION = "0.3.0";
 
+  static final String REMOVED =
+      "this member was removed from the cluster; restart it to join as a new member";
+
   private static final Logger log = LoggerFactory.getLogger(Node.class);
   private static final Duration HAND_OVER_LIMIT = Duration.ofSeconds(5);
   private static final Duration ANSWER_LIMIT = Duration.ofSeconds(5);
@@ -56,6 +62,7 @@ public final class Node implements Closeable {
   private final Views views;
   private final Build build;
   private final long startedAt;
+  private final AddressBook book;
   private final Peers peers;
   private final QueuedTraffic traffic;
   private final Founding founding;
@@ -67,6 +74,8 @@ public final class Node implements Closeable {
   private volatile Optional<SortedStore> metadata = Optional.empty();
   private volatile boolean draining;
   private volatile boolean closed;
+  private volatile boolean retired;
+  private volatile Optional<MembershipLoop> membership = Optional.empty();
 
   /** What there is once the node belongs to a cluster. */
   record Parts(
@@ -120,19 +129,41 @@ public final class Node implements Closeable {
                   profile.membersMax() == 1 ? "" : "s",
                   discovery.expected()));
     }
+    if (!profile.isResizable() && !discovery.addresses().containsKey(config.name())) {
+      throw new IOException(
+          "profile %s has a fixed membership, and %s is not one of its nodes %s"
+              .formatted(profile.name(), config.name(), discovery.addresses().keySet()));
+    }
     Optional<String> lacks = views.lacks();
     if (profile.needsViews() && lacks.isPresent()) {
       throw new IOException("cannot start profile " + profile.name() + ": " + lacks.get());
     }
     this.startedAt = host.clock().nanos();
-    this.peers = new Peers(host, discovery, this::hello);
+    this.book = new AddressBook(discovery, this::members);
+    this.peers = new Peers(host, book, this::hello);
     this.traffic = new QueuedTraffic(host, peers);
     Identity identity = Identities.loadOrCreate(disk, config.name(), profile, host.random());
     this.founding =
-        new Founding(host, disk, discovery, views, peers, profile, identity, build.known());
+        new Founding(
+            host, disk, discovery, views, peers, profile, identity, build.known(), description());
     this.status = new StatusReport(this, host, peers);
     this.doors = new Doors(host.clock());
     this.server = new RpcServer(host, config.listen(), new RequestHandler(this, host));
+  }
+
+  private Member description() throws IOException {
+    if (!profile.isResizable()) {
+      return Member.getDefaultInstance();
+    }
+    MemberSettings settings = discovery.settings();
+    String address = config.addressing().address();
+    long weight = settings.weight() > 0 ? settings.weight() : disk.totalBytes() >> 20;
+    return Member.newBuilder()
+        .setAddress(address.isEmpty() ? book.address(config.name()) : address)
+        .setZone(settings.zone())
+        .setHost(settings.host())
+        .setWeight(Math.clamp(weight, 1, MemberSettings.WEIGHT_MAX))
+        .build();
   }
 
   private Hello hello() {
@@ -140,11 +171,18 @@ public final class Node implements Closeable {
         .setFrom(config.name())
         .setClusterId(founding.identity().getClusterId())
         .setProfile(profile.id())
+        .setAddress(founding.description().getAddress())
         .build();
   }
 
   /** Gets into a cluster and serves; returns when requests are answered. */
   public void start() throws IOException, InterruptedException {
+    if (profile.isResizable()
+        && founding.belongs()
+        && new RemovalProbe(host, peers).firstConfirms(founding.identity())) {
+      log.warn("this member was removed from the cluster; joining as a new member");
+      dropIdentity();
+    }
     if (!founding.belongs()) {
       profile.setAside(disk); // the process may have ended after it forgot its cluster
     }
@@ -192,6 +230,10 @@ public final class Node implements Closeable {
         Optional.of(
             new Parts(commands, namespace, blocks, router, leases, chores, level, evictor, merger));
     commands.refersTo(() -> blocks.health().complete());
+    if (profile.isResizable()) {
+      membership = Optional.of(new MembershipLoop(this, host, serving(), holds));
+      membership.get().start();
+    }
     commands.start();
     blocks.start();
     host.threads().start("chores", chores::run);
@@ -199,6 +241,42 @@ public final class Node implements Closeable {
     host.threads().start("merge", merger::run);
     host.threads().start("watch the others", () -> peers.watch(config.name()));
     log.info("{} is listening on {}", config.name(), config.listen());
+  }
+
+  private void dropIdentity() throws IOException {
+    profile.dropAside(disk);
+    founding.startOver();
+  }
+
+  /** Stops serving after this member's removal. The next start joins under a new identity. */
+  void retire() throws IOException {
+    retired = true;
+    close();
+    dropIdentity();
+  }
+
+  /** Returns true once this node has stopped serving because an admin removed it. */
+  public boolean isRetired() {
+    return retired;
+  }
+
+  /** Returns true if both the profile and the feature level allow nodes to come and go. */
+  boolean isResizable() {
+    return profile.isResizable()
+        && parts.filter(p -> p.namespace().level().includes(FeatureLevel.RELEASE_0_3)).isPresent();
+  }
+
+  /** Returns the newest members in this node's log, committed or not. */
+  Configuration members() {
+    return parts.map(p -> p.log().standing().members()).orElse(Configuration.getDefaultInstance());
+  }
+
+  Optional<MembershipLoop> membership() {
+    return membership;
+  }
+
+  AddressBook book() {
+    return book;
   }
 
   private Planes wire() throws IOException, InterruptedException {
@@ -298,7 +376,9 @@ public final class Node implements Closeable {
 
   /** A look inside for tests and tools; empty while the node is in no cluster. */
   public Optional<Inspection> inspect() {
-    return parts.map(p -> new Inspection(p, founding.identity().getMemberId()));
+    return parts
+        .filter(_ -> !retired)
+        .map(p -> new Inspection(p, founding.identity().getMemberId()));
   }
 
   Duration uptime() {
@@ -344,6 +424,9 @@ public final class Node implements Closeable {
    */
   public void shutDown() throws IOException {
     draining = true;
+    if (retired) {
+      return;
+    }
     try {
       handOver();
       clock().sleep(config.operations().drain());
@@ -376,6 +459,7 @@ public final class Node implements Closeable {
       return;
     }
     closed = true;
+    membership.ifPresent(MembershipLoop::close);
     server.close();
     if (parts.isPresent()) {
       Parts p = parts.get();

@@ -3,6 +3,7 @@ package io.sandstore.node;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.Addresses;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import java.io.Closeable;
@@ -21,20 +22,29 @@ final class Peers implements Closeable {
   private static final Duration WATCH_EVERY = Duration.ofSeconds(2);
 
   private final Host host;
-  private final Discovery discovery;
+  private final AddressBook book;
   private final Supplier<Hello> hello;
   private final Map<String, RpcClient> peers = new ConcurrentHashMap<>();
   private volatile boolean closed;
 
   Peers(Host host, Discovery discovery, Supplier<Hello> hello) {
+    this(host, new AddressBook(discovery, Configuration::getDefaultInstance), hello);
+  }
+
+  Peers(Host host, AddressBook book, Supplier<Hello> hello) {
     this.host = host;
-    this.discovery = discovery;
+    this.book = book;
     this.hello = hello;
   }
 
+  /** Returns the address of every node by name. */
+  Map<String, String> addresses() {
+    return book.addresses();
+  }
+
   RpcClient get(String name) throws IOException {
-    String address = discovery.addresses().get(name);
-    if (address == null) {
+    String address = book.address(name);
+    if (address.isEmpty()) {
       throw new IOException("the address of " + name + " is unknown");
     }
     RpcClient peer = peers.get(name);
@@ -79,7 +89,8 @@ final class Peers implements Closeable {
    * stateBytes}.
    *
    * @param appliedBytes an unresponsive node with less memory than this is ignored: it needs a
-   *     larger heap in any case, and must not stop the writes of the others
+   *     larger heap in any case, and must not stop the writes of the others. So is any unresponsive
+   *     storage member
    */
   Optional<String> tooSmallFor(long stateBytes, long appliedBytes) {
     for (Map.Entry<String, RpcClient> peer : peers.entrySet()) {
@@ -87,8 +98,9 @@ final class Peers implements Closeable {
       long max = greeting == null ? 0 : greeting.getStateBytesMax();
       if (max > 0
           && stateBytes >= max
-          && discovery.addresses().containsKey(peer.getKey())
-          && (max >= appliedBytes || !peer.getValue().isSuspect())) {
+          && addresses().containsKey(peer.getKey())
+          && ((max >= appliedBytes && !book.isStorage(peer.getKey()))
+              || !peer.getValue().isSuspect())) {
         return Optional.of(peer.getKey());
       }
     }
@@ -103,7 +115,7 @@ final class Peers implements Closeable {
     try {
       while (!closed) {
         host.clock().sleep(WATCH_EVERY);
-        for (String name : discovery.addresses().keySet()) {
+        for (String name : addresses().keySet()) {
           if (!name.equals(self)) {
             check(name);
           }

@@ -7,7 +7,6 @@ import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.wire.Done;
-import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -52,7 +51,7 @@ final class RequestDispatcher {
           Reply.of(
               Header.newBuilder()
                   .setLogCall(node.serving().log().handle(request.getLogCall(), payload)));
-      case PROBE -> admin.probe();
+      case PROBE -> admin.probe(request.getProbe());
       case ADOPT -> {
         admin.adopt(request.getAdopt());
         yield done();
@@ -70,7 +69,10 @@ final class RequestDispatcher {
         yield done();
       }
       case FINALIZE_UPGRADE -> admin.finalizeUpgrade(deadline);
-      case CHANGE_MEMBERS -> throw new PosixException(Errno.EOPNOTSUPP, "the membership is fixed");
+      case CHANGE_MEMBERS -> {
+        admin.changeMembers(request.getChangeMembers(), deadline);
+        yield done();
+      }
       case CACHE_USE -> {
         node.serving().evictor().uses().heard(request.getCacheUse());
         yield done();

@@ -4,10 +4,16 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.BlockUsage;
 import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Identity;
+import io.sandstore.wire.Member;
+import io.sandstore.wire.MemberStatus;
 import io.sandstore.wire.NodeStatus;
 import io.sandstore.wire.StatusRequest;
 import java.io.IOException;
@@ -60,6 +66,9 @@ public final class StatusReport {
     for (Telemetry.Event event : host.telemetry().events()) {
       status.addEventsBuilder().setTimeMs(event.timeMs()).setText(event.text());
     }
+    if (node.isRetired()) {
+      return status.setRole("REMOVED").addNotReady(Node.REMOVED).build();
+    }
     if (node.parts().isEmpty()) {
       String why =
           identity.getClusterId().isEmpty() ? node.founding().waiting() : "reading the log";
@@ -70,6 +79,7 @@ public final class StatusReport {
     BlockPlane.Health health = parts.blocks().health();
     List<String> notReady = notReady(parts, health);
     parts.log().describe(status);
+    describeMembers(parts, status);
     return status
         .setBlocks(health.blocks())
         .setFeatureLevel(parts.namespace().level().number())
@@ -89,6 +99,34 @@ public final class StatusReport {
         .setCacheEvicted(parts.evictor().evicted())
         .setCacheBytes(parts.evictor().bytes())
         .build();
+  }
+
+  private void describeMembers(Node.Parts parts, NodeStatus.Builder status) {
+    Configuration members = parts.namespace().configuration();
+    BlockCensus census = parts.namespace().census();
+    status
+        .setVotersWanted(node.isResizable() ? VoterRules.wanted(members) : 0)
+        .setBytesToMove(parts.blocks().bytesToMove());
+    for (Member member : members.getMembersList()) {
+      BlockUsage held = census.heldBy(member);
+      MemberStatus.Builder entry =
+          status
+              .addMemberStatusesBuilder()
+              .setMember(member)
+              .setBlocks(held.blocks())
+              .setBytes(held.bytes())
+              .setLastCopies(census.lastCopies(member).blocks())
+              .setBytesToMove(member.getDraining() ? held.bytes() : 0);
+      node.membership().ifPresent(loop -> loop.reconciler().describe(entry));
+    }
+  }
+
+  /** Returns the status of each node that responded. */
+  static List<NodeStatus> responses(ClusterStatus all) {
+    return all.getNodesList().stream()
+        .filter(ClusterStatus.Entry::hasStatus)
+        .map(ClusterStatus.Entry::getStatus)
+        .toList();
   }
 
   private List<String> notReady(Node.Parts parts, BlockPlane.Health health) {
@@ -113,7 +151,8 @@ public final class StatusReport {
 
   /** Every node; those that do not answer in time have no status. */
   ClusterStatus ofAll(Deadline deadline) throws IOException, InterruptedException {
-    Map<String, String> addresses = new TreeMap<>(node.discovery().addresses());
+    Map<String, String> addresses = new TreeMap<>(peers.addresses());
+    addresses.putIfAbsent(node.config().name(), node.founding().description().getAddress());
     Deadline limit = host.clock().deadline(deadline.leftAtMost(ASK_LIMIT));
     Map<String, CompletableFuture<NodeStatus>> answers = new LinkedHashMap<>();
     for (String name : addresses.keySet()) {
@@ -129,13 +168,19 @@ public final class StatusReport {
         // Absent is the answer.
       }
     }
+    if (node.isResizable() && !node.isRetired()) {
+      Namespace namespace = node.serving().namespace();
+      all.setUnavailableBlocks(
+          new DrainCheck(responses(all.build()), namespace.census())
+              .unavailableBlocks(namespace.configuration()));
+    }
     return all.build();
   }
 
   /** Returns the status of those other nodes that are responsive and answer in time. */
   List<NodeStatus> ofOthers(Deadline limit) throws IOException, InterruptedException {
     List<CompletableFuture<NodeStatus>> answers = new ArrayList<>();
-    for (String name : node.discovery().addresses().keySet()) {
+    for (String name : peers.addresses().keySet()) {
       if (!name.equals(node.config().name()) && !isSuspect(name)) {
         answers.add(ask(name, limit));
       }

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  *   cut A B            messages between them wait           heal          they are on their way again
  *   propose ID TEXT    read ID NAME    transfer ID TO    lease ID
  *   ask ID NAME        a read wherever it is: who does not lead asks the leader
- *   learner ID NEW     promote ID MEMBER    remove ID MEMBER
+ *   learner ID NEW     promote ID MEMBER    remove ID MEMBER    demote ID MEMBER
  *   stall ID           its disk does not finish             finish ID     it does
  *   compact ID INDEX   it has a snapshot of what it applied; its log goes up to there
  *   snapshot A>B       the stream ends well                 break A>B     it does not
@@ -344,6 +344,16 @@ final class ScriptedCluster {
       case "lease" -> lease(node(w));
       case "learner" -> change(node(w), Configurations::withLearner, Long.parseLong(w.get(1)));
       case "promote" -> promote(node(w), Long.parseLong(w.get(1)));
+      case "demote" ->
+          change(
+              node(w),
+              (c, id, n) ->
+                  Configurations.with(
+                      c,
+                      Configurations.byId(c, id).orElseThrow().toBuilder()
+                          .setLearner(true)
+                          .setStorage(true)),
+              Long.parseLong(w.get(1)));
       case "remove" ->
           change(node(w), (c, id, n) -> Configurations.without(c, id), Long.parseLong(w.get(1)));
       case "stall" -> node(w).stalled = true;

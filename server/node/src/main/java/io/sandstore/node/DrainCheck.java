@@ -1,0 +1,92 @@
+package io.sandstore.node;
+
+import io.sandstore.replication.BlockCensus;
+import io.sandstore.replication.Configurations;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Member;
+import io.sandstore.wire.NodeStatus;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Rejects a drain that cannot finish safely. Pure.
+ *
+ * @param responses the status of every node that has just responded
+ */
+record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
+
+  /** Checks the members that start to drain between two configurations. */
+  void verify(Configuration before, Configuration after) throws PosixException {
+    List<Member> starting =
+        after.getMembersList().stream()
+            .filter(Member::getDraining)
+            .filter(
+                member -> !Configurations.byId(before, member.getId()).orElseThrow().getDraining())
+            .toList();
+    if (starting.isEmpty()) {
+      return;
+    }
+    String refused =
+        starting.stream()
+            .map(Member::getName)
+            .collect(Collectors.joining(", ", "cannot drain ", ": "));
+    List<NodeStatus> remaining =
+        after.getMembersList().stream()
+            .filter(Configurations::isActive)
+            .flatMap(member -> response(member).stream())
+            .toList();
+    if (remaining.size() < DrainRules.ACTIVE_MIN) {
+      throw new PosixException(
+          Errno.EPERM,
+          refused
+              + "the quorum and the replicas need %d active nodes that respond, but %d would remain; add or restart nodes first"
+                  .formatted(DrainRules.ACTIVE_MIN, remaining.size()));
+    }
+
+    long lastCopies =
+        unavailableBlocks(after)
+            - census.heldOnlyBy(silentSlots(after) & ~slots(starting.stream())).blocks();
+    if (lastCopies > 0) {
+      throw new PosixException(
+          Errno.EPERM,
+          refused
+              + "the last copies of %d blocks are on nodes that do not respond; start those nodes first"
+                  .formatted(lastCopies));
+    }
+    long needed =
+        after.getMembersList().stream()
+            .filter(Member::getDraining)
+            .filter(member -> !member.getOut())
+            .mapToLong(member -> census.heldBy(member).bytes())
+            .sum();
+    double available = remaining.stream().mapToDouble(NodeStatus::getDiskAvailableBytes).sum();
+    if (needed > available) {
+      throw new PosixException(
+          Errno.ENOSPC,
+          refused
+              + "%d bytes must move, but the remaining nodes have space for %d"
+                  .formatted(needed, (long) available));
+    }
+  }
+
+  /** Returns the number of blocks that no responding member holds. */
+  long unavailableBlocks(Configuration members) {
+    return census.heldOnlyBy(silentSlots(members)).blocks();
+  }
+
+  private long silentSlots(Configuration members) {
+    return slots(members.getMembersList().stream().filter(member -> response(member).isEmpty()));
+  }
+
+  private Optional<NodeStatus> response(Member member) {
+    return responses.stream().filter(status -> status.getMemberId() == member.getId()).findAny();
+  }
+
+  private static long slots(Stream<Member> members) {
+    return members.mapToLong(member -> 1L << member.getSlot()).reduce(0, (a, b) -> a | b);
+  }
+}
