@@ -72,7 +72,7 @@ final class Invariants {
   private static final int COMPARED_EVERY = 3;
 
   private final Simulation simulation;
-  private final int members;
+
   private final Map<Long, State> states = new HashMap<>();
   private final Map<Request, ByteString> outcomes = new HashMap<>();
 
@@ -92,9 +92,8 @@ final class Invariants {
   private long changes;
   private long newestTerm;
 
-  Invariants(Simulation simulation, int members) {
+  Invariants(Simulation simulation) {
     this.simulation = simulation;
-    this.members = members;
   }
 
   /** The block that a file is for; none if it has many. */
@@ -241,7 +240,8 @@ final class Invariants {
     ByteBuffer content = ByteBuffer.allocate(Math.toIntExact(size));
     for (Extent extent : primary.namespace().ask(layout).getExtentsList()) {
       if (!copy(extent, content, replicas)) {
-        if (replicas.size() == members && !damaged.contains(extent.getBlock())) {
+        if (replicas.size() == simulation.members().size()
+            && !damaged.contains(extent.getBlock())) {
           throw simulation.violation(
               "AcknowledgedReadable: block %d of %s on no member"
                   .formatted(extent.getBlock(), path));

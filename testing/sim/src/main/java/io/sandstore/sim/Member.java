@@ -90,7 +90,12 @@ final class Member {
     if (replica == null && current != null) {
       replica = current.inspect().map(i -> new Replica(name, i)).orElse(null);
     }
-    return Optional.ofNullable(replica).filter(r -> process.alive());
+    return Optional.ofNullable(replica).filter(r -> process.alive() && !isRetired());
+  }
+
+  /** Returns true if the node still runs, but has stopped serving because it was removed. */
+  boolean isRetired() {
+    return node != null && node.isRetired() && process.alive();
   }
 
   /** Something is done to the disk that a process may end itself for, now and a while after. */
@@ -175,7 +180,7 @@ final class Member {
               booted.host,
               disk,
               simulation.config(name),
-              simulation::addresses,
+              simulation.discovery(name),
               simulation.views(),
               build);
       if (process == booted) {

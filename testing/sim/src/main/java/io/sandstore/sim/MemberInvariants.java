@@ -22,7 +22,7 @@ import java.util.Set;
  * <ul>
  *   <li><b>OneCluster</b>: the cluster's id never changes.
  *   <li><b>StartsOverForCause</b>: a member gives its identity up only after its disk was wiped, or
- *       its log or snapshot damaged; in memory, with every start.
+ *       its log or snapshot damaged, or an admin removed it; in memory, with every start.
  *   <li><b>KeepsWhatItHad</b>: a process finds in its log whatever an earlier one of the same
  *       identity had applied, and what it acknowledged to a primary of the term it is in.
  *   <li><b>EndsForCause</b>: a process ends itself only if its disk failed or was damaged, or it is
@@ -134,7 +134,8 @@ final class MemberInvariants {
     if (simulation.survivesRestart()
         && before != null
         && before != identity.getMemberId()
-        && !member.startedOverForCause()) {
+        && !member.startedOverForCause()
+        && !simulation.resizeInvariants.wasRemoved(before)) {
       throw simulation.violation(
           "StartsOverForCause: %s became another member though its disk was never damaged"
               .formatted(member.name));
@@ -173,6 +174,7 @@ final class MemberInvariants {
         && ended.add(new Incarnation(member.name, member.generation()))
         && !member.hadBadDisk()
         && !simulation.isTooOld(member)
+        && !(reason.contains("was removed") && simulation.resizeInvariants.wasRemoved(member.name))
         && !(simulation.survivesRestart() ? "" : reason).contains(LEFT_OUT)) {
       throw simulation.violation(
           "EndsForCause: %s ended itself: %s".formatted(member.name, reason));

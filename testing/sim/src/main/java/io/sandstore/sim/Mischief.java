@@ -4,7 +4,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.node.Inspection;
 import java.io.IOException;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 
@@ -187,7 +186,9 @@ final class Mischief {
   private void isolateWithTail(Member primary) {
     fault("isolated primary with a tail");
     isolate(primary, true);
-    openLoop.burst(primary.name, 20 + random.nextInt(100));
+    if (simulation.addresses().containsKey(primary.name)) {
+      openLoop.burst(primary.name, 20 + random.nextInt(100));
+    }
     if (random.nextBoolean()) {
       primary.crashBetweenSteps(() -> crashBetweenSteps(primary));
     }
@@ -207,7 +208,7 @@ final class Mischief {
           });
       world.after(random.nextLong(4 * SECOND), network::heal);
     }
-    String address = Objects.requireNonNull(simulation.addresses().get(primary.name));
+    String address = primary.name + ":9070";
     simulation
         .operator
         .host

@@ -161,6 +161,27 @@ record Scenario(
         Map.copyOf(survived));
   }
 
+  /** Returns the variant for membership changes: a longer run, so with slower clients. */
+  Scenario forResizing() {
+    return new Scenario(
+        3,
+        snapshotBytes,
+        clockSpread,
+        crashRate,
+        forceNanos,
+        1000 * MILLI + 10 * thinkNanos,
+        2 * faultNanos,
+        delayNanos,
+        loss,
+        duplication,
+        lateness,
+        streamBreaks,
+        false,
+        false,
+        false,
+        weights);
+  }
+
   Fault pick(Random random) {
     int total = weights.values().stream().mapToInt(Integer::intValue).sum();
     int at = random.nextInt(total);

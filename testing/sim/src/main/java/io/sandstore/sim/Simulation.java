@@ -4,9 +4,11 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.config.Squash;
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.Discovery;
 import io.sandstore.node.Node;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Settings;
@@ -114,6 +116,8 @@ public final class Simulation {
   private final MemberInvariants memberInvariants = new MemberInvariants(this);
   private final Rolls rolls;
   private final Guests guests;
+  final ResizeInvariants resizeInvariants = new ResizeInvariants(this);
+  private final Optional<Resizer> resizer;
   private final Map<String, String> addresses = new LinkedHashMap<>();
   private final Map<String, Member> members = new LinkedHashMap<>();
   private final List<Workload> workloads = new ArrayList<>();
@@ -126,17 +130,20 @@ public final class Simulation {
   private @Nullable Violation seen;
 
   /**
+   * @param profile its name, followed by {@code +resize} for a run with membership changes
    * @throws IllegalArgumentException if there is no profile of that name
    */
   public Simulation(long seed, String profile) {
     this.seed = seed;
-    this.profile = Profile.named(profile);
+    boolean resizes = profile.endsWith(Resizer.SUFFIX);
+    this.profile = Profile.named(profile.replace(Resizer.SUFFIX, ""));
     this.world = new World(seed);
-    this.scenario = Scenario.of(world.random).within(this.profile);
+    Scenario drawn = Scenario.of(world.random).within(this.profile);
+    this.scenario = resizes ? drawn.forResizing() : drawn;
     this.network = new SimNetwork(world);
     this.records = new SimViews(world);
     this.views = seed % 2 == 0 || this.profile.needsViews() ? records : Views.none();
-    this.invariants = new Invariants(this, scenario.nodes());
+    this.invariants = new Invariants(this);
     this.operator = new SimProcess(world, "operator", network);
     this.rolls = new Rolls(this);
     for (int i = 0; i < scenario.nodes(); i++) {
@@ -144,6 +151,22 @@ public final class Simulation {
       addresses.put(name, name + ":9070");
     }
     this.guests = new Guests(this, seed);
+    this.resizer = resizes ? Optional.of(new Resizer(this, resizeInvariants)) : Optional.empty();
+  }
+
+  Discovery discovery(String name) {
+    return new ListedNodes(
+        addresses, resizer.map(admin -> admin.settings(name)).orElse(MemberSettings.STANDARD));
+  }
+
+  void add(Member member) {
+    members.put(member.name, member);
+  }
+
+  /** Excludes a stopped node from restarts, faults and checks. */
+  void forget(Member member) {
+    members.remove(member.name);
+    member.crashNoMore();
   }
 
   Views views() {
@@ -163,7 +186,7 @@ public final class Simulation {
         : IntStream.range(0, CLIENTS).mapToObj(Simulation::clientName).toList();
   }
 
-  /** Where the nodes are, by name. */
+  /** Returns the addresses of the founders by name. */
   Map<String, String> addresses() {
     return addresses;
   }
@@ -176,7 +199,7 @@ public final class Simulation {
     return new NodeConfig(
         name,
         name + ":9070",
-        NodeConfig.Addressing.of(addresses),
+        ListedNodes.addressing(addresses, name),
         NodeConfig.Operations.none(),
         "/",
         profile,
@@ -323,10 +346,15 @@ public final class Simulation {
     new Mischief(this, openLoop, client(operator, everywhere(), transferTimeout())).begin();
     rolls.begin();
     watch();
+    if (resizer.isPresent()) {
+      resizer.get().begin();
+      run(Resizer.RUN_TIME, this::failed);
+    }
     run(Duration.ofMinutes(30), () -> world.steps() >= steps || failed());
     faults.put(COMPACTED, compactedBlocks());
     heal();
     rolls.finish();
+    resizer.ifPresent(this::awaitResized);
     long healedAt = world.nowNanos();
     if (!run(CATCH_UP_LIMIT, () -> failed() || settled())) {
       throw violation("CaughtUp: not within %s: %s".formatted(CATCH_UP_LIMIT, describe()));
@@ -366,6 +394,13 @@ public final class Simulation {
         guests.locked(),
         guests.told(),
         faults);
+  }
+
+  private void awaitResized(Resizer admin) {
+    if (!run(CLEAN_LIMIT, () -> failed() || (admin.isDone() && resizeInvariants.isResized()))) {
+      throw violation(
+          "Resized: not within %s: %s%s".formatted(CLEAN_LIMIT, resizeInvariants, describe()));
+    }
   }
 
   private Duration transferTimeout() {
@@ -422,6 +457,9 @@ public final class Simulation {
               members.values().stream().flatMap(m -> m.replica().stream()).toList();
           invariants.check(replicas, workloads);
           guests.check(replicas);
+          if (resizer.isPresent()) {
+            resizeInvariants.check(replicas);
+          }
           looking = false;
           return until.getAsBoolean();
         });
@@ -529,7 +567,9 @@ public final class Simulation {
     world.after(
         pause,
         () -> {
-          if (member.generation() == generation && !member.process.alive()) {
+          if (member.generation() == generation
+              && members.containsKey(member.name)
+              && !member.process.alive()) {
             member.boot();
           }
         });

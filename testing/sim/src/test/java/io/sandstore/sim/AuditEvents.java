@@ -32,7 +32,12 @@ final class AuditEvents extends UnsynchronizedAppenderBase<ILoggingEvent> implem
     Map<String, Object> values = new HashMap<>();
     event.getKeyValuePairs().forEach(pair -> values.put(pair.key, pair.value));
     if (who.equals(values.get("who"))) {
-      events.add(values.get("what") + " " + values.get("files") + " " + values.get("outcome"));
+      events.add(
+          values.get("what")
+              + " "
+              + values.getOrDefault("members", values.get("files"))
+              + " "
+              + values.get("outcome"));
     }
   }
 

@@ -35,6 +35,51 @@ class PlantedInTestsTest {
             "namespace/Extents",
             "blocks.reference(entry.getValue().block());",
             "// unreferenced")),
+    A_MEMBER_IS_REMOVED_WITH_ITS_BLOCKS(
+        "sim.MembershipTest#leavingNodesThatDieWithLastCopiesStayMembers",
+        edit("node", "node/MemberReconciler", "if (blocksHeld > 0) {", "if (blocksHeld < 0) {")),
+    A_DRAINED_MEMBER_IS_REMOVED_UNASKED(
+        "sim.MembershipTest#drainedPrimaryHandsOverAndUndrainRefillsIt",
+        edit(
+            "node",
+            "node/MemberReconciler",
+            "return member.getLeaving()",
+            "return member.getDraining()")),
+    A_REMOVAL_IGNORES_UPLOADS(
+        "sim.MembershipTest#removalWaitsForUploadsThatAreNotCommitted",
+        edit("node", "node/UploadFence", "holds.lowest() >= fence.nextBlock", "true")),
+    A_REMOVAL_IGNORES_UNAPPLIED_WRITES(
+        "raft.RaftMemberControlTest",
+        edit("raft", "raft/RaftMemberControl", "if (needsIdleLog) {", "if (index < 0) {")),
+    A_DRAIN_IGNORES_LAST_COPIES(
+        "sim.MembershipTest#bareScaleDownIsReportedAndItsLastCopiesCannotBeRemoved",
+        edit("node", "node/DrainCheck", "if (lastCopies > 0) {", "if (lastCopies < 0) {")),
+    A_DEMOTION_LOSES_THE_QUORUM(
+        "node.MembershipRulesTest",
+        edit(
+            "node",
+            "node/VoterRules",
+            "return current > (voters.size() - 1) / 2;",
+            "return true;")),
+    A_SLOT_IN_USE_IS_REUSED(
+        "node.MembershipRulesTest",
+        edit("node", "node/JoinRules", "long taken = slotsInUse;", "long taken = 0;")),
+    A_VOTER_BEING_DEMOTED_DOES_NOT_CAMPAIGN(
+        "raft.ScriptsTest",
+        edit("raft", "raft/RaftCore", " && !membership.isBeingDemoted(self, commit)", "")),
+    A_STORAGE_MEMBER_IS_PROMOTED(
+        "sim.MembershipTest#newNodesNeverBootstrapACluster",
+        edit(
+            "raft",
+            "raft/MembershipChanges",
+            "Configurations.isCatchingUp(member)",
+            "member.getLearner()")),
+    AN_ABSENT_STORAGE_MEMBER_LIMITS_THE_HEAP(
+        "sim.MembershipTest#absentStorageNodesDoNotHoldBackCommitsCompactionOrAdmission",
+        edit("node", "node/Peers", "!book.isStorage(peer.getKey())", "true")),
+    A_HANDSHAKE_ADDRESS_IS_IGNORED(
+        "sim.MembershipTest#outdatedNodeFollowsAPrimaryThatJoinedLater",
+        edit("node", "node/Handshake", "node.book().announce(name, hello.getAddress());", "")),
     A_SNAPSHOT_IS_WRITABLE(
         "namespace.TreeModelTest",
         edit("node", "namespace/Inode", "if (has(READ_ONLY)) {", "if (id < 0) {")),

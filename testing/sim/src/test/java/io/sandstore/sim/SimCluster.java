@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.config.Squash;
 import io.sandstore.host.Deadline;
+import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
 import io.sandstore.node.Node;
 import io.sandstore.replication.Profile;
@@ -22,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +47,11 @@ final class SimCluster {
   private final Map<String, SimProcess> processes = new LinkedHashMap<>();
   private final Map<String, Node> nodes = new LinkedHashMap<>();
   private long stateBytesMax = Long.MAX_VALUE;
+
+  /** The settings with which a node starts, by name. */
+  Function<String, MemberSettings> settings = _ -> MemberSettings.STANDARD;
+
+  Build build = Build.THIS;
 
   SimCluster(long seed) {
     this(seed, NAMES, name -> "raft");
@@ -93,7 +101,7 @@ final class SimCluster {
     return new NodeConfig(
         name,
         name + ":9070",
-        NodeConfig.Addressing.of(members()),
+        ListedNodes.addressing(members(), name),
         NodeConfig.Operations.none(),
         "/",
         profile,
@@ -117,6 +125,12 @@ final class SimCluster {
     process.host.threads().start("main", () -> main(name, process));
   }
 
+  /** Starts a node that is not a founder, with an empty disk. */
+  void add(String name) {
+    disks.put(name, new SimDisk(new Random(seed)));
+    boot(name);
+  }
+
   /** From now on states have room below this. */
   void limitStates(long bytes) {
     stateBytesMax = bytes;
@@ -126,7 +140,13 @@ final class SimCluster {
   private void main(String name, SimProcess process) {
     try {
       Node node =
-          new Node(process.host, disks.get(name), config(name), () -> members(), views(name));
+          new Node(
+              process.host,
+              disks.get(name),
+              config(name),
+              new ListedNodes(members(), settings.apply(name)),
+              views(name),
+              build);
       nodes.put(name, node);
       node.start();
     } catch (IOException e) {
@@ -219,7 +239,7 @@ final class SimCluster {
   boolean whole() {
     nobodyHalted();
     List<Inspection> all = inspections();
-    return all.size() == names.size()
+    return all.size() == disks.size()
         // Who has not applied what a client was told of does not miss its blocks yet.
         && all.stream().mapToLong(Inspection::appliedIndex).distinct().count() == 1
         && all.stream().allMatch(i -> i.ready() && i.blocksAreAsReferenced());
