@@ -19,6 +19,21 @@ cp bin/sandstore bin/mount.sandstore deploy/dist/install-service "$home/bin"
 cp deploy/dist/sandstore.service "$home/share/systemd"
 find extensions -name '*.jar' -exec cp {} "$home/extensions" \;
 
+# RocksDB's jar has 85 MB of libraries for other platforms.
+(
+  case $platform in
+  linux-amd64) library=linux64.so ;;
+  linux-arm64) library=linux-aarch64.so ;;
+  darwin-*) library=osx-$(uname -m).jnilib ;;
+  *) exit ;;
+  esac
+  set -- "$home"/lib/jars/rocksdbjni-*.jar
+  mkdir "$home/rocksdb" && cd "$home/rocksdb"
+  "$jdk/bin/jar" xf "$1" org "librocksdbjni-$library"
+  "$jdk/bin/jar" cf "$1" org "librocksdbjni-$library"
+)
+rm -rf "$home/rocksdb"
+
 # The same modules as in the image.
 "$jdk/bin/jlink" --output "$home/runtime" --strip-java-debug-attributes --no-header-files --no-man-pages \
   --add-modules "$(sed -n 's/^ *--add-modules \([a-z.,]*\).*/\1/p' Dockerfile)"
