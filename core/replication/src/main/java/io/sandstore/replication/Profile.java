@@ -159,11 +159,7 @@ public interface Profile {
   /** Opens what keeps a node's blocks. Nothing runs yet. */
   BlockPlane blocks(Site site) throws IOException;
 
-  /**
-   * Opens the store for the namespace's large tables; empty if they are on the heap.
-   *
-   * @throws CorruptLogException if the store was found damaged
-   */
+  /** Opens the store for the namespace's large tables; empty if they are on the heap. */
   default Optional<SortedStore> metadata(Site site) throws IOException {
     return Optional.empty();
   }

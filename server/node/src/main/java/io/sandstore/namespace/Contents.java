@@ -293,7 +293,7 @@ final class Contents {
   /** Fills a new file with a range of a block that several files share. */
   Inode begin(Inode made, Keys.Run data) {
     namespace.blocks.reference(data.block());
-    namespace.extents.insert(made.id(), 0, data);
+    namespace.extents.runs.put(new Keys.Offset(made.id(), 0), data);
     return made.withContent(data.length(), namespace.time.dateMs());
   }
 

@@ -63,8 +63,8 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
 
   @Override
   public @Nullable V get(K key) {
-    Cached<K, V> cached = cache.getAcquire(slot(key));
-    if (cached != null && cached.key.equals(key)) {
+    Cached<K, V> cached = cached(key);
+    if (cached != null) {
       return cached.value;
     }
     Optional<V> changed = recent.get(key);
@@ -89,6 +89,11 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
     return order.compare(key, oldKeysEnd) > 0;
   }
 
+  private @Nullable Cached<K, V> cached(K key) {
+    Cached<K, V> cached = cache.getAcquire(slot(key));
+    return cached != null && cached.key.equals(key) ? cached : null;
+  }
+
   private void cache(K key, @Nullable V value) {
     boolean small = value == null || weight.of(key, value) <= CACHED_ROW_BYTES_MAX;
     cache.setRelease(slot(key), small ? new Cached<>(key, value) : null);
@@ -100,8 +105,10 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
 
   @Override
   public void put(K key, V value) {
-    V old = get(key);
+    Cached<K, V> cached = cached(key);
     Optional<V> replaced = recent.put(key, Optional.of(value));
+    V old =
+        replaced != null ? replaced.orElse(null) : cached != null ? cached.value : oldValue(key);
     recentBytes +=
         weight.of(key, value)
             - (replaced == null || old == null ? -OPTIONAL_BYTES : weight.of(key, old));
@@ -220,7 +227,7 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
     if (frozen.isEmpty()) {
       frozen = recent;
     } else {
-      frozen.putAll(recent); // The last commit failed.
+      recent.forEach(this::mergeIntoFrozen); // The last commit failed.
     }
     frozenBytes += recentBytes;
     recent = newLayer();
@@ -231,6 +238,13 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
             row ->
                 new SortedStore.Row(
                     format.encodeKey(row.getKey()), format.encodeValue(row.getValue(), scratch)));
+  }
+
+  private void mergeIntoFrozen(K key, Optional<V> value) {
+    Optional<V> replaced = frozen.put(key, value);
+    if (replaced != null && replaced.isPresent()) {
+      frozenBytes -= weight.of(key, replaced.get()) + OPTIONAL_BYTES;
+    }
   }
 
   /** Forgets the frozen changes, once the store has them. */

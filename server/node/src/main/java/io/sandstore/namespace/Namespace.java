@@ -191,7 +191,8 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   private void measure() {
-    heapBytes = state.heapBytes();
+    heapBytes =
+        state.heapBytes() + (disk.isPresent() ? Weights.MARK * state.xattrs.marked.size() : 0);
     sessionBytes = state.sessions.sessions.bytes() + state.sessions.outcomes.bytes();
   }
 

@@ -142,11 +142,11 @@ final class Tree {
       Access caller,
       Consumer<Keys.Dentry> looked) {
     String path = location.getPath();
-    checkPath(path);
+    String[] components = checkedComponents(path);
     Inode at = directory(location.getBase() == 0 ? Inode.ROOT : location.getBase());
     caller.requireWayTo(at);
     ArrayDeque<String> rest = new ArrayDeque<>();
-    for (String component : path.split("/", -1)) {
+    for (String component : components) {
       if (!component.isEmpty()) {
         rest.addLast(component);
       }
@@ -208,13 +208,19 @@ final class Tree {
 
   /** Refuses what no path may contain. */
   static void checkPath(String path) {
+    var _ = checkedComponents(path);
+  }
+
+  private static String[] checkedComponents(String path) {
     if (path.length() > PATH_BYTES_MAX
         || path.getBytes(StandardCharsets.UTF_8).length > PATH_BYTES_MAX) {
       throw new Refused(Errno.ENAMETOOLONG, "path over " + PATH_BYTES_MAX + " bytes");
     }
-    for (String component : path.split("/", -1)) {
+    String[] components = path.split("/", -1);
+    for (String component : components) {
       checkName(component);
     }
+    return components;
   }
 
   private static void checkName(String name) {

@@ -19,6 +19,9 @@ final class Weights {
 
   static final int EXTENT = ENTRY + 24 + 24;
 
+  /** An entry of the set of inodes that have a cache mark. */
+  static final long MARK = ENTRY + LONG;
+
   private Weights() {}
 
   static long inode(Long id, Inode inode) {
@@ -31,7 +34,7 @@ final class Weights {
   }
 
   static long xattr(Keys.Xattr key, ByteString value) {
-    long noted = key.name().equals(Keys.CACHE_MARK) ? ENTRY + LONG : 0;
+    long noted = key.name().equals(Keys.CACHE_MARK) ? MARK : 0;
     return noted + ENTRY + DENTRY + string(key.name()) + 16 + array(value.size());
   }
 

@@ -87,6 +87,10 @@ final class BlockCompactor {
   private @Nullable SparseBlockScan scanning;
 
   private Piece position = START;
+
+  /** A complete scan whose round ran out of time. */
+  private Optional<SparseBlockScan> unfinished = Optional.empty();
+
   private boolean failed;
   private int packedBytes = PACKED_BYTES_MAX;
 
@@ -130,7 +134,8 @@ final class BlockCompactor {
     failed = false;
     long before = rewritten();
     try {
-      Optional<SparseBlockScan> scan = scanSome();
+      Optional<SparseBlockScan> scan = unfinished.isPresent() ? unfinished : scanSome();
+      unfinished = Optional.empty();
       if (scan.isEmpty()) {
         return;
       }
@@ -159,12 +164,14 @@ final class BlockCompactor {
     // The readers of a tree copy rely on its block ids. Deleting the copy causes another pass.
     List<SparseBlock> sparse =
         scan.result().stream()
+            .filter(block -> block.id() > cursor)
             .filter(block -> block.inodes().stream().noneMatch(namespace::isKeptAsItWas))
             .toList();
     if (sparse.stream().mapToLong(SparseBlock::deadBytes).sum() >= DEAD_BYTES_MIN) {
       Deadline limit = clock.deadline(ROUND_LIMIT);
       for (List<SparseBlock> pack : packs(sparse)) {
         if (limit.passed() || !active.getAsBoolean()) {
+          unfinished = Optional.of(scan).filter(_ -> active.getAsBoolean());
           scannedChanges = NEVER;
           return;
         }

@@ -324,10 +324,7 @@ final class Applier {
    */
   private void applyWithinMemory(List<Entry> entries) throws InterruptedException {
     for (Entry entry : entries) {
-      while (running
-          && (postponed
-              ? !host.memory().hasRoom(machine.bytes())
-              : replayed.get() / 2 >= snapshotBytes)) {
+      while (running && mustAwaitSnapshot()) {
         host.clock().sleep(TURN_PAUSE);
         snapshotIfDue();
       }
@@ -336,6 +333,13 @@ final class Applier {
       }
       applyAll(List.of(entry));
     }
+  }
+
+  private boolean mustAwaitSnapshot() {
+    // Deletes are admitted somewhat above the heap's limit.
+    return postponed
+        ? !host.memory().hasRoom(machine.bytes() / 8 * 7)
+        : replayed.get() / 2 >= snapshotBytes;
   }
 
   private void applyAll(List<Entry> entries) {

@@ -78,6 +78,9 @@ final class SnapshotInstaller {
     if (installing) {
       throw RaftInbox.busy("a snapshot is being installed");
     }
+    if (machine.isOnDisk()) {
+      receiver.requireSpaceToUnpack(chunk);
+    }
     SnapshotReceiver.Received received = receiver.accept(chunk, bytes);
     if (received.whole().isPresent()) {
       SnapshotMeta meta = received.whole().get();

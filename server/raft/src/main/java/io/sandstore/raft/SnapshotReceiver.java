@@ -74,6 +74,9 @@ final class SnapshotReceiver {
       if (chunk.getTerm() < term) {
         throw new PosixException(Errno.EINVAL, "the snapshot chunk is from a former leader");
       }
+      if (chunk.getSize() == 0 && !bytes.hasRemaining()) {
+        return new Received(0, Optional.empty()); // A probe, which must not end a transfer.
+      }
       boolean first = chunk.getOffset() == 0;
       boolean known = source.equals(Source.of(chunk)) && chunk.getSize() > 0;
       if (first && !known) {
@@ -90,6 +93,19 @@ final class SnapshotReceiver {
       return store(open, chunk, bytes);
     } finally {
       receiving.unlock();
+    }
+  }
+
+  /**
+   * Rejects a snapshot that would leave no space to unpack it, since installing cannot be undone.
+   */
+  void requireSpaceToUnpack(SnapshotChunk chunk) throws IOException {
+    long needed =
+        chunk.getSize() + (chunk.getOffset() == 0 ? 0 : chunk.getSize() - chunk.getOffset());
+    if (disk.freeBytes() < needed) {
+      throw new PosixException(
+          Errno.ENOSPC,
+          "installing the snapshot needs " + 2 * chunk.getSize() + " bytes of free space");
     }
   }
 

@@ -7,6 +7,7 @@ import io.sandstore.wire.SnapshotChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,6 +31,7 @@ final class SnapshotSender {
   private final Optional<StateMachine> onDisk;
   private final Transport transport;
   private final Renewal renewal;
+  private final ReentrantLock exporting = new ReentrantLock();
   private final long self;
   private final int pieceBytes;
 
@@ -97,10 +99,14 @@ final class SnapshotSender {
   }
 
   private void export(StateMachine machine, String from, String to) throws IOException {
+    exporting.lock(); // One at a time, so that each sees how much space is left.
+
     try (SnapshotStore.Reader reader = snapshots.read(from);
         SnapshotStore.Writer writer = snapshots.write(to, reader.meta(), machine.featureLevel())) {
       machine.export(reader, writer);
       writer.finish();
+    } finally {
+      exporting.unlock();
     }
   }
 

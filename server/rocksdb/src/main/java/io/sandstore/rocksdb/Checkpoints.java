@@ -1,5 +1,6 @@
 package io.sandstore.rocksdb;
 
+import io.sandstore.host.NoRoomException;
 import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.replication.CorruptLogException;
 import java.io.DataInputStream;
@@ -22,6 +23,9 @@ import java.util.stream.Stream;
 final class Checkpoints {
   private static final String PREFIX = "checkpoint-";
   private static final int BUFFER_BYTES = 64 << 10;
+
+  /** A copy leaves this much space to the log. */
+  private static final long SPARED_BYTES = 32 << 20;
 
   private final Path root;
 
@@ -69,6 +73,17 @@ final class Checkpoints {
 
   List<Path> tables(long id) throws IOException {
     return list(path(id)).stream().filter(Checkpoints::isTable).toList();
+  }
+
+  void requireSpaceForCopy(long id) throws IOException {
+    long needed = SPARED_BYTES;
+    for (Path file : list(path(id))) {
+      needed += Files.size(file);
+    }
+    if (Files.getFileStore(root).getUsableSpace() < needed) {
+      throw new NoRoomException(
+          "a copy of the metadata needs " + (needed >> 20) + " MiB of free space");
+    }
   }
 
   /** Writes the number of files, then the name, size and bytes of each. */

@@ -23,7 +23,7 @@ final class Failure {
   }
 
   /** Returns true if stored bytes are wrong. */
-  static boolean isCorruption(Exception e) {
+  private static boolean isCorruption(Exception e) {
     // RocksDB also reports a table that it cannot open as a corrupt manifest.
     return has(e, Status.Code.Corruption)
         && !isShortage(e)

@@ -30,9 +30,17 @@ public final class MetadataDirectory {
     Checkpoints.fsync(path());
   }
 
+  boolean isMarkedDamaged() {
+    return Files.exists(marker());
+  }
+
+  void markIntact() throws IOException {
+    Files.delete(marker());
+  }
+
   /** Throws if an earlier process found the store damaged. */
   public void requireIntact() throws CorruptLogException {
-    if (Files.exists(marker())) {
+    if (isMarkedDamaged()) {
       throw new CorruptLogException("the metadata in " + path() + " was found damaged");
     }
   }

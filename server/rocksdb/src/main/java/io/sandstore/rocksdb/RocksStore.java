@@ -58,13 +58,16 @@ public final class RocksStore implements SortedStore {
   /** A checkpoint that was received and is about to be opened. */
   private long received = NO_CHECKPOINT;
 
+  /** The checkpoint that a restart would open. */
+  private long published = NO_CHECKPOINT;
+
   private long current = NO_CHECKPOINT;
   private @Nullable Database database;
   private volatile boolean closed;
 
   /** Creates an empty store that takes about {@code cacheBytes} outside the heap. */
   public RocksStore(Host host, MetadataDirectory directory, long cacheBytes) throws IOException {
-    directory.requireIntact();
+
     this.host = host;
     this.directory = directory;
     this.checkpoints = new Checkpoints(directory.path());
@@ -101,7 +104,7 @@ public final class RocksStore implements SortedStore {
     }
   }
 
-  /** After damage, the next start fetches the state from another member. */
+  /** After damage, the next start verifies the checkpoint. */
   private IllegalStateException halt(Exception cause) {
     try {
       if (Failure.isDamage(cause)) {
@@ -121,6 +124,7 @@ public final class RocksStore implements SortedStore {
       if (closed || base != current) {
         throw new InterruptedIOException("the metadata was closed or replaced");
       }
+      deleteUnused();
       long next = host.random().nextLong(1, Long.MAX_VALUE);
       workingCopy().commit(changes, next, checkpoints.path(next), host.clock());
       checkpoints.forceNames();
@@ -130,11 +134,11 @@ public final class RocksStore implements SortedStore {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted while writing the metadata", e);
     } catch (RocksDBException | IOException e) {
-      if (Failure.isCorruption(e)) {
+      if (Failure.isDamage(e)) {
         throw halt(e);
       }
       if (Failure.isShortage(e)) {
-        open(base);
+        reopen(base);
         throw new NoRoomException("cannot write the metadata: " + e.getMessage(), e);
       }
       throw e instanceof IOException io
@@ -170,9 +174,21 @@ public final class RocksStore implements SortedStore {
 
   @Override
   public void open(long checkpoint) throws IOException {
-    changing.lock();
+    exclusively(
+        () -> {
+          reopen(checkpoint);
+          published = checkpoint;
+        });
+  }
+
+  private void reopen(long checkpoint) throws IOException {
     try {
-      requireOpen();
+      if (directory.isMarkedDamaged()) { // The damage may have been in the working copy only.
+        for (Path table : checkpoints.tables(checkpoint)) {
+          Database.verify(tuning.options, table);
+        }
+        directory.markIntact();
+      }
       replace(
           checkpoint == NO_CHECKPOINT
               ? null
@@ -183,8 +199,6 @@ public final class RocksStore implements SortedStore {
     } catch (RocksDBException e) {
       String message = "cannot open the metadata: " + e.getMessage();
       throw Failure.isDamage(e) ? new CorruptLogException(message) : new IOException(message, e);
-    } finally {
-      changing.unlock();
     }
   }
 
@@ -218,12 +232,16 @@ public final class RocksStore implements SortedStore {
     exclusively(
         () -> {
           if (checkpoint == current) {
-            Set<Long> kept = new HashSet<>(exporting);
-            kept.add(checkpoint);
-            kept.add(received);
-            checkpoints.deleteAllBut(kept);
+            published = checkpoint;
+            deleteUnused();
           }
         });
+  }
+
+  private void deleteUnused() throws IOException {
+    Set<Long> kept = new HashSet<>(exporting);
+    kept.addAll(List.of(published, current, received));
+    checkpoints.deleteAllBut(kept);
   }
 
   @Override
@@ -233,6 +251,7 @@ public final class RocksStore implements SortedStore {
       if (!Files.exists(checkpoints.path(checkpoint))) {
         throw new IOException("a newer checkpoint has replaced this one");
       }
+      checkpoints.requireSpaceForCopy(checkpoint);
       exclusively(
           () ->
               Database.open(tuning.options, checkpoints.path(checkpoint), checkpoint, false)

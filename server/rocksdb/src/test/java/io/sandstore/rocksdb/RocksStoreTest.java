@@ -81,6 +81,31 @@ class RocksStoreTest {
   }
 
   @Test
+  void anIntactCheckpointOpensAfterDamageElsewhere() throws IOException {
+    long checkpoint = fill();
+    new MetadataDirectory(data).markDamaged();
+    try (RocksStore store = store()) {
+      store.open(checkpoint);
+      assertThat(all(store)).hasSize(ROWS);
+    }
+    assertThat(new MetadataDirectory(data).isMarkedDamaged()).isFalse();
+  }
+
+  @Test
+  void unpublishedCheckpointsDoNotAccumulate() throws IOException {
+    long published = fill();
+    try (RocksStore store = store()) {
+      store.open(published);
+      long last = published;
+      for (int i = 0; i < 4; i++) {
+        last = store.commit(last, rows(0, 1));
+      }
+      store.open(published);
+      assertThat(data.resolve("metadata").toFile().list()).hasSize(3);
+    }
+  }
+
+  @Test
   void aCheckpointSharesUnchangedFilesAndReplacesOlderOnes() throws IOException {
     long first = fill();
     try (RocksStore store = store()) {
@@ -116,7 +141,9 @@ class RocksStoreTest {
           .isInstanceOf(IllegalStateException.class);
     }
     assertThat(halts).singleElement().asString().contains("checksum mismatch");
-    assertThatThrownBy(this::store).isInstanceOf(CorruptLogException.class);
+    try (RocksStore store = store()) {
+      assertThatThrownBy(() -> store.open(checkpoint)).isInstanceOf(CorruptLogException.class);
+    }
     new MetadataDirectory(data).setAside();
     try (RocksStore store = store()) {
       assertThat(all(store)).isEmpty();
