@@ -1,5 +1,6 @@
 package io.sandstore.namespace;
 
+import io.sandstore.replication.BlockUsage;
 import java.io.IOException;
 
 /**
@@ -24,6 +25,18 @@ final class Totals {
           out.signed(usage.heldBytes());
           out.signed(usage.heldFiles());
         });
+    out.unsigned(state.blocks.masks.size());
+    state
+        .blocks
+        .masks
+        .all()
+        .forEach(
+            (where, usage) -> {
+              out.unsigned(where);
+              out.unsigned(usage.blocks());
+              out.unsigned(usage.bytes());
+              out.unsigned(usage.smallBytes());
+            });
     return out;
   }
 
@@ -39,5 +52,10 @@ final class Totals {
       state.quotas.usage.put(
           in.unsigned(), new Usage(in.signed(), in.signed(), in.signed(), in.signed()));
     }
+    for (int left = in.count(); left > 0; left--) {
+      state.blocks.masks.put(
+          in.unsigned(), new BlockUsage(in.unsigned(), in.unsigned(), in.unsigned()));
+    }
+    state.blocks.recount();
   }
 }

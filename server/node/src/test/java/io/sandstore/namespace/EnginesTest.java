@@ -79,6 +79,8 @@ class EnginesTest {
     assertThat(disk.state.quotas.usage).isEqualTo(heap.state.quotas.usage);
     assertThat(disk.state.tree.directories).isEqualTo(heap.state.tree.directories);
     assertThat(disk.state.xattrs.marked).isEqualTo(heap.state.xattrs.marked);
+    assertThat(disk.census().byWhere()).isEqualTo(heap.census().byWhere());
+    assertThat(disk.underReplicatedCount()).isEqualTo(heap.underReplicatedCount());
     assertThat(disk.lastBlock()).isEqualTo(heap.lastBlock());
     for (Inode inode : heap.state.tree.inodes.all().values()) {
       Query query =
