@@ -55,6 +55,20 @@ public final class BlockCensus {
     return last.getOrDefault(member.getId(), BlockUsage.NONE);
   }
 
+  /** Returns the blocks that have holders, all of which are in a mask of slots. */
+  public BlockUsage heldOnlyBy(long slots) {
+    BlockUsage sum = BlockUsage.NONE;
+    for (Map.Entry<Long, BlockUsage> entry : byWhere.entrySet()) {
+      List<Member> members =
+          (entry.getKey() & slots) == 0 ? List.of() : holders.apply(entry.getKey());
+      if (!members.isEmpty()
+          && members.stream().allMatch(member -> ((slots >>> member.getSlot()) & 1) != 0)) {
+        sum = sum.plus(entry.getValue());
+      }
+    }
+    return sum;
+  }
+
   /** Returns the union of all holder masks, including the slots of removed members. */
   public long slotsInUse() {
     return byWhere.keySet().stream().reduce(0L, (a, b) -> a | b);
