@@ -28,7 +28,7 @@ class ScaleFlowTest {
   @Test
   void updateAndDeployKeepAGrownSize() throws Exception {
     try (StandIns here = new StandIns(directory)) {
-      here.deployed();
+      run(here, "deployed", "deploy");
       run(here, "scaled", "scale", "NODES=5");
       here.pushed = 2;
       assertThat(here.flow("update").output()).contains("sandstore-4: ready", "state: updated");
@@ -42,7 +42,7 @@ class ScaleFlowTest {
   @Test
   void noPodStopsUnlessItsNodeWasRemoved() throws Exception {
     try (StandIns here = new StandIns(directory)) {
-      here.deployed();
+      run(here, "deployed", "deploy");
       run(here, "scaled", "scale", "NODES=5");
       for (String size : List.of("", "2", "33", "many")) {
         run(here, "refused", "scale", "NODES=" + size);

@@ -13,8 +13,10 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
@@ -84,7 +86,15 @@ public final class ScalingRun {
     double movedBefore = moved(nodes);
     operations = load.operations.get();
     long start = System.nanoTime();
-    up(nodes);
+    List<Sample> samples = new ArrayList<>();
+    up(
+        nodes,
+        () ->
+            samples.add(
+                new Sample(
+                    System.nanoTime(),
+                    load.operations.get(),
+                    new MemberView(client.status()).bytesToMove())));
     double seconds = (System.nanoTime() - start) / 1e9;
     double rate = (load.operations.get() - operations) / seconds;
     double moved = moved(nodes) - movedBefore;
@@ -108,7 +118,30 @@ public final class ScalingRun {
         "largest deviation from a node's share, %",
         100 * deviation, "at most 15", deviation <= 0.15);
     report("bytes moved over the minimum", moved / minimum, "at most 1.2", moved <= 1.2 * minimum);
-    report("foreground throughput ratio", rate / baseline, "at least 0.5", rate >= 0.5 * baseline);
+    report(
+        "throughput ratio, whole command", rate / baseline, "at least 0.5", rate >= 0.5 * baseline);
+    double moving = rateWhileMoving(samples) / baseline;
+    report("throughput ratio while blocks move", moving, "at least 0.5", moving >= 0.5);
+  }
+
+  private record Sample(long nanos, long operations, long pendingBytes) {}
+
+  /**
+   * Returns the operations per second while the pending bytes fall from 95 % to 5 % of their peak.
+   */
+  private static double rateWhileMoving(List<Sample> samples) {
+    long peak = samples.stream().mapToLong(Sample::pendingBytes).max().orElseThrow();
+    Sample first = samples.getFirst();
+    Sample last = samples.getLast();
+    for (int i = 0; i < samples.size() - 1; i++) {
+      if (samples.get(i).pendingBytes >= 0.95 * peak) {
+        first = samples.get(i);
+      }
+      if (samples.get(i).pendingBytes > 0.05 * peak) {
+        last = samples.get(i + 1);
+      }
+    }
+    return (last.operations - first.operations) * 1e9 / (last.nanos - first.nanos);
   }
 
   private void loseNode(SandstoreClient client) throws Exception {
@@ -172,7 +205,11 @@ public final class ScalingRun {
     }
   }
 
-  private void up(int nodes) throws IOException, InterruptedException {
+  private void up(int nodes) throws Exception {
+    up(nodes, () -> true);
+  }
+
+  private void up(int nodes, Callable<Boolean> sample) throws Exception {
     ProcessBuilder command =
         new ProcessBuilder(
                 "bin/sandstore",
@@ -185,7 +222,12 @@ public final class ScalingRun {
     command.environment().put("SANDSTORE_OUT_AFTER_S", "30");
     Process process = command.start();
     try {
-      if (!process.waitFor(LIMIT) || process.exitValue() != 0) {
+      long start = System.nanoTime();
+      while (!process.waitFor(Duration.ofSeconds(2))
+          && System.nanoTime() - start < LIMIT.toNanos()) {
+        sample.call();
+      }
+      if (process.isAlive() || process.exitValue() != 0) {
         throw new IOException(
             "scaling to %d nodes failed; see %s/*/log".formatted(nodes, directory));
       }

@@ -21,6 +21,7 @@ final class MembershipProgress {
   static final int STALL_SECONDS = 300;
 
   private static final Duration POLL = Duration.ofSeconds(1);
+  private static final long DOWN_AFTER_MS = 10_000;
   private static final Duration PRINT = Duration.ofSeconds(3);
 
   /** The nodes' estimates of the data to move lag behind a change. */
@@ -134,17 +135,23 @@ final class MembershipProgress {
   }
 
   void awaitBalanced() throws IOException, InterruptedException {
-    MemberView last =
-        await(
-            BALANCED_POLLS,
-            view ->
-                view.bytesToMove() == 0
-                    ? ""
-                    : String.format(
-                        Locale.ROOT,
-                        "rebalancing: %,d MiB to move",
-                        Math.ceilDiv(view.bytesToMove(), 1 << 20)));
+    MemberView last = await(BALANCED_POLLS, MembershipProgress::rebalancing);
     MemberTable.lines(last).forEach(System.out::println);
+  }
+
+  private static String rebalancing(MemberView view) {
+    if (view.bytesToMove() > 0) {
+      return String.format(
+          Locale.ROOT, "rebalancing: %,d MiB to move", Math.ceilDiv(view.bytesToMove(), 1 << 20));
+    }
+    // A busy node can miss a status request, and its pending moves are then unknown.
+    return view.members().stream()
+        .filter(status -> status.getSilentMs() < DOWN_AFTER_MS)
+        .map(status -> status.getMember().getName())
+        .filter(name -> view.node(name).isEmpty())
+        .findFirst()
+        .map(name -> "waiting for the status of " + name)
+        .orElse("");
   }
 
   /** Polls until {@code pending} returns "" this many times in a row. */
