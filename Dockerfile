@@ -55,17 +55,15 @@ COPY --from=build /src/extensions /opt/sandstore/extensions
 ARG PROFILE
 # What the profile is made of, if it is not one of those that were copied.
 ARG PROFILE_PARTS=
-# The archive of loaded classes halves the start. Before it: is the profile's name known? The JVM that
-# writes it, at its end, can crash (seen: SIGSEGV in LambdaProxyClassDictionary of 25.0.3): tried again.
+# The archive of loaded classes halves the start. It is made from a class list, because one that a running
+# program writes at its exit can be corrupt. The last step checks that a node runs from it.
 RUN export SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS; \
     check() { /opt/jre/bin/java "$@" -XX:+UseSerialGC -XX:+UseCompactObjectHeaders \
       --enable-native-access=ALL-UNNAMED -cp "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*" \
       io.sandstore.cli.Main node --check-profile "$PROFILE"; }; \
-    check && for try in 1 2 3; do \
-      rm -f /opt/sandstore/sandstore.jsa; \
-      check -XX:ArchiveClassesAtExit=/opt/sandstore/sandstore.jsa && break; \
-      [ $try -lt 3 ] || exit 1; \
-    done
+    check -XX:DumpLoadedClassList=/tmp/classes \
+    && check -Xshare:dump -Xlog:disable -XX:SharedClassListFile=/tmp/classes -XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa \
+    && check -XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa
 
 FROM --platform=$TARGETOS/$TARGETARCH $BASE_IMAGE AS node
 ARG BASE_IMAGE

@@ -16,10 +16,7 @@ for jar in "$jars"/sandstore-cli-*.jar; do :; done
 "$java" -cp "$generators" io.sandstore.cli.ClassFiles "$jars"/picocli-*.jar
 rm -f "$out"/*.jsa
 
-# The JVM can crash while it writes an archive at exit.
-for _ in 1 2 3; do
-  if ARCHIVE_CLASSES=yes "$home/bin/sandstore" node --check-profile raft >/dev/null 2>&1; then break; fi
-done
+ARCHIVE_CLASSES=yes "$home/bin/sandstore" node --check-profile raft >/dev/null 2>&1 || rm -f "$out/sandstore.jsa"
 
 # The MCP server has its own archive, which other commands need not map. These requests contact no cluster.
 meta='"_meta":{"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{}}'
