@@ -43,6 +43,9 @@ final class Guests {
   /** Seeds that it divides have a client that uses snapshots, clones and a quota. */
   static final int CLONING = 19;
 
+  /** A seed that has none of these clients. */
+  static final int NONE = 1;
+
   private static final int LOCKERS = 4;
   private static final int KEEPERS = 2;
 

@@ -186,9 +186,7 @@ final class Mischief {
   private void isolateWithTail(Member primary) {
     fault("isolated primary with a tail");
     isolate(primary, true);
-    if (simulation.addresses().containsKey(primary.name)) {
-      openLoop.burst(primary.name, 20 + random.nextInt(100));
-    }
+    openLoop.burst(primary.name, 20 + random.nextInt(100));
     if (random.nextBoolean()) {
       primary.crashBetweenSteps(() -> crashBetweenSteps(primary));
     }

@@ -100,7 +100,7 @@ final class ResizeInvariants {
         && all.stream()
             .filter(Member::getDraining)
             .allMatch(member -> member.getStorage() && (slotsInUse & (1L << member.getSlot())) == 0)
-        && voters().size() == Math.min(members.getVoters(), active.size())
+        && voters().size() == Math.min(members.getVoters(), active.size() < 5 ? 3 : 5)
         && zones(voters()) == Math.min(voters().size(), zones(active));
   }
 

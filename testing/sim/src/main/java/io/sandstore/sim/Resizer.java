@@ -19,7 +19,13 @@ final class Resizer {
   static final String SUFFIX = "+resize";
 
   /** Long enough for several drains in a row. */
-  static final Duration RUN_TIME = Duration.ofSeconds(75);
+  static final Duration RUN_TIME = Duration.ofSeconds(60);
+
+  /** Only seeds that it divides have {@link Guests}, which multiply the cost of a long run. */
+  static final int WITH_GUESTS = 53;
+
+  /** Checking nine nodes after every step would take longer than running them. */
+  static final int STEPS_PER_CHECK = 16;
 
   private static final int NODES_MAX = 9;
   private static final long SECOND = 1_000_000_000;

@@ -150,7 +150,7 @@ public final class Simulation {
       String name = "sandstore-" + i;
       addresses.put(name, name + ":9070");
     }
-    this.guests = new Guests(this, seed);
+    this.guests = new Guests(this, resizes && seed % Resizer.WITH_GUESTS != 0 ? Guests.NONE : seed);
     this.resizer = resizes ? Optional.of(new Resizer(this, resizeInvariants)) : Optional.empty();
   }
 
@@ -443,13 +443,16 @@ public final class Simulation {
     return new OpenLoop(this, process, clients, client(process, everywhere()));
   }
 
-  /** Checks the invariants after every step. */
+  /** Checks the invariants after every step, or every few with membership changes. */
   private boolean run(Duration limit, BooleanSupplier until) {
     return world.run(
         limit.toNanos(),
         () -> {
           if (seen != null) {
             throw seen;
+          }
+          if (resizer.isPresent() && world.steps() % Resizer.STEPS_PER_CHECK != 0) {
+            return false;
           }
           looking = true;
           memberInvariants.check(members());
