@@ -1,10 +1,12 @@
 package io.sandstore.node;
 
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.MemberControl;
 import io.sandstore.replication.Route;
+import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.wire.Adopt;
@@ -105,8 +107,47 @@ final class AdminRequests {
       return;
     }
     JoinRules.check(join);
+    if (!join.getUpdate()) {
+      checkDiscovery(join, deadline);
+    }
     long slotsInUse = node.serving().namespace().census().slotsInUse();
     control().change(roster -> JoinRules.admit(roster, join, slotsInUse), deadline);
+  }
+
+  /** Rejects a node that asks to join under another name than that of its certificate. */
+  static void requireOwnName(Caller caller, Join join) throws PosixException {
+    if (!join.getForwarded() && !join.getName().equals(caller.name())) {
+      throw new PosixException(Errno.EINVAL, caller.who() + " can join only under its own name");
+    }
+  }
+
+  private void checkDiscovery(Join join, Deadline deadline)
+      throws PosixException, InterruptedException {
+    if (node.bootstrapsAlone()) {
+      throw new PosixException(
+          Errno.EPERM,
+          node.config().name()
+              + " lists only itself, and would bootstrap a second cluster if it lost its disk:"
+              + " restart it with three nodes in SANDSTORE_MEMBERS or SANDSTORE_NODES");
+    }
+    String listed = node.discovery().addresses().get(join.getName());
+    if (listed != null
+        && !listed.equals(join.getDescription().getAddress())
+        && !isReachable(join, deadline)) {
+      throw new PosixException(
+          Errno.EAGAIN,
+          "%s does not respond at its listed address %s: update the list, or use a new name"
+              .formatted(join.getName(), listed));
+    }
+  }
+
+  private boolean isReachable(Join join, Deadline deadline) throws InterruptedException {
+    Header.Builder probe = Header.newBuilder().setProbe(Probe.getDefaultInstance());
+    try (Frame response = node.peers().get(join.getName()).call(probe, deadline)) {
+      return response.header().getProbeReply().getMemberId() == join.getMemberId();
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** Commits an admin's change, forwarding the request to the primary at most once. */
@@ -128,10 +169,11 @@ final class AdminRequests {
       DrainCheck check =
           new DrainCheck(
               StatusReport.responses(node.status().ofAll(deadline)), parts.namespace().census());
+      int replicas = parts.blocks().replicas(DrainRules.ACTIVE_MIN);
       control.change(
           roster -> {
             Configuration next = DrainRules.apply(roster.members(), request);
-            check.verify(roster.members(), next);
+            check.verify(roster.members(), next, replicas);
             return next;
           },
           deadline);

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 
 /**
  * Computes how much file data the cluster can store with all its replicas. With up to three members
@@ -107,21 +108,18 @@ final class ClusterSpace {
             .filter(Member::getDraining)
             .mapToLong(member -> census.heldBy(member).bytes())
             .sum();
-    stats.setCapacityBytes(storable(active, Space::totalBytes, replicas));
+    stats.setCapacityBytes(storable(shares(active, Space::totalBytes), replicas));
     stats.setAvailableBytes(
-        Math.max(0, storable(active, Space::availableBytes, replicas) - arriving / replicas));
+        Math.max(
+            0, storable(shares(active, Space::availableBytes), replicas) - arriving / replicas));
   }
 
   /**
    * Returns the data that fits with each replica on another node. The k largest nodes hold at most
    * k replicas of it, so the others must have space for the rest.
    */
-  private static long storable(List<Space> spaces, ToLongFunction<Space> bytes, int replicas) {
-    long[] shares =
-        spaces.stream()
-            .mapToLong(space -> bytes.applyAsLong(space) / sharers(space, spaces))
-            .sorted()
-            .toArray();
+  static long storable(LongStream bytesPerNode, int replicas) {
+    long[] shares = bytesPerNode.sorted().toArray();
     int copies = Math.min(replicas, shares.length);
     return (long)
         IntStream.range(0, copies)
@@ -134,10 +132,11 @@ final class ClusterSpace {
   }
 
   private static long smallestShare(List<Space> spaces, ToLongFunction<Space> bytes) {
-    return spaces.stream()
-        .mapToLong(space -> bytes.applyAsLong(space) / sharers(space, spaces))
-        .min()
-        .orElseThrow();
+    return shares(spaces, bytes).min().orElseThrow();
+  }
+
+  private static LongStream shares(List<Space> spaces, ToLongFunction<Space> bytes) {
+    return spaces.stream().mapToLong(space -> bytes.applyAsLong(space) / sharers(space, spaces));
   }
 
   private static long sharers(Space space, List<Space> spaces) {

@@ -1,6 +1,7 @@
 package io.sandstore.node;
 
 import io.sandstore.replication.BlockCensus;
+import io.sandstore.replication.BlockUsage;
 import io.sandstore.replication.Configurations;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Configuration;
@@ -20,7 +21,7 @@ import java.util.stream.Stream;
 record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
 
   /** Checks the members that start to drain between two configurations. */
-  void verify(Configuration before, Configuration after) throws PosixException {
+  void verify(Configuration before, Configuration after, int replicas) throws PosixException {
     List<Member> starting =
         after.getMembersList().stream()
             .filter(Member::getDraining)
@@ -57,20 +58,40 @@ record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
               + "the last copies of %d blocks are on nodes that do not respond; start those nodes first"
                   .formatted(lastCopies));
     }
-    long needed =
-        after.getMembersList().stream()
-            .filter(Member::getDraining)
-            .filter(member -> !member.getOut())
-            .mapToLong(member -> census.heldBy(member).bytes())
-            .sum();
-    double available = remaining.stream().mapToDouble(NodeStatus::getDiskAvailableBytes).sum();
-    if (needed > available) {
+    long stored = census.byWhere().values().stream().mapToLong(BlockUsage::bytes).sum();
+    long fits =
+        ClusterSpace.storable(
+            remaining.stream().mapToLong(node -> space(node, remaining, after)), replicas);
+    if (stored > fits) {
       throw new PosixException(
           Errno.ENOSPC,
           refused
-              + "%d bytes must move, but the remaining nodes have space for %d"
-                  .formatted(needed, (long) available));
+              + "%d bytes are stored, but the remaining nodes have space for %d"
+                  .formatted(stored, fits));
     }
+  }
+
+  /** Returns what a node holds, plus its share of the free space of its file system. */
+  private long space(NodeStatus node, List<NodeStatus> remaining, Configuration members) {
+    long free = node.getDiskAvailableBytes();
+    int sharers = 0;
+    for (NodeStatus other : responses) {
+      if (other.equals(node)
+          || (!node.getDiskId().isEmpty() && other.getDiskId().equals(node.getDiskId()))) {
+        if (remaining.contains(other)) {
+          sharers++;
+        } else {
+          free += held(other, members);
+        }
+      }
+    }
+    return held(node, members) + free / sharers;
+  }
+
+  private long held(NodeStatus node, Configuration members) {
+    return Configurations.byId(members, node.getMemberId())
+        .map(member -> census.heldBy(member).bytes())
+        .orElse(0L);
   }
 
   /** Returns the number of blocks that no responding member holds. */

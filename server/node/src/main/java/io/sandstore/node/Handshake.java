@@ -67,11 +67,16 @@ final class Handshake {
     if (name.equals(node.config().name())) {
       throw new PosixException(Errno.MISMATCH, "two nodes share the name: " + name);
     }
-    if (node.profile().isResizable() && Addresses.isValid(hello.getAddress())) {
-      // The certificate has proved the name. A blank node must not redirect its namesake.
-      if (!hello.getClusterId().isEmpty()) {
+    // The certificate has proved the name. A member is admitted at any local feature level, because
+    // this node's log may be outdated.
+    boolean addressed = node.profile().isResizable() && Addresses.isValid(hello.getAddress());
+    if (addressed && !hello.getClusterId().isEmpty()) {
+      if (!DrainRules.wasRemoved(node.members(), hello.getMemberId())) {
         node.book().announce(name, hello.getAddress());
       }
+      return;
+    }
+    if (addressed && node.isResizable()) {
       return;
     }
     boolean listed = node.discovery().addresses().containsKey(name);
@@ -83,7 +88,11 @@ final class Handshake {
     if (!listed && !member) {
       // Retryable: the caller's list of nodes may be newer than this node's.
       throw new PosixException(
-          Errno.EAGAIN, "'" + name + "' is not a configured node of this cluster");
+          Errno.EAGAIN,
+          "'"
+              + name
+              + "' is not a configured node of this cluster"
+              + (addressed ? "; new nodes need a running cluster at feature level 10" : ""));
     }
   }
 

@@ -120,6 +120,19 @@ public final class Identities {
     return identity;
   }
 
+  /**
+   * Makes a stopped node join its cluster as a new member. It keeps its blocks, but not its log.
+   */
+  public static void rejoin(Disk disk, Profile profile, RandomGenerator random) throws IOException {
+    Identity old = load(disk);
+    String same = ofProfile(old, profile);
+    if (!old.getClusterId().isEmpty()) {
+      profile.dropAside(disk);
+      renew(disk, old.getName(), same, old.getClusterId(), random);
+    }
+    profile.setAside(disk);
+  }
+
   private static Identity load(Disk disk) throws IOException {
     try (DiskFile file = disk.open(FILE, false)) {
       long size = file.size();

@@ -66,11 +66,12 @@ final class JoinRules {
             Errno.EAGAIN, join.getName() + " is still running under another identity");
       }
       added.setDraining(former.get().getDraining()).setLeaving(former.get().getLeaving());
-      members = Configurations.without(members, former.get().getId());
+      members = DrainRules.removed(members, former.get());
     } else if (members.getMembersCount() >= MEMBERS_MAX) {
       throw new PosixException(Errno.ENOSPC, "a cluster has at most " + MEMBERS_MAX + " members");
     }
-    added.setStorage(added.getDraining() || !VoterRules.hasVacancy(members));
+    Configuration asStorage = members.toBuilder().addMembers(added.setStorage(true)).build();
+    added.setStorage(added.getDraining() || !VoterRules.hasVacancy(asStorage));
     return members.toBuilder().addMembers(added).setNextSlot(slot + 1).build();
   }
 

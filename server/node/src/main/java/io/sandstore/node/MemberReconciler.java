@@ -131,7 +131,7 @@ final class MemberReconciler {
       throws IOException, InterruptedException {
     if (roster.members().getMembersCount() <= DrainRules.ACTIVE_MIN
         || !nextSpaceCheck.passed()
-        || blocks.lacks().isEmpty()) {
+        || (blocks.lacks().isEmpty() && blocks.capacity().availableBytes() > 0)) {
       return;
     }
     nextSpaceCheck = clock.deadline(SPACE_CHECK_INTERVAL);

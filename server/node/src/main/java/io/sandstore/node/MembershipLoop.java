@@ -39,8 +39,7 @@ final class MembershipLoop {
     this.host = host;
     this.parts = parts;
     this.retries = new Retries("membership", host.clock());
-    UploadFence uploads =
-        new UploadFence(host.clock(), parts.router(), holds, node.config().blockGrace());
+    UploadFence uploads = new UploadFence(host.clock(), parts.router(), holds);
     this.reconciler =
         new MemberReconciler(
             host.clock(), parts, node.status(), uploads, node.discovery().settings().outAfter());

@@ -171,6 +171,7 @@ public final class Node implements Closeable {
         .setFrom(config.name())
         .setClusterId(founding.identity().getClusterId())
         .setProfile(profile.id())
+        .setMemberId(founding.identity().getMemberId())
         .setAddress(founding.description().getAddress())
         .build();
   }
@@ -273,6 +274,13 @@ public final class Node implements Closeable {
 
   Optional<MembershipLoop> membership() {
     return membership;
+  }
+
+  /** Returns true if this node would bootstrap a new cluster by itself after losing its disk. */
+  boolean bootstrapsAlone() {
+    return discovery.expected() == 1
+        && discovery.addresses().containsKey(config.name())
+        && views.lacks().isPresent();
   }
 
   AddressBook book() {

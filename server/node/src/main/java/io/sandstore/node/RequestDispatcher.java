@@ -57,6 +57,7 @@ final class RequestDispatcher {
         yield done();
       }
       case JOIN -> {
+        AdminRequests.requireOwnName(principal.caller(), request.getJoin());
         admin.join(request.getJoin(), deadline);
         yield done();
       }

@@ -27,23 +27,19 @@ final class UploadFence {
   private static final Command NEXT_BLOCK =
       Command.newBuilder().setAllocateBlocks(AllocateBlocks.newBuilder().setCount(1)).build();
 
-  private record Fence(long nextBlock, Deadline reported, Deadline expires) {}
+  private record Fence(long nextBlock, Deadline reported) {}
 
   private final Clock clock;
   private final Cluster cluster;
   private final BlockHolds holds;
-  private final Duration patience;
+
   private final Map<Long, Fence> fences = new HashMap<>();
   private long epoch;
 
-  /**
-   * @param patience the longest that a client can delay a drain
-   */
-  UploadFence(Clock clock, Cluster cluster, BlockHolds holds, Duration patience) {
+  UploadFence(Clock clock, Cluster cluster, BlockHolds holds) {
     this.clock = clock;
     this.cluster = cluster;
     this.holds = holds;
-    this.patience = patience;
   }
 
   /** Tracks exactly these members. A new primary starts again, since it has received no reports. */
@@ -60,8 +56,7 @@ final class UploadFence {
       if (next.hasFault()) {
         throw PosixException.of(next.getFault());
       }
-      Fence fence =
-          new Fence(next.getValue(), clock.deadline(REPORTED_WITHIN), clock.deadline(patience));
+      Fence fence = new Fence(next.getValue(), clock.deadline(REPORTED_WITHIN));
       ids.forEach(id -> fences.putIfAbsent(id, fence));
     }
   }
@@ -69,8 +64,6 @@ final class UploadFence {
   /** Returns true if there is no upload to this member left to wait for. */
   boolean isClear(Member member) {
     Fence fence = fences.get(member.getId());
-    return fence != null
-        && fence.reported.passed()
-        && (holds.lowest() >= fence.nextBlock || fence.expires.passed());
+    return fence != null && fence.reported.passed() && holds.lowest() >= fence.nextBlock;
   }
 }

@@ -28,6 +28,15 @@ final class VoterRules {
         : Math.max(FEW, select(members, member -> !member.getStorage()).size());
   }
 
+  /** Returns the wanted number, or a smaller odd one while too few members stay. */
+  private static int target(Configuration members) {
+    int staying = select(members, member -> !member.getDraining()).size();
+    if (staying >= wanted(members)) {
+      return wanted(members);
+    }
+    return staying >= MANY ? MANY : FEW;
+  }
+
   /** Records the number of voters, so that it outlasts changes of the members. */
   static Configuration pinned(Configuration members) {
     return members.toBuilder().setVoters(wanted(members)).build();
@@ -46,7 +55,7 @@ final class VoterRules {
   /** Returns true if too few active members vote or are about to. */
   static boolean hasVacancy(Configuration members) {
     return select(members, member -> !member.getStorage() && Configurations.isActive(member)).size()
-        < wanted(members);
+        < target(members);
   }
 
   /** Returns the next member whose role should change, with its new role. */
@@ -74,7 +83,7 @@ final class VoterRules {
     boolean vacancy = hasVacancy(members);
     boolean steady =
         pending.isEmpty()
-            && voters.size() == wanted(members)
+            && voters.size() == target(members)
             && voters.stream().allMatch(member -> roster.contact(member).current());
     return candidates.stream()
         .filter(member -> vacancy || (steady && improvesSpread(member, active)))
@@ -85,8 +94,7 @@ final class VoterRules {
   /** Returns the voter that is most dispensable, if there are too many. */
   private static Optional<Member> surplus(
       MemberControl.Roster roster, List<Member> voters, List<Member> active) {
-    int staying = select(roster.members(), member -> !member.getDraining()).size();
-    int target = Math.max(FEW, Math.min(wanted(roster.members()), staying));
+    int target = target(roster.members());
     boolean successors =
         !select(roster.members(), member -> member.getLearner() && Configurations.isActive(member))
             .isEmpty();

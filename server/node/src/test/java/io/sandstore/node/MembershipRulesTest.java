@@ -104,7 +104,7 @@ class MembershipRulesTest {
           members.getMembersList().stream().filter(Configurations::isActive).toList();
       assertThat(voters(members))
           .isSubsetOf(active)
-          .hasSize(Math.min(members.getVoters(), active.size()));
+          .hasSize(Math.min(members.getVoters(), active.size() < 5 ? 3 : 5));
       assertThat(zones(voters(members))).isEqualTo(Math.min(voters(members).size(), zones(active)));
     }
   }
@@ -119,7 +119,7 @@ class MembershipRulesTest {
                         .map(member -> member.toBuilder().clearLearner().clearStorage().build())
                         .toList())),
             List.of("n2"));
-    assertThat(VoterRules.next(roster(five, 4L, 5L))).isEmpty();
+    assertThat(VoterRules.next(roster(five, 4L, 5L))).map(Member::getName).contains("n5");
     assertThat(VoterRules.next(roster(five, 5L))).map(Member::getName).contains("n2");
   }
 
@@ -195,7 +195,7 @@ class MembershipRulesTest {
                 member ->
                     NodeStatus.newBuilder()
                         .setMemberId(member.getId())
-                        .setDiskAvailableBytes(100)
+                        .setDiskAvailableBytes(member.getId() == 1 ? 300 : 9000)
                         .build())
             .toList();
     IntFunction<DrainCheck> holding =
@@ -206,9 +206,9 @@ class MembershipRulesTest {
                     Map.of(0b1000L, BlockUsage.of(bytes)),
                     BlockUsage.NONE,
                     _ -> List.of(before.getMembers(3))));
-    holding.apply(300).verify(before, after);
-    assertThatThrownBy(() -> holding.apply(301).verify(before, after))
-        .hasMessageContaining("301 bytes must move");
+    holding.apply(300).verify(before, after, 3);
+    assertThatThrownBy(() -> holding.apply(301).verify(before, after, 3))
+        .hasMessageContaining("301 bytes are stored");
   }
 
   @Test

@@ -151,7 +151,8 @@ public record ConfiguredProfile(
 
   @Override
   public boolean isResizable() {
-    return made.log() instanceof RaftLogKind;
+    return made.log() instanceof RaftLogKind
+        && (made.blocks() instanceof FileBlocks || made.blocks() instanceof SegmentBlocks);
   }
 
   @Override

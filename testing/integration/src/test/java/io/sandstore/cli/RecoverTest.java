@@ -81,6 +81,8 @@ class RecoverTest {
 
       Run done = recover("--alone", left.toString(), "--yes");
       assertThat(done.out()).contains("is now the only member");
+      assertThat(recover("--rejoin", data(cluster, 0)).out()).contains("nothing was changed");
+      assertThat(recover("--rejoin", data(cluster, 0), "--yes").out()).contains("with its blocks");
       cluster.nodes.startAll();
       cluster.awaitAll();
       try (SandstoreClient client = cluster.client()) {

@@ -8,15 +8,25 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.config.MemberSettings;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
+import io.sandstore.node.Identities;
 import io.sandstore.replication.Configurations;
+import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.RpcClient;
 import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Hello;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.MemberStatus;
+import io.sandstore.wire.Mutate;
 import io.sandstore.wire.NodeStatus;
+import io.sandstore.wire.Probe;
+import io.sandstore.wire.RetainOrphans;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -327,12 +337,106 @@ class MembershipTest {
             file.write(ByteBuffer.wrap(content(0)));
             pause(1);
             admin().remove(names(3, 6));
-            pause(40);
-            assertThat(status("n-3").getWaitingFor()).contains("clients to commit");
+            pause(20);
           }
           await("removed", () -> admin().list().size() == 3);
           names(3, 6).forEach(cluster::kill);
           verify(0);
+        });
+  }
+
+  @Test
+  void heldUploadDelaysARemovalUntilItsClientIsGone() {
+    run(
+        () -> {
+          grow(4);
+          admin().remove(List.of("n-3"));
+          Command hold =
+              Command.newBuilder()
+                  .setRetainOrphans(RetainOrphans.newBuilder().setHolder(7).setLowestBlock(1))
+                  .build();
+          try (RpcClient link = cluster.link("n-0", "")) {
+            for (int i = 0; i < 5; i++) {
+              link.call(
+                      Header.newBuilder().setMutate(Mutate.newBuilder().setCommand(hold)),
+                      cluster.deadline(Duration.ofSeconds(5)))
+                  .close();
+              pause(10);
+            }
+          }
+          assertThat(status("n-3").getWaitingFor()).contains("clients to commit");
+          pause(55);
+          assertThat(admin().list()).hasSize(3);
+        });
+  }
+
+  @Test
+  void recoveryFromOneVoterKeepsTheBlocksOfStorageNodes() {
+    run(
+        () -> {
+          grow(5);
+          writeFiles();
+          pause(3);
+          names(0, 5).forEach(cluster::kill);
+          names(1, 3).forEach(name -> cluster.disks.get(name).wipe());
+          Profile raft = Profile.named("raft");
+          Random random = new Random(2);
+          SimDisk survivor = cluster.disks.get("n-0");
+          raft.standAlone(survivor, random, Identities.read(survivor).orElseThrow());
+          for (String name : names(3, 5)) {
+            Identities.rejoin(cluster.disks.get(name), raft, random);
+          }
+          names(0, 5).forEach(name -> cluster.restart(name, false));
+          pause(30);
+          assertThat(voters()).hasSize(3);
+          verifyFiles();
+        });
+  }
+
+  @Test
+  void supersededIdentityDoesNotRedirectItsSuccessor() {
+    run(
+        () -> {
+          grow(4);
+          NodeStatus old = cluster.node("n-3").status().ofThis();
+          cluster.kill("n-3");
+          cluster.add("n-3");
+          pause(8);
+          Hello hello =
+              Hello.newBuilder()
+                  .setFrom("n-3")
+                  .setClusterId(old.getClusterId())
+                  .setMemberId(old.getMemberId())
+                  .setAddress("old-machine:9070")
+                  .build();
+          Header.Builder probe =
+              Header.newBuilder().setProbe(Probe.newBuilder().setMemberId(old.getMemberId()));
+          try (RpcClient link = cluster.link("n-0", hello);
+              Frame response = link.call(probe, cluster.deadline(Duration.ofSeconds(5)))) {
+            assertThat(response.header().getProbeReply().getRemoved()).isTrue();
+          }
+          assertThat(cluster.node("n-0").status().ofAll().getNodes(3).getAddress())
+              .isEqualTo("n-3:9070");
+        });
+  }
+
+  @Test
+  void soleFounderAdmitsNoNode() {
+    cluster = new SimCluster(1, names(0, 1), _ -> "raft");
+    run(
+        () -> {
+          cluster.add("n-1");
+          pause(5);
+          assertThat(admin().list()).hasSize(1);
+          await(
+              "rejected",
+              () ->
+                  cluster
+                      .node("n-1")
+                      .status()
+                      .ofThis()
+                      .getNotReady(0)
+                      .contains("lists only itself"));
         });
   }
 

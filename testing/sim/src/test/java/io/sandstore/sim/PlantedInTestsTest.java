@@ -47,7 +47,7 @@ class PlantedInTestsTest {
             "return member.getDraining()")),
     A_REMOVAL_IGNORES_UPLOADS(
         "sim.MembershipTest#removalWaitsForUploadsThatAreNotCommitted",
-        edit("node", "node/UploadFence", "holds.lowest() >= fence.nextBlock", "true")),
+        edit("node", "node/UploadFence", "fence.reported.passed()", "true")),
     A_REMOVAL_IGNORES_UNAPPLIED_WRITES(
         "raft.RaftMemberControlTest",
         edit("raft", "raft/RaftMemberControl", "if (needsIdleLog) {", "if (index < 0) {")),

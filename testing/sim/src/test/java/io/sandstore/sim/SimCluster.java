@@ -211,7 +211,10 @@ final class SimCluster {
    * @param from as which node to greet; empty: as a client
    */
   RpcClient link(String name, String from) {
-    Hello hello = Hello.newBuilder().setFrom(from).build();
+    return link(name, Hello.newBuilder().setFrom(from).build());
+  }
+
+  RpcClient link(String name, Hello hello) {
     return new RpcClient(clientProcess.host, name + ":9070", () -> hello);
   }
 

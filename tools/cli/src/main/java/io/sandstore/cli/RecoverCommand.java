@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
           + "change nothing.",
       "With --alone, make one node the only member of its cluster. Writes that were "
           + "acknowledged without that node are lost. Nodes that lost their logs join it when "
-          + "they start. Erase the data of any other node that still has its log first, or there "
+          + "they start. Use --rejoin on any other node that still has its log first, or there "
           + "will be two clusters.",
       "With --anew, for a profile with an in-memory log, tell the waiting nodes that the "
           + "missing nodes and all data are permanently lost, and bootstrap an empty cluster."
@@ -42,6 +42,12 @@ final class RecoverCommand implements Callable<Integer> {
 
   @Option(names = "--alone", description = "make the node in DIR the only member of its cluster")
   boolean alone;
+
+  @Option(
+      names = "--rejoin",
+      description =
+          "set the log in each DIR aside and keep its blocks, so that it joins as a new member")
+  boolean rejoin;
 
   @Option(
       names = "--anew",
@@ -66,6 +72,9 @@ final class RecoverCommand implements Callable<Integer> {
       throw new IllegalArgumentException(
           "give either the data directories of stopped nodes, or --anew without a directory");
     }
+    if (rejoin && (alone || anew)) {
+      throw new IllegalArgumentException("--rejoin cannot be combined with --alone or --anew");
+    }
     if (anew) {
       beginAnew();
       return 0;
@@ -80,7 +89,25 @@ final class RecoverCommand implements Callable<Integer> {
     if (alone) {
       standAlone(profile, directories.getFirst());
     }
+    if (rejoin) {
+      rejoin(profile);
+    }
     return 0;
+  }
+
+  private void rejoin(Profile profile) throws IOException {
+    for (Path directory : directories) {
+      Disk disk = stopped(directory);
+      if (Identities.read(disk).isEmpty()) {
+        System.out.printf("%s has no identity; skipped%n", directory);
+      } else if (yes) {
+        Identities.rejoin(disk, profile, new SecureRandom());
+        System.out.printf("%s will join as a new member, with its blocks%n", directory);
+      } else {
+        System.out.printf(
+            "%s would lose its log; nothing was changed: add --yes to proceed%n", directory);
+      }
+    }
   }
 
   /** One of those that wait is enough: the others join it. */
