@@ -50,7 +50,6 @@ public final class BlockWriter {
   private static final Duration STRAGGLER_LIMIT = Duration.ofMillis(1500);
   private static final Duration STORE_LIMIT = Duration.ofSeconds(5);
   private static final Duration LEFT_OUT = Duration.ofSeconds(2);
-  private static final int MAJORITY = Placement.REPLICAS / 2 + 1;
 
   private final LocalMember local;
   private final Host host;
@@ -127,7 +126,8 @@ public final class BlockWriter {
 
   /**
    * Writes to the three best members, and to the next best in place of each that fails. Members
-   * that failed recently, are draining or are out are used only if there is no majority otherwise.
+   * that failed recently, are draining or are out are used only if the block is not redundant
+   * otherwise.
    */
   private long writeToAny(Block block, Deadline deadline) throws IOException, InterruptedException {
     Topology topology = local.topology();
@@ -147,15 +147,16 @@ public final class BlockWriter {
         long next =
             topology.choose(
                 block.id, Placement.REPLICAS - result.having.size(), stored, healthy & untried, 0);
-        if (Long.bitCount(stored | next) < MAJORITY) {
-          long others = untried & ~next & (result.full ? topology.active : topology.all);
-          next |=
+        if (!topology.isRedundant(stored | next)) {
+          long others = untried & (result.full ? topology.active : topology.all);
+          others &= result.having.size() > 1 ? ~topology.inZonesOf(stored) : others;
+          next =
               topology.choose(
                   block.id,
-                  Placement.REPLICAS - Long.bitCount(stored | next),
-                  stored | next,
+                  Math.max(1, Placement.REPLICAS - result.having.size()),
+                  stored,
                   Topology.narrow(others, topology.active),
-                  topology.counted);
+                  healthy);
         }
         if (next == 0) {
           break;
@@ -167,13 +168,17 @@ public final class BlockWriter {
                 .toList();
         all.addAll(copies);
         start(block, copies, limit);
-        collect(copies, more -> Long.bitCount(stored) + more.size() >= MAJORITY, deadline, result);
-      } while (!deadline.passed() && (result.having.size() < MAJORITY || !patience.passed()));
+        collect(
+            copies, more -> topology.isRedundant(stored | HolderMask.of(more)), deadline, result);
+      } while (!deadline.passed()
+          && (!topology.isRedundant(HolderMask.of(result.having)) || !patience.passed()));
     } finally {
       release(all, limit);
     }
-    if (result.having.size() < MAJORITY) {
-      throw refusal(result.failure, result.having.size(), Placement.REPLICAS);
+    if (!topology.isRedundant(HolderMask.of(result.having))) {
+      throw result.having.size() > 1
+          ? refusal(result.failure, "one zone")
+          : refusal(result.failure, result.having.size(), Placement.REPLICAS);
     }
     return HolderMask.of(result.having);
   }
@@ -389,7 +394,6 @@ public final class BlockWriter {
     if (enough.test(List.of())) {
       return;
     }
-    List<Member> holders = members(copies, _ -> true);
     CompletableFuture<Boolean> decided = new CompletableFuture<>();
     for (Copy copy : copies) {
       copy.stored.whenComplete(
@@ -403,7 +407,7 @@ public final class BlockWriter {
     // One that is no member any more is not needed by the next attempt.
     while (!decided.isDone()
         && !deadline.passed()
-        && catalog.configuration().getMembersList().containsAll(holders)) {
+        && copies.stream().allMatch(copy -> local.topology().bit(copy.member.getId()) != 0)) {
       try {
         clock.await(decided, deadline.leftAtMost(STRAGGLER_LIMIT));
       } catch (ExecutionException | TimeoutException e) {
@@ -424,13 +428,17 @@ public final class BlockWriter {
   }
 
   private static PosixException refusal(@Nullable Throwable failure, int having, int holders) {
+    return refusal(failure, having + " of " + holders + " replicas");
+  }
+
+  private static PosixException refusal(@Nullable Throwable failure, String having) {
     if (failure instanceof PosixException posix && posix.errno() == Errno.ENOSPC) {
       return posix;
     }
     return new PosixException(
         Errno.EAGAIN,
-        "cannot write the block: only %d of %d replicas stored it: %s"
-            .formatted(having, holders, Failures.describe(failure)));
+        "cannot write the block: only %s stored it: %s"
+            .formatted(having, Failures.describe(failure)));
   }
 
   private boolean isLeftOut(Member member) {

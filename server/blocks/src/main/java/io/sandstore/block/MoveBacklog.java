@@ -28,7 +28,7 @@ record MoveBacklog(long misplacedBlocks, long misplacedBytes, long deficitBytes,
       long misplaced =
           (MovePlan.isMisplaced(topology, where, true) ? usage.smallBytes() : 0)
               + (MovePlan.isMisplaced(topology, where, false) ? usage.largeBytes() : 0);
-      if (misplaced > 0 || ((where & ~topology.all) != 0 && counted != 0)) {
+      if (misplaced > 0 || MovePlan.listsRemovedMember(topology, where)) {
         blocks += usage.blocks();
       }
       long draining = counted & ~topology.active;

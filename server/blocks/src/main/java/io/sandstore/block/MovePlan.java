@@ -25,7 +25,7 @@ final class MovePlan {
     if ((where & topology.abandoned) != 0) {
       return true;
     }
-    if (small && held == inline(topology, held)) {
+    if (held == inline(topology, held, small)) {
       return false;
     }
     return Long.bitCount(held) > Placement.REPLICAS
@@ -33,10 +33,22 @@ final class MovePlan {
         || !topology.isSpread(held);
   }
 
-  /** Returns the voters on which a small block may stay as the log left it, or 0 if too few. */
-  private static long inline(Topology topology, long where) {
-    long voters = where & topology.voters & topology.active;
-    return Long.bitCount(voters) >= Placement.REPLICAS ? voters : 0;
+  /** Returns true if a mask has the bit of a removed member, and no repair will clear it. */
+  static boolean listsRemovedMember(Topology topology, long where) {
+    return (where & ~topology.all) != 0
+        && Long.bitCount(where & topology.counted) >= Placement.REPLICAS;
+  }
+
+  /** Returns the voters on which an inline block may stay as the log left it, or else 0. */
+  private static long inline(Topology topology, long where, boolean small) {
+    long all = topology.voters & topology.active;
+    long held = where & all;
+    // Only the log puts a block on more than three voters, whatever its size.
+    boolean stays =
+        held == all
+            ? small || Long.bitCount(all) > Placement.REPLICAS
+            : small && topology.isSpread(held);
+    return stays && Long.bitCount(held) >= Placement.REPLICAS ? held : 0;
   }
 
   /**
@@ -47,8 +59,9 @@ final class MovePlan {
    */
   static long desired(Topology topology, Catalog.Row row, long unavailable) {
     boolean small = BlockUsage.isSmall(row.length());
-    if (small && inline(topology, row.where()) != 0) {
-      return inline(topology, row.where());
+    long inline = inline(topology, row.where(), small);
+    if (inline != 0) {
+      return inline;
     }
     long skipped = isMisplaced(topology, row.where(), small) ? unavailable & ~row.where() : 0;
     return topology.choose(

@@ -18,7 +18,9 @@ final class MoveThrottle {
   private final long bytesPerSecond;
   private Deadline next;
   private Deadline stalled;
-  private long repairBytes;
+
+  /** The lowest backlog of the current repair. Only a new minimum is progress. */
+  private long lowest = Long.MAX_VALUE;
 
   MoveThrottle(LocalMember local, long bytesPerSecond) {
     this.local = local;
@@ -45,13 +47,22 @@ final class MoveThrottle {
     next = local.clock.deadline(Duration.ofSeconds(cost).dividedBy(bytesPerSecond));
   }
 
+  /** Treats the next backlog as a new repair, even if an earlier one is stuck. */
+  void expectRepair() {
+    lowest = Long.MAX_VALUE;
+  }
+
   /** Ignores a backlog of less than one batch, which is normal under load. */
   private boolean isRepairing() {
-    long before = repairBytes;
-    repairBytes = local.catalog.census().underReplicated().bytes();
-    if (repairBytes < before || before <= batchCost()) {
+    long backlog = local.catalog.census().underReplicated().bytes();
+    if (backlog <= batchCost()) {
+      expectRepair();
+      return false;
+    }
+    if (backlog < lowest) {
+      lowest = backlog;
       stalled = local.clock.deadline(STALLED);
     }
-    return repairBytes > batchCost() && !stalled.passed();
+    return !stalled.passed();
   }
 }

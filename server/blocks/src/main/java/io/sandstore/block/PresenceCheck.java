@@ -20,10 +20,10 @@ import org.slf4j.LoggerFactory;
 final class PresenceCheck {
   private static final Logger log = LoggerFactory.getLogger(PresenceCheck.class);
   private static final int PAGE = 256;
-  static final int STEP_ROWS = 16_384;
+  private static final int STEP_ROWS = 16_384;
 
   /** Missing blocks that are retried one by one. With more, the pass is repeated. */
-  static final int MISSING_MAX = 4096;
+  private static final int MISSING_MAX = 4096;
 
   private final LocalMember local;
   private final BlockFetcher fetcher;
@@ -39,6 +39,7 @@ final class PresenceCheck {
   private boolean overflowed;
   private long cursor;
   private long end;
+  private long skippedUpTo;
   private LongPredicate found = _ -> false;
 
   PresenceCheck(LocalMember local, BlockFetcher fetcher) {
@@ -82,6 +83,9 @@ final class PresenceCheck {
     boolean afterStart = replayed && passesStarted == 0;
     if ((replayed && isRequested()) || (!scanning && (overflowed || local.store.owesBlocks()))) {
       begin(replayed);
+      // A fetch that a restart interrupted has left out the newest blocks, so those come first.
+      cursor = afterStart ? Math.max(0, end - STEP_ROWS / 2) : 0;
+      skippedUpTo = cursor;
     }
     boolean clean = true;
     for (int rows = 0; scanning && local.running && rows < STEP_ROWS; rows += PAGE) {
@@ -98,7 +102,7 @@ final class PresenceCheck {
       passesStarted = passesRequested.get();
     }
     overflowed = false;
-    cursor = 0;
+
     end = local.catalog.lastBlock();
     found = local.store.takeFound();
   }
@@ -130,7 +134,11 @@ final class PresenceCheck {
       }
     }
     cursor = page.isEmpty() ? end : page.getLast().block();
-    if (cursor >= end) {
+    if (cursor >= end && skippedUpTo > 0) {
+      cursor = 0;
+      end = skippedUpTo;
+      skippedUpTo = 0;
+    } else if (cursor >= end) {
       scanning = false;
       found = _ -> false;
     }

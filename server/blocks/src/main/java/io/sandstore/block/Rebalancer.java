@@ -1,6 +1,7 @@
 package io.sandstore.block;
 
 import io.sandstore.host.Deadline;
+import io.sandstore.replication.BlockUsage;
 import io.sandstore.replication.Catalog;
 import io.sandstore.wire.Configuration;
 import java.io.IOException;
@@ -28,7 +29,7 @@ final class Rebalancer {
   private static final int BATCH_BLOCKS_MAX = 256;
 
   /** A pass is repeated before {@link #RETRY} only if it moved blocks or this has changed. */
-  private record Situation(long misplacedBlocks, long unavailable) {}
+  private record Situation(long misplacedBlocks, long unavailable, boolean balancing) {}
 
   private final LocalMember local;
   private final BlockMover mover;
@@ -104,6 +105,7 @@ final class Rebalancer {
       members = topology.configuration;
       settled = local.clock.deadline(SETTLE);
       fruitless = null;
+      throttle.expectRepair();
     }
     if ((topology.bit(local.id) & topology.active) == 0) {
       unfinished = false;
@@ -111,15 +113,18 @@ final class Rebalancer {
       finishInterruptedMoves(topology);
       MoveBacklog backlog = backlog(topology);
       residual = Math.min(residual, backlog.imbalance());
-      if (backlog.misplacedBlocks() > 0 || needsBalancing(topology, backlog)) {
-        scan(topology, new Situation(backlog.misplacedBlocks(), peers.unavailable(topology)));
+      boolean balancing = needsBalancing(topology, backlog);
+      if (backlog.misplacedBlocks() > 0 || balancing) {
+        scan(
+            topology,
+            new Situation(backlog.misplacedBlocks(), peers.unavailable(topology), balancing));
       }
     }
   }
 
   private void finishInterruptedMoves(Topology topology) throws IOException, InterruptedException {
     boolean before = unfinished;
-    Pass pass = new Pass(topology, 0);
+    Pass pass = new Pass(topology, 0, true);
     pass.visit(
         surplus.takeUnrecorded().stream().flatMap(block -> local.row(block).stream()).toList());
     pass.flush();
@@ -131,7 +136,7 @@ final class Rebalancer {
     if (situation.equals(fruitless) && !retry.passed()) {
       return;
     }
-    Pass pass = new Pass(topology, situation.unavailable);
+    Pass pass = new Pass(topology, situation.unavailable, situation.balancing);
     long end = local.catalog.lastBlock();
     long pages = 0;
     for (long at = 0; at < end && pass.isCurrent(); pages++) {
@@ -141,7 +146,7 @@ final class Rebalancer {
       local.clock.sleep(PAGE_PAUSE);
     }
     pass.flush();
-    if (pass.isCurrent() && pass.moved == pass.planned) {
+    if (situation.balancing && pass.isCurrent() && pass.moved == pass.planned) {
       // Under-replicated blocks were skipped, so the imbalance that they cause is not final.
       residual = pass.skipped ? residual : backlog(topology).imbalance();
       unfinished = false;
@@ -155,13 +160,18 @@ final class Rebalancer {
     private final Topology topology;
     private final long unavailable;
     private final long own;
+    private final boolean balancing;
     private final List<BlockMover.Task> batch = new ArrayList<>();
     private long cost;
     long planned;
     long moved;
     boolean skipped;
 
-    Pass(Topology topology, long unavailable) {
+    /**
+     * @param balancing false to move only misplaced blocks
+     */
+    Pass(Topology topology, long unavailable, boolean balancing) {
+      this.balancing = balancing;
       this.topology = topology;
       this.unavailable = unavailable;
       this.own = topology.bit(local.id);
@@ -177,23 +187,29 @@ final class Rebalancer {
       for (Catalog.Row row : rows) {
         int copies = Long.bitCount(row.where() & topology.counted);
         skipped |= copies > 0 && copies < Placement.REPLICAS;
+        if (!balancing
+            && !MovePlan.isMisplaced(topology, row.where(), BlockUsage.isSmall(row.length()))) {
+          continue;
+        }
         long sources = 0;
         for (MovePlan.Move move : MovePlan.of(topology, row, unavailable)) {
           sources |= move.target() == own ? move.sources() : 0;
         }
-        if (sources != 0) {
+        if (sources != 0 && ((row.where() & own) != 0 || local.store.hasRoom(row.length()))) {
           add(new BlockMover.Task(row, sources));
         }
       }
     }
 
     private boolean shouldClearRemoved(Catalog.Row row) {
-      return (row.where() & ~topology.all) != 0
+      return MovePlan.listsRemovedMember(topology, row.where())
           && Long.lowestOneBit(row.where() & topology.active) == own;
     }
 
     private void add(BlockMover.Task task) throws IOException, InterruptedException {
-      unfinished = true;
+      if (balancing) {
+        unfinished = true;
+      }
       planned++;
       batch.add(task);
       cost += MoveThrottle.cost(task.row(), own);

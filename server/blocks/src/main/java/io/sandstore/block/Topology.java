@@ -130,6 +130,11 @@ final class Topology {
     return distinct(zones, mask) >= zonesWanted && distinct(hosts, mask) >= hostsWanted;
   }
 
+  /** Returns true if a copy survives the loss of any member, and of one of three or more zones. */
+  boolean isRedundant(long mask) {
+    return (zonesWanted == Placement.REPLICAS ? distinct(zones, mask) : Long.bitCount(mask)) > 1;
+  }
+
   /** Returns the active members that should add the replicas which a block lacks. */
   long additions(long block, long where, long excluded) {
     int missing = Placement.REPLICAS - Long.bitCount(where & counted);
