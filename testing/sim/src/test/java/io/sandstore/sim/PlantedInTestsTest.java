@@ -357,6 +357,48 @@ class PlantedInTestsTest {
     A_COPY_TOO_MANY_STAYS(
         "sim.RepairTest",
         edit("blocks", "block/GarbageCollector", "surplus.deleteIfSurplus(block);", "")),
+    A_MOVES_NEW_COPY_IS_COLLECTED_AS_SURPLUS(
+        "sim.BlockMoveTest",
+        edit("blocks", "block/SurplusCopies", "!mayMoveHere(topology, row, own)", "true")),
+    A_MOVE_IN_FLIGHT_IS_NOT_PINNED(
+        "sim.BlockMoveTest",
+        edit("blocks", "block/SurplusCopies", "!pinned.contains(block) && ", "")),
+    A_MOVED_BLOCK_HAS_NO_READERS_GRACE(
+        "sim.BlockMoveTest", edit("blocks", "block/SurplusCopies", " && !isInGrace(block)", "")),
+    A_BLOCK_THAT_MOVED_BACK_IS_DELETED(
+        "sim.BlockMoveTest",
+        edit(
+            "blocks",
+            "block/SurplusCopies",
+            "      deleteIfSurplus(block);",
+            "      local.store.delete(block);")),
+    A_REPLAYED_MOVE_DELETES_ITS_BLOCK(
+        "sim.BlockMoveTest",
+        edit(
+            "blocks",
+            "block/SurplusCopies",
+            "if (!local.cluster.hasReplayed()) { //",
+            "if (block < 0) { //")),
+    A_LATE_MOVE_RECORDS_A_DELETED_COPY(
+        "sim.BlockMoveTest", edit("blocks", "block/SurplusCopies", "onMissing.run();", "")),
+    A_TRIM_TRUSTS_THE_OTHER_HOLDERS(
+        "sim.BlockMoveTest", edit("blocks", "block/BlockMover", "& ~task.sources & ~own", "& 0")),
+    A_MOVE_MAY_LEAVE_TWO_COPIES(
+        "namespace.BlocksTest", edit("node", "namespace/Blocks", " && isComplete(after)", "")),
+    A_REUSED_SLOT_INHERITS_BLOCKS(
+        "namespace.BlocksTest", edit("node", "namespace/Blocks", "keepOnly(staying);", "")),
+    COPIES_ON_OUT_MEMBERS_COUNT(
+        "namespace.BlocksTest",
+        edit("blocks", "block/HolderMask", "Long.bitCount(counted)", "Long.bitCount(where)")),
+    PLACEMENT_IGNORES_ZONES(
+        "sim.RebalanceTest#aLostZoneLosesNothingAndGetsItsCopiesBack",
+        edit("blocks", "block/Topology", "~inZonesOf(taken)", "all")),
+    MOVES_START_BEFORE_MEMBERSHIP_SETTLES(
+        "sim.RebalanceTest#threeFiveNineAndBackIsBalancedAndMovesLittle",
+        edit("blocks", "block/Rebalancer", "settled.passed()", "true")),
+    MOVES_DO_NOT_YIELD_TO_REPAIR(
+        "sim.RebalanceTest#movesWaitForRepairButNotForOneThatIsStuck",
+        edit("blocks", "block/MoveThrottle", "&& isRepairing()", "&& cost < 0")),
     WHO_WAITS_FOR_A_LOCK_IS_OVERTAKEN(
         "namespace.LocksTest",
         edit(
