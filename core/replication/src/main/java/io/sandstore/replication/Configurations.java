@@ -61,6 +61,11 @@ public final class Configurations {
     return next.build();
   }
 
+  /** Returns the mask of these members' slots. */
+  public static long slots(List<Member> members) {
+    return members.stream().mapToLong(member -> 1L << member.getSlot()).reduce(0, (a, b) -> a | b);
+  }
+
   /** The members but one. */
   public static Configuration without(Configuration configuration, long id) {
     List<Member> rest =

@@ -11,7 +11,6 @@ import io.sandstore.wire.NodeStatus;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Rejects a drain that cannot finish safely. Pure.
@@ -50,7 +49,7 @@ record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
 
     long lastCopies =
         unavailableBlocks(after)
-            - census.heldOnlyBy(silentSlots(after) & ~slots(starting.stream())).blocks();
+            - census.heldOnlyBy(silentSlots(after) & ~Configurations.slots(starting)).blocks();
     if (lastCopies > 0) {
       throw new PosixException(
           Errno.EPERM,
@@ -100,14 +99,11 @@ record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
   }
 
   private long silentSlots(Configuration members) {
-    return slots(members.getMembersList().stream().filter(member -> response(member).isEmpty()));
+    return Configurations.slots(
+        members.getMembersList().stream().filter(member -> response(member).isEmpty()).toList());
   }
 
   private Optional<NodeStatus> response(Member member) {
     return responses.stream().filter(status -> status.getMemberId() == member.getId()).findAny();
-  }
-
-  private static long slots(Stream<Member> members) {
-    return members.mapToLong(member -> 1L << member.getSlot()).reduce(0, (a, b) -> a | b);
   }
 }

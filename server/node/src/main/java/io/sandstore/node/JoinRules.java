@@ -76,10 +76,7 @@ final class JoinRules {
   }
 
   private static int freeSlot(Configuration members, long slotsInUse) throws PosixException {
-    long taken = slotsInUse;
-    for (Member member : members.getMembersList()) {
-      taken |= 1L << member.getSlot();
-    }
+    long taken = slotsInUse | Configurations.slots(members.getMembersList());
     for (int i = 0; i < Configurations.SLOTS_MAX; i++) {
       int slot = (members.getNextSlot() + i) % Configurations.SLOTS_MAX;
       if ((taken & (1L << slot)) == 0) {

@@ -107,7 +107,7 @@ final class VoterRules {
                 .thenComparing(member -> roster.contact(member).alive())
                 .thenComparingInt(member -> -crowding(member, active))
                 .thenComparing(member -> member.getId() == roster.primary())
-                .thenComparingInt(member -> -member.getSlot()));
+                .thenComparingInt(member -> -voters.indexOf(member)));
   }
 
   private static boolean hasQuorumWithout(

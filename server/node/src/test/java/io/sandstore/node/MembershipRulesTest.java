@@ -131,7 +131,7 @@ class MembershipRulesTest {
   @Test
   void markingOutHonorsTheDelayAndLeavesThreeActiveMembers() {
     MemberControl.Roster roster = roster(cluster("aaaa"), 3L, 4L);
-    assertThat(DrainRules.marked(roster, Duration.ofSeconds(600)).getMembersList())
+    assertThat(DrainRules.marked(roster, Duration.ofMinutes(10)).getMembersList())
         .filteredOn(Member::getOut)
         .hasSize(1);
     assertThat(DrainRules.marked(roster, Duration.ofSeconds(601))).isEqualTo(roster.members());

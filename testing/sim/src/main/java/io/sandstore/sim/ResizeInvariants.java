@@ -68,7 +68,7 @@ final class ResizeInvariants {
         simulation.fault(
             simulation.healing() ? "removed after the faults" : "removed during faults");
         require(requested.contains(old.getName()), "RemovedOnRequest", old);
-        require(!consecutive || (slotsInUse & (1L << old.getSlot())) == 0, "RemovedEmpty", old);
+        require(!consecutive || isEmpty(old), "RemovedEmpty", old);
       }
       if (now.isEmpty() || now.get().getId() != old.getId()) {
         gone.add(old.getId());
@@ -99,9 +99,13 @@ final class ResizeInvariants {
         && all.stream().noneMatch(member -> member.getOut() || member.getLeaving())
         && all.stream()
             .filter(Member::getDraining)
-            .allMatch(member -> member.getStorage() && (slotsInUse & (1L << member.getSlot())) == 0)
+            .allMatch(member -> member.getStorage() && isEmpty(member))
         && voters().size() == Math.min(members.getVoters(), active.size() < 5 ? 3 : 5)
         && zones(voters()) == Math.min(voters().size(), zones(active));
+  }
+
+  private boolean isEmpty(Member member) {
+    return (slotsInUse & Configurations.slots(List.of(member))) == 0;
   }
 
   private List<Member> voters() {
@@ -117,13 +121,13 @@ final class ResizeInvariants {
     return members.getMembersList().stream()
         .map(
             member ->
-                "%s in slot %d, %s: %s, %s"
+                "%s (%s) in %s: %s, %s"
                     .formatted(
                         member.getName(),
-                        member.getSlot(),
+                        isEmpty(member) ? "empty" : "has blocks",
                         member.getZone(),
                         Configurations.role(member),
                         Configurations.state(member)))
-        .collect(Collectors.joining("; ", "", "; slots in use " + Long.toBinaryString(slotsInUse)));
+        .collect(Collectors.joining("; "));
   }
 }

@@ -7,19 +7,17 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Membership changes under faults, with up to nine nodes. */
+@Tag("long")
 @Tag("membership")
 class MembershipSimulationTest {
 
-  private static final int SEEDS = Integer.getInteger("membership.seeds", 2);
+  private static final int SEEDS = Integer.getInteger("membership.seeds", 1000);
   private static final int FIRST = Integer.getInteger("membership.first", 1);
 
   @Test
   void resizingUnderFaultsLosesNothingAndFinishes() throws Exception {
     Map<Long, String> results;
-    try (SeedWorkers workers =
-        SEEDS < 20
-            ? new SeedWorkers(1, Planted.SHORT_LIVED)
-            : new SeedWorkers(Runtime.getRuntime().availableProcessors())) {
+    try (SeedWorkers workers = new SeedWorkers(Runtime.getRuntime().availableProcessors())) {
       results = workers.run("raft" + Resizer.SUFFIX, FIRST, SEEDS, 0);
     }
     assertThat(results.values())

@@ -63,7 +63,7 @@ class PlantedInTestsTest {
             "return true;")),
     A_SLOT_IN_USE_IS_REUSED(
         "node.MembershipRulesTest",
-        edit("node", "node/JoinRules", "long taken = slotsInUse;", "long taken = 0;")),
+        edit("node", "node/JoinRules", "long taken = slotsInUse |", "long taken =")),
     A_VOTER_BEING_DEMOTED_DOES_NOT_CAMPAIGN(
         "raft.ScriptsTest",
         edit("raft", "raft/RaftCore", " && !membership.isBeingDemoted(self, commit)", "")),

@@ -133,6 +133,13 @@ class SimulationTest {
     assertThat(runs.stream().mapToLong(Run::acknowledged).sum()).isGreaterThan(seeds * 20L);
   }
 
+  /** The suite {@code membership} runs many more. */
+  @Test
+  void membershipChangesUnderFaultsLoseNothing() throws Exception {
+    assertThat(all("raft" + Resizer.SUFFIX, 2).stream().flatMap(run -> run.faults.stream()))
+        .anyMatch(fault -> fault.startsWith("added node"));
+  }
+
   /** The same promise, kept in another way. */
   @Test
   void blocksInSegmentsAreKeptUnderAnySeed() throws Exception {
