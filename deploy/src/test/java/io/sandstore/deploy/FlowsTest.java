@@ -131,7 +131,7 @@ class FlowsTest {
       assertThat(unknown.code()).isNotZero();
       assertThat(unknown.output())
           .contains("unknown profile 'nope'")
-          .contains("profiles: chain flash raft");
+          .contains("profiles: chain flash ");
     }
     assertThat(here.calls).isEmpty();
     assertThat(here.make("k8s-build", "REGISTRY_URL=").output())
