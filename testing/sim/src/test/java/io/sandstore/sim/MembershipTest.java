@@ -163,6 +163,7 @@ class MembershipTest {
           }
           admin().drain(List.of(old));
           await("drained", () -> status(old).getWaitingFor().isEmpty());
+          pause(5); // A drained member must stay one.
           assertThat(status(old).getBlocks()).isZero();
           assertThat(voters()).hasSize(3).doesNotContain(old).contains(primary());
           admin().undrain(List.of(old));
