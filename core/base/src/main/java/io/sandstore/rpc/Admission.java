@@ -95,6 +95,16 @@ final class Admission<L> {
         .orElseThrow();
   }
 
+  /** Nodes borrow free places of clients: their own suffice for only ten peers with six lanes. */
+  private int limit(Kind kind) {
+    int shared = places.nodes + places.clients;
+    return switch (kind) {
+      case NODE -> Math.min(places.nodes + places.clients / 2, shared - count(Kind.CLIENT));
+      case CLIENT -> Math.min(places.clients, shared - count(Kind.NODE));
+      case STRANGER, OPERATOR -> places.of(kind);
+    };
+  }
+
   private int alike(Entry entry) {
     return alike.getOrDefault(entry, 0);
   }
@@ -109,9 +119,9 @@ final class Admission<L> {
     if (stranger == null) {
       return Optional.of("evicted for a new connection before it completed the handshake");
     }
-    if (count(kind) >= places.of(kind)) {
-      return Optional.of(
-          "the limit of " + places.of(kind) + " connections of this kind is reached");
+    int limit = limit(kind);
+    if (count(kind) >= limit) {
+      return Optional.of("the limit of " + limit + " connections of this kind is reached");
     }
     Entry entry = new Entry(kind, stranger.address);
     if (kind == Kind.CLIENT && alike(entry) >= places.ofOneAddress) {
@@ -159,6 +169,6 @@ final class Admission<L> {
 
   /** True while no client could be given a place. */
   boolean isFull() {
-    return count(Kind.CLIENT) >= places.clients;
+    return count(Kind.CLIENT) >= limit(Kind.CLIENT);
   }
 }

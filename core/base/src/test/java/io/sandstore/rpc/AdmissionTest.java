@@ -96,4 +96,19 @@ class AdmissionTest {
     assertThat(usual.strangers() + usual.clients() + usual.operators() + usual.nodes())
         .isEqualTo(1024);
   }
+
+  @Test
+  void nodesOfALargeClusterBorrowUpToHalfOfTheClientsPlaces() {
+    Admission<Integer> large = new Admission<>(Admission.Places.of(1024));
+    for (int link = 0; link < 2000; link++) {
+      large.enter(link, "address-" + link);
+      if (large
+          .admit(link, link < 1000 ? Admission.Kind.NODE : Admission.Kind.CLIENT)
+          .isPresent()) {
+        large.leave(link);
+      }
+    }
+    assertThat(large.count(Admission.Kind.NODE)).isEqualTo(64 + 408);
+    assertThat(large.count(Admission.Kind.CLIENT)).isEqualTo(408);
+  }
 }

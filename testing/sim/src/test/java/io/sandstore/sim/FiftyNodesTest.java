@@ -51,7 +51,7 @@ class FiftyNodesTest {
     SandstoreClient client =
         cluster.anotherClient(
             ClientConfig.of(cluster.seeds()).withBlockBytes(64 << 10).withInlineBytes(0));
-    cluster.inClient(
+    cluster.inClientThoughSomeHalt(
         () ->
             cluster.atOnce(
                 WRITERS,
@@ -80,12 +80,14 @@ class FiftyNodesTest {
         members().stream()
             .filter(member -> member.getZone().equals("z1") && !member.getOut())
             .toList());
-    cluster.inClient(
+    cluster.inClientThoughSomeHalt(
         () -> {
           for (int i = 0; i < FILES; i++) {
             assertThat(client.readAll("/f" + i)).hasSize(100);
           }
         });
+    // Checked once: at every step, it would take most of the run time.
+    assertThat(cluster.disks.keySet()).allMatch(name -> cluster.haltedBy(name).isEmpty());
   }
 
   private void measureLoad(int size) {
@@ -105,7 +107,7 @@ class FiftyNodesTest {
     long idle = messages / 10;
     messages = 0;
     bytes = 0;
-    cluster.inClient(
+    cluster.inClientThoughSomeHalt(
         () -> {
           for (int i = 0; i < 100; i++) {
             cluster.client.symlink("target", "/" + size + "-" + i);
