@@ -2,8 +2,10 @@ package io.sandstore.rocksdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.sandstore.host.Host;
+import io.sandstore.host.NoRoomException;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.SortedStore.Row;
@@ -103,6 +105,39 @@ class RocksStoreTest {
       store.open(published);
       assertThat(data.resolve("metadata").toFile().list()).hasSize(3);
     }
+  }
+
+  @Test
+  void aCommitThatRunsOutOfSpaceAtAnyStepChangesNothing() throws Exception {
+    assumeThat(run("mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", data.toString()))
+        .as("a tmpfs may be mounted here")
+        .isZero();
+    try (RocksStore store = store()) {
+      long base = fill();
+      store.open(base);
+      store.keepOnly(base);
+      int filler = (int) Files.getFileStore(data).getUsableSpace();
+      int failures = 0;
+      for (long next = 0; next == 0; filler -= 4096) {
+        Files.write(data.resolve("filler"), new byte[filler]);
+        try {
+          next = store.commit(base, rows(ROWS, 2 * ROWS));
+          store.open(next);
+        } catch (NoRoomException e) {
+          failures++;
+          assertThat(all(store)).hasSize(ROWS);
+        }
+      }
+      assertThat(failures).isGreaterThan(10);
+      assertThat(all(store)).hasSize(2 * ROWS);
+      assertThat(halts).isEmpty();
+    } finally {
+      run("umount", "-l", data.toString());
+    }
+  }
+
+  private static int run(String... command) throws Exception {
+    return new ProcessBuilder(command).start().waitFor();
   }
 
   @Test

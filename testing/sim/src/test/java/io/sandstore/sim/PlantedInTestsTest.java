@@ -95,7 +95,7 @@ class PlantedInTestsTest {
         edit(
             "node",
             "namespace/SnapshotLoader",
-            "namespace.quotas.recount(namespace.tree.inodes.live.values());",
+            "namespace.quotas.recount(namespace.tree.inodes.all().values());",
             "// uncounted")),
     A_PROMOTION_MISSES_AN_OVERWRITE(
         "namespace.TreeRulesTest",

@@ -149,7 +149,7 @@ class MetadataOnDiskTest {
           client.unlink("/d" + d + "/" + i);
         }
       }
-      TestCluster.await(() -> logged(cluster, primary, "postponed: cannot write the metadata"));
+      TestCluster.await(() -> logged(cluster, primary, "is postponed"));
       assertThatThrownBy(() -> fill(client, 1))
           .isInstanceOfSatisfying(
               PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
