@@ -351,13 +351,14 @@ enum Fault {
   /** The next forces of the process fail, until it has ended itself. */
   private static void failForce(Scene scene, Lab.LabNode machine)
       throws IOException, InterruptedException {
+    Path trace = Files.createTempFile("sandstore-fsync", ".trace");
     Process strace =
         new ProcessBuilder(
                 "strace",
                 "-f",
                 "-qq",
                 "-o",
-                "/dev/null",
+                trace.toString(),
                 "-p",
                 Long.toString(machine.pid()),
                 "-e",
@@ -367,15 +368,26 @@ enum Fault {
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .start();
-    long end = System.nanoTime() + FSYNC_ERROR_LIMIT.toNanos();
+    // strace counts calls per thread, so a slow node takes long to reach the first that fails.
+    long end = System.nanoTime() + 4 * FSYNC_ERROR_LIMIT.toNanos();
+    boolean injected = false;
     while (machine.runs() && System.nanoTime() < end) {
       Thread.sleep(20);
+      if (!injected && Files.readString(trace).contains("INJECTED")) {
+        injected = true;
+        end = System.nanoTime() + FSYNC_ERROR_LIMIT.toNanos();
+      }
     }
     boolean ended = !machine.runs();
     strace.destroy();
     strace.onExit().join();
+    Files.delete(trace);
     if (!ended) {
-      throw new IOException(machine.name + " kept running after an fsync error");
+      throw new IOException(
+          machine.name
+              + (injected
+                  ? " kept running after an fsync error"
+                  : " made too few fsync calls to inject an error"));
     }
   }
 
