@@ -176,7 +176,13 @@ test("plans and automatic snapshots", async (t) => {
     await agent.apply("snapshot", { action: "restore", path: "tight", name: kept[0].name });
     assert.equal(Number(await agent.text(path)), 296);
 
-    for (const name of "efgh") await agent.call("snapshot", { action: "create", path: "tight", name });
+    for (const name of "efg") await agent.call("snapshot", { action: "create", path: "tight", name });
+    // A named snapshot does not evict the one that undoes the last change.
+    const last = { action: "create", path: "tight", name: "h" };
+    await agent.fails(/EDQUOT/, "snapshot", last);
+    const undo = (await agent.entries("snapshots", { path: "tight" })).find((snapshot) => "expires" in snapshot);
+    await sandstore("snapshot", "delete", "/team/plans/tight", undo.name);
+    await agent.call("snapshot", last);
     await assert.rejects(write(301), /EDQUOT: nothing was changed/);
     await agent.apply("snapshot", { action: "delete", path: "tight", name: "a" });
     await write(302);
