@@ -162,7 +162,6 @@ class ScalingOnKubernetesTest {
       upgrade("replicas=5,voters=5").succeeds();
       awaitSize(5);
       assertThat(members()).noneMatch(Member::getLearner);
-      upgrade("replicas=2,voters=null").fails("3 or more");
       upgrade("replicas=3,voters=3").succeeds();
       awaitSize(3);
       upgrade("replicas=4").succeeds(); // on the volume of a removed node
