@@ -122,8 +122,9 @@ class NodeConfigTest {
     }
   }
 
-  private static Map.Entry<NodeConfig, TlsFiles> parsed(Map<String, String> environment) {
-    return Map.entry(NodeConfig.of(environment), TlsFiles.of(environment));
+  private static Object parsed(Map<String, String> environment) {
+    return List.of(
+        NodeConfig.of(environment), TlsFiles.of(environment), MemberSettings.of(environment));
   }
 
   @Test
