@@ -159,10 +159,12 @@ class ReadsEverywhereTest {
                   .orElseThrow();
           cluster.isolate(alone);
           for (SandstoreClient client : clients) {
-            assertThat(time(host, () -> client.stat("/"))).isLessThan(Duration.ofMillis(1500));
-            for (int i = 0; i < 20; i++) {
-              assertThat(time(host, () -> client.stat("/"))).isLessThan(Duration.ofMillis(500));
+            // Any of its reads may be the first at that node, but only one waits.
+            Duration total = Duration.ZERO;
+            for (int i = 0; i < 21; i++) {
+              total = total.plus(time(host, () -> client.stat("/")));
             }
+            assertThat(total).isLessThan(Duration.ofMillis(1500));
             client.close();
           }
         });
