@@ -438,15 +438,16 @@ class BackupFaultsTest {
     Simulated.cluster(
         (host, client) -> {
           client.mkdir("/data", 0755);
-          write(client, "/data/a", bytes(1, 200_000));
+          // One block, so that no file has enough extents for the merger to rewrite it.
+          write(client, "/data/a", bytes(1, 60_000));
           try (SandFile source = open(client, "/data/a")) {
             for (int i = 0; i < 6; i++) {
               try (SandFile copy = open(client, "/data/copy" + i)) {
-                copy.copyFrom(source, 1000L * i, 0, 200_000);
-                copy.write(ByteBuffer.wrap(bytes(i, 5000)), 70_000);
+                copy.copyFrom(source, 1000L * i, 0, 60_000);
+                copy.write(ByteBuffer.wrap(bytes(i, 5000)), 20_000);
               }
             }
-            source.copyFrom(source, 0, 200_000, 200_000);
+            source.copyFrom(source, 0, 60_000, 60_000);
           }
           long used = blockBytes(client, "/data");
           backup(client);
