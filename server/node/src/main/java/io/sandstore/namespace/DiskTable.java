@@ -172,7 +172,7 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
     return new MergedRows<>(layers, backward ? order.reversed() : order);
   }
 
-  /** Searches for each row anew, because callers replace values while they iterate. */
+  /** Looks up each row separately, because callers replace values while they iterate. */
   private MergedRows.Layer<K, V> layer(
       TreeMap<K, Optional<V>> changes, K from, K to, boolean backward) {
     NavigableMap<K, Optional<V>> range = changes.subMap(from, true, to, false);
