@@ -88,6 +88,8 @@ public final class Metrics implements Telemetry {
 
   private final Recorder latencies = new Recorder(HIGHEST_MICROS, 2);
   private final ArrayDeque<Event> events = new ArrayDeque<>();
+  private final Logger eventSource = (Logger) LoggerFactory.getLogger("io.sandstore");
+  private final EventAppender appender = new EventAppender();
   private Rates rates = new Rates(0, 0, 0);
   private long windowBegan = System.nanoTime();
 
@@ -108,7 +110,9 @@ public final class Metrics implements Telemetry {
         .callback(
             callback -> queues.forEach((name, depth) -> callback.call(depth.getAsInt(), name)))
         .register(registry);
-    rememberLog();
+    appender.setContext(eventSource.getLoggerContext());
+    appender.start();
+    eventSource.addAppender(appender);
   }
 
   PrometheusRegistry registry() {
@@ -136,21 +140,21 @@ public final class Metrics implements Telemetry {
   }
 
   /** The log has a line for each change of state: those are the events. */
-  private void rememberLog() {
-    AppenderBase<ILoggingEvent> appender =
-        new AppenderBase<>() {
-          @Override
-          protected void append(ILoggingEvent line) {
-            boolean slow = line.getLoggerName().equals(log.getName());
-            if (!slow && line.getLevel().isGreaterOrEqual(Level.INFO)) {
-              remember(new Event(line.getTimeStamp(), line.getFormattedMessage()));
-            }
-          }
-        };
-    Logger ours = (Logger) LoggerFactory.getLogger("io.sandstore");
-    appender.setContext(ours.getLoggerContext());
-    appender.start();
-    ours.addAppender(appender);
+  private final class EventAppender extends AppenderBase<ILoggingEvent> {
+    @Override
+    protected void append(ILoggingEvent line) {
+      boolean slow = line.getLoggerName().equals(log.getName());
+      if (!slow && line.getLevel().isGreaterOrEqual(Level.INFO)) {
+        remember(new Event(line.getTimeStamp(), line.getFormattedMessage()));
+      }
+    }
+  }
+
+  /**
+   * Stops recording events. Until then, the logger keeps these metrics and their node reachable.
+   */
+  void detach() {
+    eventSource.detachAppender(appender);
   }
 
   private void remember(Event event) {

@@ -43,6 +43,7 @@ public final class NodeServices implements Closeable {
     this.settings = Map.copyOf(settings);
     this.config = config;
     this.metrics = metrics;
+    open.add(metrics::detach);
     this.controlPlane =
         config.operations().etcd().isEmpty()
             ? Optional.empty()
