@@ -23,7 +23,12 @@ public final class Configurations {
   }
 
   private static Optional<Member> find(Configuration configuration, Predicate<Member> wanted) {
-    return configuration.getMembersList().stream().filter(wanted).findFirst();
+    for (Member member : configuration.getMembersList()) {
+      if (wanted.test(member)) {
+        return Optional.of(member);
+      }
+    }
+    return Optional.empty();
   }
 
   /** Returns true if a member may receive new blocks: it is neither draining nor out. */

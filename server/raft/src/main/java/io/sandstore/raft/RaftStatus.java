@@ -102,11 +102,13 @@ final class RaftStatus {
 
   private Map<String, Long> behind(Configuration members) {
     Map<String, Long> behind = new TreeMap<>();
-    core.matches()
-        .forEach(
-            (id, match) ->
-                Configurations.byId(members, id)
-                    .ifPresent(m -> behind.put(m.getName(), core.lastIndex() - match)));
+    Map<Long, Long> matches = core.matches();
+    for (Member member : members.getMembersList()) {
+      Long match = matches.get(member.getId());
+      if (match != null) {
+        behind.put(member.getName(), core.lastIndex() - match);
+      }
+    }
     return behind;
   }
 
