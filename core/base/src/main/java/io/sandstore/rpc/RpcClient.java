@@ -93,7 +93,7 @@ public final class RpcClient implements Closeable {
   private final Set<Sending> sending = ConcurrentHashMap.newKeySet();
 
   private final AtomicBoolean watching = new AtomicBoolean();
-  private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
+  private volatile boolean closed;
   private volatile @Nullable HelloReply greeting;
 
   /**
@@ -179,27 +179,18 @@ public final class RpcClient implements Closeable {
   private void keepAliveLoop() {
     try {
       do {
-        awaitNextKeepAlive();
+        host.clock().sleep(KEEP_ALIVE);
         for (int lane = 0; lane < lanes.length; lane++) {
           Optional<Connection> open = lanes[lane].open();
           if (open.isPresent() && open.get().isSilent()) {
             ask(lane);
           }
         }
-      } while (!closed.isDone() && Arrays.stream(lanes).anyMatch(lane -> lane.open().isPresent()));
+      } while (!closed && Arrays.stream(lanes).anyMatch(lane -> lane.open().isPresent()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
       keepingAlive.set(false);
-    }
-  }
-
-  /** Returns early on close, since a sleeping thread would keep the owner's memory reachable. */
-  private void awaitNextKeepAlive() throws InterruptedException {
-    try {
-      host.clock().await(closed, KEEP_ALIVE);
-    } catch (ExecutionException | TimeoutException e) {
-      // Still open.
     }
   }
 
@@ -224,7 +215,7 @@ public final class RpcClient implements Closeable {
   /** Breaks links that hang in a send; ends when nothing was sent for a while. */
   private void watchLoop() {
     try {
-      for (int idle = 0; idle < LOOKS_WITHOUT_SENDING && !closed.isDone(); idle++) {
+      for (int idle = 0; idle < LOOKS_WITHOUT_SENDING && !closed; idle++) {
         host.clock().sleep(LOOK_EVERY);
         idle = sending.isEmpty() ? idle : 0;
         for (Sending late : sending) {
@@ -238,7 +229,7 @@ public final class RpcClient implements Closeable {
     } finally {
       watching.set(false);
     }
-    if (!sending.isEmpty() && !closed.isDone()) {
+    if (!sending.isEmpty() && !closed) {
       watch(); // it began while this one ended
     }
   }
@@ -316,7 +307,7 @@ public final class RpcClient implements Closeable {
 
   @Override
   public void close() {
-    closed.complete(true);
+    closed = true;
     for (Lane lane : lanes) {
       lane.drop();
     }
@@ -340,7 +331,7 @@ public final class RpcClient implements Closeable {
       CompletableFuture<Connection> attempt;
       boolean dial = false;
       synchronized (this) {
-        if (closed.isDone()) {
+        if (closed) {
           throw new IOException("closed");
         }
         CompletableFuture<Connection> open = current;
