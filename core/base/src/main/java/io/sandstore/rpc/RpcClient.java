@@ -93,7 +93,7 @@ public final class RpcClient implements Closeable {
   private final Set<Sending> sending = ConcurrentHashMap.newKeySet();
 
   private final AtomicBoolean watching = new AtomicBoolean();
-  private volatile boolean closed;
+  private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
   private volatile @Nullable HelloReply greeting;
 
   /**
@@ -179,18 +179,27 @@ public final class RpcClient implements Closeable {
   private void keepAliveLoop() {
     try {
       do {
-        host.clock().sleep(KEEP_ALIVE);
+        awaitNextKeepAlive();
         for (int lane = 0; lane < lanes.length; lane++) {
           Optional<Connection> open = lanes[lane].open();
           if (open.isPresent() && open.get().isSilent()) {
             ask(lane);
           }
         }
-      } while (!closed && Arrays.stream(lanes).anyMatch(lane -> lane.open().isPresent()));
+      } while (!closed.isDone() && Arrays.stream(lanes).anyMatch(lane -> lane.open().isPresent()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
       keepingAlive.set(false);
+    }
+  }
+
+  /** Returns early on close, since a sleeping thread would keep the owner's memory reachable. */
+  private void awaitNextKeepAlive() throws InterruptedException {
+    try {
+      host.clock().await(closed, KEEP_ALIVE);
+    } catch (ExecutionException | TimeoutException e) {
+      // Still open.
     }
   }
 
@@ -215,7 +224,7 @@ public final class RpcClient implements Closeable {
   /** Breaks links that hang in a send; ends when nothing was sent for a while. */
   private void watchLoop() {
     try {
-      for (int idle = 0; idle < LOOKS_WITHOUT_SENDING && !closed; idle++) {
+      for (int idle = 0; idle < LOOKS_WITHOUT_SENDING && !closed.isDone(); idle++) {
         host.clock().sleep(LOOK_EVERY);
         idle = sending.isEmpty() ? idle : 0;
         for (Sending late : sending) {
@@ -229,7 +238,7 @@ public final class RpcClient implements Closeable {
     } finally {
       watching.set(false);
     }
-    if (!sending.isEmpty() && !closed) {
+    if (!sending.isEmpty() && !closed.isDone()) {
       watch(); // it began while this one ended
     }
   }
@@ -307,7 +316,7 @@ public final class RpcClient implements Closeable {
 
   @Override
   public void close() {
-    closed = true;
+    closed.complete(true);
     for (Lane lane : lanes) {
       lane.drop();
     }
@@ -331,7 +340,7 @@ public final class RpcClient implements Closeable {
       CompletableFuture<Connection> attempt;
       boolean dial = false;
       synchronized (this) {
-        if (closed) {
+        if (closed.isDone()) {
           throw new IOException("closed");
         }
         CompletableFuture<Connection> open = current;

@@ -82,9 +82,14 @@ class ConnectionsTest {
 
     @Override
     public void sleep(Duration time) throws InterruptedException {
+      sleepUnlessDone(time, new CompletableFuture<>());
+    }
+
+    private void sleepUnlessDone(Duration time, CompletableFuture<?> future)
+        throws InterruptedException {
       long end = nanos() + time.toNanos();
       wakes.add(end);
-      while (nanos() < end) {
+      while (nanos() < end && !future.isDone()) {
         machine.sleep(Duration.ofMillis(5));
       }
       wakes.remove(end);
@@ -93,7 +98,11 @@ class ConnectionsTest {
     @Override
     public <T> T await(CompletableFuture<T> future, Duration limit)
         throws InterruptedException, ExecutionException, TimeoutException {
-      return machine.await(future, limit);
+      if (!limit.equals(RpcClient.KEEP_ALIVE)) {
+        return machine.await(future, limit);
+      }
+      sleepUnlessDone(limit, future);
+      return machine.await(future, Duration.ZERO);
     }
   }
 

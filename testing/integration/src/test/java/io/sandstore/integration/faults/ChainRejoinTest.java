@@ -39,9 +39,12 @@ class ChainRejoinTest {
       cluster.awaitAll();
 
       assertThat(TestCluster.read(client, "/file")).isEqualTo(content);
-      // Sleeping keep-alive threads refer to the old node for up to a minute.
-      TestCluster.await(() -> liveInstances(pid, "io.sandstore.host.BufferPool") == pools);
+      // Less than the keep-alive interval: the new node needs the memory to fetch its blocks.
+      for (int i = 0; i < 20 && liveInstances(pid, "io.sandstore.node.Node") > 1; i++) {
+        Thread.sleep(1000);
+      }
       assertThat(liveInstances(pid, "io.sandstore.node.Node")).isOne();
+      assertThat(liveInstances(pid, "io.sandstore.host.BufferPool")).isEqualTo(pools);
     }
   }
 
