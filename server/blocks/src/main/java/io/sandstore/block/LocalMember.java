@@ -29,6 +29,7 @@ final class LocalMember {
   final BlockStore store;
   final Placement placement;
   private volatile Topology topology = new Topology(Configuration.getDefaultInstance());
+  private volatile boolean clientActivity;
   volatile boolean running = true;
 
   /**
@@ -50,6 +51,19 @@ final class LocalMember {
 
   Optional<Member> member() {
     return Configurations.byId(catalog.configuration(), id);
+  }
+
+  void noteClientActivity() {
+    if (!clientActivity) { // avoids a contended write for each request
+      clientActivity = true;
+    }
+  }
+
+  /** Returns true if a block was read or written here for a client since the last call. */
+  boolean takeClientActivity() {
+    boolean active = clientActivity;
+    clientActivity = false;
+    return active;
   }
 
   Topology topology() {

@@ -4,7 +4,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.replication.Catalog;
 import java.time.Duration;
 
-/** Limits the rate at which this member receives moved blocks, and lets repair go first. */
+/** Limits the rate at which this member receives moved blocks. Repair and clients go first. */
 final class MoveThrottle {
   /** A smaller block or a trim counts as this much, since it still costs a seek or an fsync. */
   private static final int BLOCK_BYTES_MIN = 32 << 10;
@@ -12,12 +12,17 @@ final class MoveThrottle {
   /** Repair that makes no progress for this long does not hold up moves. */
   private static final Duration STALLED = Duration.ofSeconds(20);
 
+  /** While clients are active, the pause after a batch is this multiple of its duration. */
+  private static final int PAUSE_FACTOR = 3;
+
+  private static final Duration PAUSE_MAX = Duration.ofSeconds(10);
   private static final Duration POLL = Duration.ofSeconds(1);
 
   private final LocalMember local;
   private final long bytesPerSecond;
   private Deadline next;
   private Deadline stalled;
+  private long startedNanos;
 
   /** The lowest backlog of the current repair. Only a new minimum is progress. */
   private long lowest = Long.MAX_VALUE;
@@ -45,6 +50,18 @@ final class MoveThrottle {
       local.clock.sleep(POLL);
     }
     next = local.clock.deadline(Duration.ofSeconds(cost).dividedBy(bytesPerSecond));
+    startedNanos = local.clock.nanos();
+  }
+
+  /**
+   * Ends a batch. Its duration shows how busy the CPUs, disks and links on its path are, also when
+   * other members share them, so a pause in proportion leaves most of the bottleneck to clients.
+   */
+  void release() {
+    long pause = Math.min(PAUSE_MAX.toNanos(), PAUSE_FACTOR * (local.clock.nanos() - startedNanos));
+    if (local.takeClientActivity() && pause > next.left().toNanos()) {
+      next = local.clock.deadline(Duration.ofNanos(pause));
+    }
   }
 
   /** Treats the next backlog as a new repair, even if an earlier one is stuck. */

@@ -222,6 +222,7 @@ final class Rebalancer {
       if (!batch.isEmpty() && isCurrent()) {
         throttle.acquire(cost);
         moved += isCurrent() ? mover.move(topology, List.copyOf(batch)) : 0;
+        throttle.release();
       }
       batch.clear();
       cost = 0;

@@ -194,6 +194,7 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public WriteBlockReply write(ByteBuffer data, Optional<ChunkSums> sums, Deadline deadline)
       throws IOException, InterruptedException {
+    parts().local.noteClientActivity();
     return parts().writer.write(data, sums, deadline);
   }
 
@@ -234,6 +235,10 @@ public final class ReplicatedBlocks implements BlockPlane {
           Errno.EIO,
           "block %d was lost: every node that held it has stopped".formatted(request.getBlock()));
     }
+    boolean copyForPeer = request.getLocal() && request.getUnchecked();
+    if (!copyForPeer) {
+      parts().local.noteClientActivity();
+    }
     return parts().repair.reader().read(request, deadline);
   }
 
@@ -267,6 +272,7 @@ public final class ReplicatedBlocks implements BlockPlane {
           Errno.EINVAL,
           "invalid forwarding list of " + block.getThenCount() + " members for a block");
     }
+    parts().local.noteClientActivity();
     return parts()
         .chain
         .keep(block.getBlock(), payload, store.sums(sums, payload), block.getThenList())

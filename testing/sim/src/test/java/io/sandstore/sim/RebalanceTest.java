@@ -79,6 +79,26 @@ class RebalanceTest {
   }
 
   @Test
+  void slowMovesPauseOnlyWhileClientsAreActive() {
+    assertThat(batchesInFourSeconds(false)).isGreaterThanOrEqualTo(3);
+    assertThat(batchesInFourSeconds(true)).isOne();
+  }
+
+  /** Each batch has 512 KiB and takes about one second. */
+  private long batchesInFourSeconds(boolean reading) {
+    BlockCluster cluster = cluster(3, 100);
+    cluster.settings.put("SANDSTORE_REBALANCE_MB", "1");
+    cluster.moveDelay = Duration.ofMillis(400);
+    Node added = cluster.add("");
+    cluster.world.run(Duration.ofMinutes(1).toNanos(), () -> cluster.bytesMoved > 0);
+    if (reading) {
+      added.readAll();
+    }
+    cluster.pass(4);
+    return cluster.bytesMoved >> 19;
+  }
+
+  @Test
   void movesWaitForRepairButNotForOneThatIsStuck() {
     BlockCluster cluster = cluster(6, 60);
     cluster.repairDelay = Duration.ofMinutes(5);
