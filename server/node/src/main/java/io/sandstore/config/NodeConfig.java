@@ -2,15 +2,12 @@ package io.sandstore.config;
 
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Settings;
-import io.sandstore.rpc.Addresses;
 import io.sandstore.text.Units;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -134,149 +131,14 @@ public record NodeConfig(
   /** A variable: name, default (empty if it must be given or may be absent), meaning. */
   public record Key(String name, String standard, String meaning) {}
 
-  private static final String PREFIX = "SANDSTORE_";
-
   /** What clients take from the same environment. */
   private static final Set<String> OF_CLIENTS =
       Set.of("SANDSTORE_SEEDS", "SANDSTORE_AS", "SANDSTORE_TOKEN");
 
-  private static final String STANDARD_PROFILE = "raft";
-
-  /** Those that every profile has. */
-  private static final List<Key> KEYS =
-      List.of(
-          new Key(
-              "SANDSTORE_NAME", "", "this node's stable name, unique in the cluster (required)"),
-          new Key(
-              "SANDSTORE_LISTEN",
-              "0.0.0.0:9070",
-              "host:port to listen on for clients and other nodes"),
-          new Key("SANDSTORE_DATA_DIR", "", "this node's data directory (required)"),
-          new Key(
-              "SANDSTORE_CERTS",
-              "",
-              "directory with ca.pem, cert.pem and key.pem (required unless --insecure)"),
-          new Key(
-              "SANDSTORE_KEY_FILE",
-              "",
-              "this node's private key, if it is not key.pem in SANDSTORE_CERTS"),
-          new Key("SANDSTORE_PROFILE", STANDARD_PROFILE, "profile name, or path of a profile file"),
-          new Key(
-              "SANDSTORE_PROFILE_PARTS",
-              "",
-              "components of a profile that is not built in, as printed by 'sandstore "
-                  + "profile env'"),
-          new Key(
-              "SANDSTORE_DISCOVERY",
-              "static",
-              "how nodes discover each other: static, dns or etcd"),
-          new Key(
-              "SANDSTORE_MEMBERS",
-              "",
-              "static discovery: the nodes that bootstrap the cluster, or those through which a new"
-                  + " node joins, as comma-separated name=host:port (at most 32)"),
-          new Key(
-              "SANDSTORE_NODES",
-              "3",
-              "dns and etcd discovery: number of nodes that bootstrap the cluster (1 to 32)"),
-          new Key(
-              "SANDSTORE_SERVICE",
-              "",
-              "dns discovery: DNS domain in which each node resolves as NAME.SERVICE"),
-          new Key(
-              "SANDSTORE_ADDRESS",
-              "",
-              "host:port advertised to other nodes (default: NAME.SERVICE and the listen port)"),
-          new Key(
-              "SANDSTORE_ZONE", "", "this node's zone; replicas and voters are spread over zones"),
-          new Key(
-              "SANDSTORE_HOST",
-              "",
-              "this node's machine; within a zone, replicas and voters are spread over machines"),
-          new Key(
-              "SANDSTORE_WEIGHT_MB",
-              "0",
-              "capacity that determines this node's share of the blocks; 0 uses the size of its disk"),
-          new Key(
-              "SANDSTORE_OUT_AFTER_S",
-              "600",
-              "seconds until an unresponsive node is marked out and its blocks are copied; 0 disables"),
-          new Key(
-              "SANDSTORE_CLIENT_ADDRESS",
-              "",
-              "up to 4 comma-separated host:port to advertise to external clients"),
-          new Key(
-              "SANDSTORE_ETCD",
-              "",
-              "comma-separated etcd endpoints: https://host:port or http://host:port"),
-          new Key(
-              "SANDSTORE_ETCD_CERTS",
-              "",
-              "certificate directory for https etcd endpoints, or 'insecure' to allow plain http"),
-          new Key("SANDSTORE_ETCD_PREFIX", "/sandstore", "prefix of this cluster's keys in etcd"),
-          new Key(
-              "SANDSTORE_HTTP",
-              "",
-              "host:port for health probes, metrics and the dashboard at /ui; empty disables them"),
-          new Key(
-              "SANDSTORE_HTTP_CERT",
-              "",
-              "PEM certificate chain, or a certificate directory; makes SANDSTORE_HTTP serve HTTPS"),
-          new Key(
-              "SANDSTORE_HTTP_KEY",
-              "",
-              "its private key, if it is not key.pem or tls.key next to the certificate"),
-          new Key(
-              "SANDSTORE_POD_LABEL",
-              "",
-              "Kubernetes pod label that the node sets to true while it is the primary or "
-                  + "knows of none"),
-          new Key(
-              "SANDSTORE_DRAIN_MS",
-              "0",
-              "milliseconds to keep serving after handover at shutdown (0 to 20000)"),
-          new Key("SANDSTORE_LOG_LEVEL", "INFO", "log level: DEBUG, INFO, WARN or ERROR"),
-          new Key("SANDSTORE_LOG_FORMAT", "text", "log format: text or json"),
-          new Key("SANDSTORE_METRICS", "on", "collect metrics: on or off"),
-          new Key(
-              "SANDSTORE_SLOW_MS",
-              "1000",
-              "log operations slower than this many milliseconds; 0 disables"),
-          new Key(
-              "SANDSTORE_ORPHAN_GRACE_S",
-              "30",
-              "seconds to keep an unlinked file that no client reports as open (at least 30)"),
-          new Key(
-              "SANDSTORE_SESSION_TTL_S",
-              "3600",
-              "seconds until an inactive client session expires (at least 60)"),
-          new Key(
-              "SANDSTORE_BLOCK_GRACE_S",
-              "600",
-              "seconds until a written block that belongs to no file is deleted (at least 120)"),
-          new Key(
-              "SANDSTORE_SQUASH",
-              "none",
-              "clients to map to user nobody (65534): none, root or all"),
-          new Key(
-              "SANDSTORE_CACHE_HIGH_PERCENT",
-              "90",
-              "percentage of capacity above which files marked as cache are evicted (10 to 99)"),
-          new Key(
-              "SANDSTORE_CACHE_FULL",
-              "refuse",
-              "when out of space: refuse (fail with ENOSPC) or evict (delete files marked "
-                  + "as cache)"),
-          new Key(
-              "SANDSTORE_BUFFERS",
-              "6",
-              "4 MiB buffers in each of four pools: internal, clients, peers, responses (2 "
-                  + "to 1024)"));
-
   /** All variables of a node of a profile, with that profile's defaults. */
   public static List<Key> keys(Profile profile) {
     List<Key> keys = new ArrayList<>();
-    for (Key key : KEYS) {
+    for (Key key : NodeKeys.ALL) {
       String standard = profile.ofNodes().getOrDefault(key.name, key.standard);
       keys.add(new Key(key.name, standard, key.meaning));
     }
@@ -368,7 +230,7 @@ public record NodeConfig(
     return this;
   }
 
-  private static void require(boolean condition, String otherwise) {
+  static void require(boolean condition, String otherwise) {
     if (!condition) {
       throw new IllegalArgumentException(otherwise);
     }
@@ -383,7 +245,7 @@ public record NodeConfig(
     Profile profile = profile(environment);
     var _ = TlsFiles.of(environment);
     var _ = MemberSettings.of(environment);
-    return of(profile, new Reader(values(profile, environment)));
+    return of(profile, new EnvironmentReader(values(profile, environment)));
   }
 
   /** Every variable's value, those included that the environment does not set. */
@@ -404,7 +266,7 @@ public record NodeConfig(
             require(
                 value.isBlank(),
                 "only bin/sandstore can apply SANDSTORE_HEAP: here, set _JAVA_OPTIONS=-Xmx<size> instead");
-          } else if (name.startsWith(PREFIX) && !OF_CLIENTS.contains(name)) {
+          } else if (name.startsWith(NodeKeys.PREFIX) && !OF_CLIENTS.contains(name)) {
             throw new IllegalArgumentException(
                 "unknown variable %s; valid variables are %s".formatted(name, values.keySet()));
           }
@@ -419,7 +281,7 @@ public record NodeConfig(
    */
   public static Profile profile(Map<String, String> environment) {
     String named = environment.getOrDefault("SANDSTORE_PROFILE", "").strip();
-    String name = named.isEmpty() ? STANDARD_PROFILE : named;
+    String name = named.isEmpty() ? NodeKeys.STANDARD_PROFILE : named;
     String parts = environment.getOrDefault("SANDSTORE_PROFILE_PARTS", "").strip();
     return parts.isEmpty() ? Profile.named(name) : Profile.of(name, parts);
   }
@@ -461,7 +323,7 @@ public record NodeConfig(
     return environment;
   }
 
-  private static NodeConfig of(Profile profile, Reader r) {
+  private static NodeConfig of(Profile profile, EnvironmentReader r) {
     return new NodeConfig(
             r.text("NAME"),
             r.text("LISTEN"),
@@ -469,7 +331,7 @@ public record NodeConfig(
             r.operations(),
             r.text("DATA_DIR"),
             profile,
-            Settings.of(profile.keys(), r.values),
+            Settings.of(profile.keys(), r.values()),
             Duration.ofSeconds(r.number("ORPHAN_GRACE_S", 1)),
             Duration.ofSeconds(r.number("SESSION_TTL_S", 1)),
             Duration.ofSeconds(r.number("BLOCK_GRACE_S", 1)),
@@ -477,128 +339,6 @@ public record NodeConfig(
             r.squash(),
             r.cache())
         .together();
-  }
-
-  private record Reader(Map<String, String> values) {
-    String optional(String key) {
-      return values.getOrDefault(PREFIX + key, "");
-    }
-
-    List<String> list(String key) {
-      return Addresses.split(optional(key));
-    }
-
-    String text(String key) {
-      String value = optional(key);
-      require(!value.isEmpty(), "missing required variable: set " + PREFIX + key);
-      return value;
-    }
-
-    long number(String key, long min) {
-      return number(key, min, (1 << 20) - 1);
-    }
-
-    long number(String key, long min, long max) {
-      return Units.ofSetting(PREFIX + key).parse(PREFIX + key, text(key), min, max);
-    }
-
-    Squash squash() {
-      return Arrays.stream(Squash.values())
-          .filter(squash -> squash.name().toLowerCase(Locale.ROOT).equals(text("SQUASH")))
-          .findFirst()
-          .orElseThrow(
-              () ->
-                  new IllegalArgumentException(
-                      "SANDSTORE_SQUASH must be none, root or all, not '" + text("SQUASH") + "'"));
-    }
-
-    Cache cache() {
-      String full = text("CACHE_FULL");
-      require(
-          full.equals("refuse") || full.equals("evict"),
-          "SANDSTORE_CACHE_FULL must be refuse or evict, not '" + full + "'");
-      return new Cache((int) number("CACHE_HIGH_PERCENT", 10, 99), full.equals("evict"));
-    }
-
-    boolean flag(String key) {
-      require(
-          text(key).equals("on") || text(key).equals("off"),
-          "%s%s must be on or off, not '%s'".formatted(PREFIX, key, text(key)));
-      return text(key).equals("on");
-    }
-
-    Addressing addressing() {
-      DiscoveryMethod method;
-      try {
-        method = DiscoveryMethod.valueOf(text("DISCOVERY").toUpperCase(Locale.ROOT));
-      } catch (IllegalArgumentException e) {
-        throw new IllegalArgumentException(
-            "SANDSTORE_DISCOVERY must be static, dns or etcd, not '" + text("DISCOVERY") + "'", e);
-      }
-      String service = optional("SERVICE");
-      String port = text("LISTEN").substring(text("LISTEN").lastIndexOf(':') + 1);
-      String address = optional("ADDRESS");
-      require(
-          address.isEmpty() || Addresses.isWellFormed(address),
-          "SANDSTORE_ADDRESS must be host:port, not '" + address + "'");
-      if (address.isEmpty() && !service.isEmpty()) {
-        address = "%s.%s:%s".formatted(text("NAME"), service, port);
-      }
-      Map<String, String> members =
-          method == DiscoveryMethod.STATIC ? members(text("MEMBERS")) : Map.of();
-      int nodes = members.isEmpty() ? (int) number("NODES", 1) : members.size();
-      List<String> forClients = list("CLIENT_ADDRESS");
-      require(
-          forClients.size() <= Addresses.OF_A_NODE_MAX
-              && forClients.stream().allMatch(Addresses::isWellFormed),
-          "SANDSTORE_CLIENT_ADDRESS must be up to %d comma-separated host:port, not '%s'"
-              .formatted(Addresses.OF_A_NODE_MAX, optional("CLIENT_ADDRESS")));
-      return new Addressing(method, members, nodes, service, address, forClients);
-    }
-
-    /** Who can write to etcd says who the members are: it must not be the one open door. */
-    private void requireProtected(String endpoint) {
-      boolean waived = optional("ETCD_CERTS").equals("insecure");
-      if (endpoint.startsWith("https:")) {
-        require(
-            !optional("ETCD_CERTS").isEmpty() && !waived,
-            endpoint + " needs SANDSTORE_ETCD_CERTS: a directory of ca.pem, cert.pem and key.pem");
-      } else {
-        require(
-            waived
-                || optional("CERTS").isEmpty()
-                || endpoint.matches("http://(localhost|127(\\.\\d+){3}):\\d+"),
-            "a node with certificates requires TLS for etcd except on loopback, but "
-                + "SANDSTORE_ETCD has "
-                + endpoint
-                + ": use https:// and set SANDSTORE_ETCD_CERTS, or set "
-                + "SANDSTORE_ETCD_CERTS=insecure to allow plain http");
-      }
-    }
-
-    Operations operations() {
-      List<String> etcd = list("ETCD");
-      for (String endpoint : etcd) {
-        require(
-            endpoint.matches("https?://[^/:]+:\\d+"),
-            "SANDSTORE_ETCD must be https://host:port[,...] or http://host:port, not '"
-                + endpoint
-                + "'");
-        requireProtected(endpoint);
-      }
-      return new Operations(
-          etcd,
-          text("ETCD_PREFIX"),
-          optional("ETCD_CERTS"),
-          optional("CERTS"),
-          optional("HTTP"),
-          optional("POD_LABEL"),
-          Duration.ofMillis(number("DRAIN_MS", 0)),
-          text("LOG_LEVEL"),
-          text("LOG_FORMAT"),
-          flag("METRICS"),
-          Duration.ofMillis(number("SLOW_MS", 0)));
-    }
   }
 
   /** Parses {@code name=host:port} entries separated by commas, semicolons or white space. */
