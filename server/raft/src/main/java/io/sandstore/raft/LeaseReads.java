@@ -62,6 +62,7 @@ final class LeaseReads {
 
   void enableFollowerReads() {
     followerReads = true;
+    core.expectFollowerReads();
   }
 
   boolean allowsFollowerReads() {

@@ -22,6 +22,7 @@ final class Membership {
   private final ArrayDeque<Version> versions = new ArrayDeque<>();
   private Set<Long> voters = Set.of();
   private Set<Long> learners = Set.of();
+  private Set<Long> storage = Set.of();
 
   Membership(long index, Configuration configuration) {
     put(index, configuration);
@@ -81,11 +82,16 @@ final class Membership {
   private void refresh() {
     Set<Long> newVoters = new LinkedHashSet<>();
     Set<Long> newLearners = new LinkedHashSet<>();
+    Set<Long> newStorage = new LinkedHashSet<>();
     for (Member member : configuration().getMembersList()) {
       (member.getLearner() ? newLearners : newVoters).add(member.getId());
+      if (member.getStorage()) {
+        newStorage.add(member.getId());
+      }
     }
     voters = newVoters;
     learners = newLearners;
+    storage = newStorage;
   }
 
   Configuration configuration() {
@@ -105,7 +111,7 @@ final class Membership {
   }
 
   boolean isStorage(long id) {
-    return Configurations.byId(configuration(), id).filter(Member::getStorage).isPresent();
+    return storage.contains(id);
   }
 
   /**

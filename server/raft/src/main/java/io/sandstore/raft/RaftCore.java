@@ -60,6 +60,7 @@ public final class RaftCore {
   private long handedOut;
   private long durable;
   private boolean behind;
+  private boolean followerReads;
   private long electionAt;
   private long heardLeaderAt;
 
@@ -249,6 +250,11 @@ public final class RaftCore {
     behind = is;
   }
 
+  /** Storage members then get each entry at once, because their reads wait for it. */
+  void expectFollowerReads() {
+    followerReads = true;
+  }
+
   /** Tells whether a snapshot waits for its turn here, or is being written. */
   void wantsTurn(boolean wants, long nowNanos) {
     if (wants && !wantsTurn) {
@@ -324,10 +330,16 @@ public final class RaftCore {
       return 0;
     }
     long first = log.lastIndex() + 1;
+    long bytes = 0;
     for (byte[] data : commands) {
       appendOwn(Entry.Kind.COMMANDS, data);
+      bytes += data.length;
     }
-    leading.replication.sendAppends();
+    if (followerReads) {
+      leading.replication.sendAppends();
+    } else {
+      leading.replication.sendCommands(bytes);
+    }
     return first;
   }
 

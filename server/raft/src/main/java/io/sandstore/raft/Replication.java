@@ -13,6 +13,11 @@ final class Replication {
 
   private static final int APPEND_BYTES_MAX = 1 << 20;
 
+  /** Well below the lag at which a member no longer counts as caught up. */
+  private static final int DEFERRED_ENTRIES_MAX = 16;
+
+  private static final int DEFERRED_BYTES_MAX = 256 << 10;
+
   private final long self;
   private final long term;
   private final RaftLog log;
@@ -26,6 +31,11 @@ final class Replication {
 
   private final Map<Long, Progress> peers = new TreeMap<>();
   private long nextSequence = 1;
+
+  /** Entries after this index do not cause an append to a storage member yet. */
+  private long due;
+
+  private long deferredBytes;
 
   Replication(
       long self,
@@ -160,6 +170,7 @@ final class Replication {
   // --- Sending ---
 
   void sendHeartbeats() {
+    endDeferral(); // The replies trigger the appends.
     for (var peer : peers.entrySet()) {
       long known = Math.min(commit.getAsLong(), peer.getValue().match);
       out.now(new Message.Heartbeat(self, peer.getKey(), term, known, rounds.current()));
@@ -167,11 +178,30 @@ final class Replication {
   }
 
   void sendAppends() {
+    endDeferral();
     peers.forEach(this::sendAppends);
   }
 
+  /**
+   * Sends new commands. No commit waits for a storage member, so those get them in one append and
+   * one fsync, after the next heartbeat or when enough have accumulated.
+   */
+  void sendCommands(long bytes) {
+    deferredBytes += bytes;
+    if (log.lastIndex() - due >= DEFERRED_ENTRIES_MAX || deferredBytes >= DEFERRED_BYTES_MAX) {
+      endDeferral();
+    }
+    peers.forEach(this::sendAppends);
+  }
+
+  private void endDeferral() {
+    due = log.lastIndex();
+    deferredBytes = 0;
+  }
+
   private void sendAppends(long id, Progress peer) {
-    while (peer.next <= log.lastIndex() && sendAppend(id, peer, false)) {
+    long last = membership.isStorage(id) ? due : log.lastIndex();
+    while (peer.next <= last && sendAppend(id, peer, false)) {
       // Until the pipeline is full.
     }
   }

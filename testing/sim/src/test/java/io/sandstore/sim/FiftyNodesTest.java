@@ -117,7 +117,7 @@ class FiftyNodesTest {
         "RESULT %d nodes: the primary sends %d messages/s idle, and %.1f messages with %d bytes per command%n",
         size, idle, messages / 100.0, bytes / 100);
     assertThat(idle).isBetween(size - 1L, 25L * (size - 1));
-    assertThat(messages).isLessThan(100 * 3L * (size - 1));
+    assertThat(messages).isLessThan(300 + 40L * size);
   }
 
   private void lose(List<Member> victims) {
