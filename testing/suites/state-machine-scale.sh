@@ -1,10 +1,19 @@
 #!/usr/bin/env bash
-# Benchmarks the state machine alone up to a hundred million files (FILES=100000000, PROFILE=large).
+# Benchmarks the state machine alone up to a hundred million files (FILES=100000000), and plots the results.
 # Needs:
 . testing/suites/lib.sh
 
 make --no-print-directory build
+results=target/state-machine-scale
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-"$(bin/find-jdk)/bin/java" -Xmx1g -Xmn512m -XX:+UseSerialGC -XX:+UseCompactObjectHeaders --enable-native-access=ALL-UNNAMED -cp 'tools/cli/target/lib/*' \
-  testing/compare/src/main/java/io/sandstore/compare/StateMachineScale.java "${PROFILE:-large}" "$work" "${FILES:-100000000}"
+mkdir -p $results
+
+run() { # CLASS ARGUMENT...
+  "$(bin/find-jdk)/bin/java" -Xmx1g -Xmn512m -XX:+UseSerialGC -XX:+UseCompactObjectHeaders --enable-native-access=ALL-UNNAMED \
+    -cp 'tools/cli/target/lib/*' "testing/compare/src/main/java/io/sandstore/compare/$1.java" "${@:2}"
+}
+run StateMachineScale large "$work/large" "${FILES:-100000000}" | tee $results/large.csv
+run StateMachineScale flash "$work/flash" 1000000 | tee $results/flash.csv
+run ScalePlots $results large flash
+echo "plots: $results"

@@ -66,7 +66,9 @@ public record BarChart(
     for (int g = 0; g < groups.size(); g++) {
       int x = LEFT + 15 + g * group;
       for (int s = 0; s < series.size(); s++) {
-        bar(out, series.get(s), g, x + s * BAR, COLOURS.get(s));
+        if (g < series.get(s).values.size()) {
+          bar(out, series.get(s), g, x + s * BAR, COLOURS.get(s));
+        }
       }
       add(
           out,
