@@ -50,6 +50,9 @@ final class Blocks {
    */
   long useChanges;
 
+  /** Counts those of the changes that may have freed a part of a block. */
+  long partialFrees;
+
   Blocks(Tables tables, Whereabouts whereabouts) {
     this.blocks = tables.blocks();
     this.whereabouts = whereabouts;
@@ -242,7 +245,7 @@ final class Blocks {
     Keys.Block block = require(id);
     if (block.references() > 1) {
       blocks.put(id, new Keys.Block(block.length(), block.references() - 1, block.where()));
-      useChanges++;
+      notePartlyFreed();
       return;
     }
     blocks.remove(id);
@@ -323,5 +326,10 @@ final class Blocks {
     incomplete.clear();
     recount();
     released = new ArrayList<>();
+  }
+
+  void notePartlyFreed() {
+    useChanges++;
+    partialFrees++;
   }
 }

@@ -15,6 +15,7 @@ final class Extents {
   private static final int HOLE_SCAN_MAX = 16_384;
 
   final Table<Keys.Offset, Keys.Run> runs;
+  final FragmentedFiles fragmented = new FragmentedFiles();
   private final Blocks blocks;
 
   /** Local to this process: it only tells the merger when to scan again. */
@@ -30,6 +31,9 @@ final class Extents {
   void insert(long inode, long offset, Keys.Run run) {
     cut(inode, offset, offset + run.length());
     runs.put(new Keys.Offset(inode, offset), run);
+    if (offset > 0) {
+      fragmented.add(inode);
+    }
   }
 
   /** Makes a hole from {@code start} to {@code end}, not included. */
@@ -42,7 +46,7 @@ final class Extents {
       long beforeEnd = beforeStart + run.length();
       if (beforeEnd > start) {
         runs.put(before.getKey(), run.cut((int) (start - beforeStart)));
-        blocks.useChanges++;
+        blocks.notePartlyFreed();
         if (beforeEnd > end) {
           // The hole lies inside one extent, which becomes two.
           runs.put(new Keys.Offset(inode, end), run.from((int) (end - beforeStart)));
@@ -59,7 +63,7 @@ final class Extents {
       runs.remove(covered.getKey());
       if (coveredStart + run.length() > end) {
         runs.put(new Keys.Offset(inode, end), run.from((int) (end - coveredStart)));
-        blocks.useChanges++;
+        blocks.notePartlyFreed();
         return;
       }
       blocks.release(run.block());

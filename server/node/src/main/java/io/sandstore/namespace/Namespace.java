@@ -583,8 +583,13 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns one page of the extents of all files from a position on, in order. */
   public List<Piece> piecesFrom(long inode, long offset, int atMost) {
+    return piecesFrom(inode, offset, Long.MAX_VALUE, atMost);
+  }
+
+  /** The same, for the inodes below {@code endInode}. */
+  public List<Piece> piecesFrom(long inode, long offset, long endInode, int atMost) {
     Keys.Offset from = new Keys.Offset(inode, offset);
-    Keys.Offset end = new Keys.Offset(Long.MAX_VALUE, 0);
+    Keys.Offset end = new Keys.Offset(endInode, 0);
     return reading(
         n ->
             Table.head(n.extents.runs.range(from, end), atMost).stream()
@@ -624,6 +629,16 @@ public final class Namespace implements StateMachine, Catalog {
   /** Returns a number that changes whenever {@link #partialUses} may have changed on this node. */
   public long blockUseChanges() {
     return reading(n -> n.blocks.useChanges);
+  }
+
+  /** Returns how often a part of a block may have been freed since this node started. */
+  public long partialFrees() {
+    return reading(n -> n.blocks.partialFrees);
+  }
+
+  /** Returns files that were recently written at an offset, and forgets them. */
+  public List<Long> takeFragmentedFiles(int atMost) {
+    return reading(n -> n.extents.fragmented.take(atMost));
   }
 
   /** Returns a number that changes whenever an extent has changed on this node. */

@@ -83,6 +83,12 @@ final class BlockCompactor {
   /** {@link Namespace#blockUseChanges} at the start of the pass; {@link #NEVER} after a failure. */
   private long scannedChanges = NEVER;
 
+  /** {@link Namespace#partialFrees} at the start of this pass. */
+  private long passFrees;
+
+  /** The same for the last pass that succeeded. */
+  private long handledFrees;
+
   /** The scan in progress, and the last extent that it has seen. */
   private @Nullable SparseBlockScan scanning;
 
@@ -129,6 +135,8 @@ final class BlockCompactor {
       if (changes == scannedChanges) {
         return;
       }
+      handledFrees = scannedChanges == NEVER ? handledFrees : passFrees;
+      passFrees = namespace.partialFrees();
       scannedChanges = changes;
     }
     failed = false;
@@ -186,7 +194,9 @@ final class BlockCompactor {
   private Optional<SparseBlockScan> scanSome() throws InterruptedException {
     SparseBlockScan scan = scanning == null ? new SparseBlockScan(cursor, PIECES_MAX) : scanning;
     scanning = scan;
-    for (int pages = 0; pages < PAGES; pages++) {
+    // A scan that follows only a start or new files rarely finds anything.
+    int limit = namespace.partialFrees() == handledFrees ? 1 : PAGES;
+    for (int pages = 0; pages < limit; pages++) {
       List<Piece> page = namespace.piecesFrom(position.inode(), position.end(), PAGE);
       namespace.partialUses(page).forEach(scan::add);
       if (page.size() < PAGE) {

@@ -20,6 +20,7 @@ import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
@@ -29,9 +30,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Merges small pieces of files into larger blocks, on the one member that coordinates, in the
- * background: walks over all files, reads what {@link MergePlan} chooses, writes it as a block like
- * any other, and asks the log to lay that over the pieces. What was written to the file meanwhile
- * stays as it is.
+ * background: reads what {@link MergePlan} chooses, writes it as a block like any other, and asks
+ * the log to lay that over the pieces. What was written to the file meanwhile stays as it is.
+ *
+ * <p>It visits the files that were just written. A slow sweep over all files finds the rest, such
+ * as those written before a restart.
  *
  * <p>The {@link BlockCompactor} runs on the same thread, so that the two never copy the same bytes
  * at the same time.
@@ -45,9 +48,15 @@ public final class Merger {
   private static final int BYTES_PER_SECOND = 8 << 20;
   private static final int PAGE = 2048;
   private static final int WALK = 16 * PAGE;
+  private static final int FILES_PER_SECOND = 1024;
   private static final Duration EVERY = Duration.ofSeconds(1);
   private static final Duration AFTER_FAILURE = Duration.ofSeconds(10);
   private static final Duration LIMIT = Duration.ofSeconds(10);
+
+  /** The extents from a position up to an inode, which is excluded. */
+  private record Cursor(long inode, long offset, long endInode) {
+    static final Cursor ALL = new Cursor(0, 0, Long.MAX_VALUE);
+  }
 
   private final Clock clock;
   private final Retries retries;
@@ -58,8 +67,8 @@ public final class Merger {
   private final BlockCompactor compactor;
   private final AtomicLong merged = new AtomicLong();
   private volatile boolean running = true;
-  private long nextInode;
-  private long nextOffset;
+  private final ArrayDeque<Cursor> written = new ArrayDeque<>();
+  private Cursor sweep = Cursor.ALL;
 
   /** {@link Namespace#extentChanges} at the start of a pass that has found nothing to merge. */
   private long walkedChanges = -1;
@@ -104,7 +113,8 @@ public final class Merger {
         clock.sleep(EVERY);
         compactor.runIfDue();
         if (coordinates.getAsBoolean() && namespace.level().includes(FeatureLevel.MERGE)) {
-          walk();
+          visitWritten();
+          sweepOnePage();
         }
       } catch (IOException | RuntimeException | Error e) {
         retries.failed(e);
@@ -125,45 +135,64 @@ public final class Merger {
     }
   }
 
-  /** Looks at some more files, from the first again after the last if any has changed. */
-  private void walk() throws IOException, InterruptedException {
-    if (nextInode == 0) {
+  private void visitWritten() throws IOException, InterruptedException {
+    if (written.isEmpty()) {
+      namespace
+          .takeFragmentedFiles(FILES_PER_SECOND)
+          .forEach(inode -> written.add(new Cursor(inode, 0, inode + 1)));
+    }
+    for (int looked = 0; running && looked < WALK && !written.isEmpty(); ) {
+      Cursor at = written.remove();
+      List<Piece> page = page(at);
+      looked += page.size();
+      mergePage(at, page).ifPresent(written::add);
+    }
+  }
+
+  /** Starts again after the last page if any extent has changed. */
+  private void sweepOnePage() throws IOException, InterruptedException {
+    if (sweep.equals(Cursor.ALL)) {
       long changes = namespace.extentChanges();
       if (changes == walkedChanges) {
         return;
       }
       walkedChanges = changes;
     }
-    for (int looked = 0; running && looked < WALK; looked += PAGE) {
-      List<Piece> page = namespace.piecesFrom(nextInode, nextOffset, PAGE);
-      boolean last = page.size() < PAGE;
-      int from = 0;
-      while (from < page.size()) {
-        int to = from + 1;
-        while (to < page.size() && MergePlan.continues(page.get(to - 1), page.get(to))) {
-          to++;
-        }
-        if (to == page.size() && !last && from > 0) {
-          break; // goes on in the next page, which begins with it
-        }
-        for (List<Piece> part : MergePlan.of(page.subList(from, to))) {
-          long inode = part.getFirst().inode();
-          if (!namespace.isKeptAsItWas(inode) && !namespace.isCloned(inode)) {
-            walkedChanges = -1;
-            merge(part);
-          }
-        }
-        from = to;
+    sweep = mergePage(sweep, page(sweep)).orElse(Cursor.ALL);
+  }
+
+  private List<Piece> page(Cursor at) {
+    return namespace.piecesFrom(at.inode, at.offset, at.endInode, PAGE);
+  }
+
+  /** Returns where to continue, or empty after the last page. */
+  private Optional<Cursor> mergePage(Cursor at, List<Piece> page)
+      throws IOException, InterruptedException {
+    boolean last = page.size() < PAGE;
+    int from = 0;
+    while (from < page.size()) {
+      int to = from + 1;
+      while (to < page.size() && MergePlan.continues(page.get(to - 1), page.get(to))) {
+        to++;
       }
-      if (last) {
-        nextInode = 0;
-        nextOffset = 0;
-        return;
+      if (to == page.size() && !last && from > 0) {
+        break; // goes on in the next page, which begins with it
       }
-      Piece next = page.get(Math.min(from, page.size() - 1));
-      nextInode = next.inode();
-      nextOffset = from < page.size() ? next.offset() : next.end();
+      for (List<Piece> part : MergePlan.of(page.subList(from, to))) {
+        long inode = part.getFirst().inode();
+        if (!namespace.isKeptAsItWas(inode) && !namespace.isCloned(inode)) {
+          walkedChanges = -1;
+          merge(part);
+        }
+      }
+      from = to;
     }
+    if (last) {
+      return Optional.empty();
+    }
+    Piece next = page.get(Math.min(from, page.size() - 1));
+    return Optional.of(
+        new Cursor(next.inode(), from < page.size() ? next.offset() : next.end(), at.endInode));
   }
 
   private void merge(List<Piece> pieces) throws IOException, InterruptedException {

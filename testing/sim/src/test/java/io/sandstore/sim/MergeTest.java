@@ -2,7 +2,9 @@ package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.BatchWriter;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.NewFile;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.node.Inspection;
@@ -87,6 +89,31 @@ class MergeTest {
           assertThat(cluster.client.stat("/log")).isEqualTo(before[0]);
         });
     cluster.awaitWhole();
+  }
+
+  @Test
+  void aWrittenFileDoesNotWaitForTheSweep() {
+    cluster.inClient(
+        () -> {
+          for (int pack = 0; pack < 20; pack++) { // ten seconds of sweeping
+            BatchWriter batch = new BatchWriter(cluster.client);
+            for (int i = 0; i < 1000; i++) {
+              batch.add(NewFile.of("/" + pack + "-" + i, new byte[1]));
+            }
+            batch.commit();
+          }
+          for (int round = 1; round <= 2; round++) {
+            try (SandFile file = cluster.client.open("/log" + round, APPEND, 0644)) {
+              for (int i = 0; i < 4; i++) {
+                file.write(ByteBuffer.allocate(RECORD));
+                file.fsync();
+              }
+            }
+            cluster.sleep(Duration.ofSeconds(2));
+          }
+        });
+    assertThat(cluster.inspections().stream().mapToLong(Inspection::mergedPieces).sum())
+        .isEqualTo(8);
   }
 
   @Test

@@ -1,0 +1,27 @@
+package io.sandstore.namespace;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+
+/**
+ * A queue of the files that were written at an offset, and so may have extents to merge. It is a
+ * hint that is local to this process, and drops files when it is full. Thread-safe.
+ */
+final class FragmentedFiles {
+  static final int FILES_MAX = 16_384;
+
+  private final LinkedHashSet<Long> inodes = new LinkedHashSet<>();
+
+  synchronized void add(long inode) {
+    if (inodes.size() < FILES_MAX) {
+      inodes.add(inode);
+    }
+  }
+
+  /** Removes and returns the oldest files. */
+  synchronized List<Long> take(int atMost) {
+    List<Long> taken = inodes.stream().limit(atMost).toList();
+    taken.forEach(inodes::remove);
+    return taken;
+  }
+}
