@@ -161,7 +161,7 @@ class ScalingOnKubernetesTest {
     try (Load load = new Load(endpoint(), "/helm", PAUSE)) {
       upgrade("replicas=5,voters=5").succeeds();
       awaitSize(5);
-      assertThat(members()).noneMatch(Member::getLearner);
+      assertThat(members()).hasSize(5).noneMatch(Member::getLearner);
       upgrade("replicas=3,voters=3").succeeds();
       awaitSize(3);
       upgrade("replicas=4").succeeds(); // on the volume of a removed node

@@ -8,12 +8,15 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Predicate;
 
 /** Grows the cluster to five nodes and shrinks it again, with faults during both changes. */
 record Resize(Fault.Scene scene, SandstoreClient client) {
 
   private static final Duration LIMIT = Duration.ofMinutes(5);
+
+  private interface Condition {
+    boolean test(MemberView view) throws IOException;
+  }
 
   /** Returns the permanent nodes. */
   static List<Lab.LabNode> run(Fault.Scene scene) throws IOException, InterruptedException {
@@ -30,16 +33,12 @@ record Resize(Fault.Scene scene, SandstoreClient client) {
       spare.start();
     }
     disturb();
-    await(
-        "five ready nodes",
-        view -> view.responding().stream().filter(NodeStatus::getReady).count() == 5);
+    awaitFiveNodes();
     client.members().setVoters(scene.random().nextBoolean() ? 3 : 5);
     disturb();
     scene.hold(12_000, 20_000); // Blocks start to move 15 s after a change.
     disturb();
-    await(
-        "five ready nodes",
-        view -> view.responding().stream().filter(NodeStatus::getReady).count() == 5);
+    awaitFiveNodes();
     List<String> names = spares.stream().map(spare -> spare.name).toList();
     do {
       client.members().remove(names);
@@ -52,6 +51,18 @@ record Resize(Fault.Scene scene, SandstoreClient client) {
     }
     client.members().remove(names);
     await("three members", view -> view.members().size() == Lab.NODES);
+  }
+
+  /** A spare that started under its removed identity exits once, and needs another start. */
+  private void awaitFiveNodes() throws IOException, InterruptedException {
+    await(
+        "five ready nodes",
+        view -> {
+          for (Lab.LabNode spare : scene.lab().spares) {
+            spare.start();
+          }
+          return view.responding().stream().filter(NodeStatus::getReady).count() == 5;
+        });
   }
 
   /** Cuts the power or the network of the primary or of a random node. */
@@ -73,8 +84,7 @@ record Resize(Fault.Scene scene, SandstoreClient client) {
     victim.start();
   }
 
-  private void await(String what, Predicate<MemberView> done)
-      throws IOException, InterruptedException {
+  private void await(String what, Condition done) throws IOException, InterruptedException {
     long start = System.nanoTime();
     while (true) {
       MemberView view = new MemberView(client.status());
