@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -18,20 +17,19 @@ import org.jspecify.annotations.Nullable;
  * changes that are being committed, and the store.
  */
 final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
-  private static final int CACHE_BITS = 13;
-  private static final int CACHED_ROW_BYTES_MAX = 512;
-  private static final int OPTIONAL_BYTES = 16;
 
-  private record Cached<K, V>(K key, @Nullable V value) {}
+  private static final int OPTIONAL_BYTES = 16;
 
   private final SortedStore store;
   private final RowFormat<K, V> format;
   private final Weight<K, V> weight;
   private final Comparator<? super K> order;
 
-  /** Current values by the hash of their keys. Concurrent readers fill it. */
-  private AtomicReferenceArray<@Nullable Cached<K, V>> cache =
-      new AtomicReferenceArray<>(1 << CACHE_BITS);
+  /** The last keys that were read or written, since a command uses each several times. */
+  private final RowCache<K, V> lastUsed;
+
+  /** Rows that were read from the store. New files do not evict their directories from it. */
+  private final RowCache<K, V> loaded;
 
   /** An empty value marks a deleted row. */
   private TreeMap<K, Optional<V>> recent;
@@ -52,6 +50,8 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
     this.format = format;
     this.weight = weight;
     this.order = order;
+    this.lastUsed = new RowCache<>(weight, 10, 1);
+    this.loaded = new RowCache<>(weight, 13, 4);
     this.recent = newLayer();
     this.frozen = newLayer();
     this.oldKeysEnd = format.lowest();
@@ -63,13 +63,20 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
 
   @Override
   public @Nullable V get(K key) {
-    Cached<K, V> cached = cached(key);
+    RowCache.Row<K, V> cached = lastUsed.find(key);
+    if (cached == null && !isNew(key)) {
+      cached = loaded.find(key);
+    }
     if (cached != null) {
-      return cached.value;
+      return cached.value();
     }
     Optional<V> changed = recent.get(key);
     V value = changed == null ? oldValue(key) : changed.orElse(null);
-    cache(key, value);
+    if (changed == null && value != null) {
+      loaded.add(key, value);
+    } else {
+      lastUsed.add(key, value);
+    }
     return value;
   }
 
@@ -89,32 +96,26 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
     return order.compare(key, oldKeysEnd) > 0;
   }
 
-  private @Nullable Cached<K, V> cached(K key) {
-    Cached<K, V> cached = cache.getAcquire(slot(key));
-    return cached != null && cached.key.equals(key) ? cached : null;
-  }
-
-  private void cache(K key, @Nullable V value) {
-    boolean small = value == null || weight.of(key, value) <= CACHED_ROW_BYTES_MAX;
-    cache.setRelease(slot(key), small ? new Cached<>(key, value) : null);
-  }
-
-  private int slot(K key) {
-    return (key.hashCode() * 0x9E3779B9) >>> (Integer.SIZE - CACHE_BITS);
+  private void changed(K key, @Nullable V old, @Nullable V value) {
+    lastUsed.add(key, value);
+    if (old != null && !isNew(key)) {
+      loaded.update(key, value);
+    }
+    observer.changed(old, value);
   }
 
   @Override
   public void put(K key, V value) {
-    Cached<K, V> cached = cached(key);
+    V old = isNew(key) ? null : get(key);
     Optional<V> replaced = recent.put(key, Optional.of(value));
-    V old =
-        replaced != null ? replaced.orElse(null) : cached != null ? cached.value : oldValue(key);
+    if (replaced != null) {
+      old = replaced.orElse(null);
+    }
     recentBytes +=
         weight.of(key, value)
             - (replaced == null || old == null ? -OPTIONAL_BYTES : weight.of(key, old));
     size += old == null ? 1 : 0;
-    cache(key, value);
-    observer.changed(old, value);
+    changed(key, old, value);
   }
 
   @Override
@@ -123,15 +124,15 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
     if (old == null) {
       return null;
     }
-    if (isNew(key)) {
+    // A row that was never stored needs no tombstone, which would cause compactions.
+    if (isNew(key) || (recent.containsKey(key) && oldValue(key) == null)) {
       recent.remove(key);
       recentBytes -= weight.of(key, old) + OPTIONAL_BYTES;
     } else if (recent.put(key, Optional.empty()) == null) {
       recentBytes += weight.of(key, old);
     }
     size--;
-    cache(key, null);
-    observer.changed(old, null);
+    changed(key, old, null);
     return old;
   }
 
@@ -201,7 +202,8 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
   /** Also hides the stored rows, until {@link #attach}. */
   @Override
   public void clear() {
-    cache = new AtomicReferenceArray<>(1 << CACHE_BITS);
+    lastUsed.clear();
+    loaded.clear();
     recent = newLayer();
     recentBytes = 0;
     dropFrozen();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.rocksdb.RocksStore;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Collectors;
@@ -44,6 +45,50 @@ class DiskTableTest {
       tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
       assertThat(disk.bytes()).isZero();
       assertThat(Map.copyOf(disk.all())).hasSizeGreaterThan(600).isEqualTo(heap.all());
+    }
+  }
+
+  @Test
+  void aRowThatWasNeverStoredLeavesNoTombstone(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      DiskTables tables = new DiskTables(store);
+      Table<Keys.Dentry, Long> disk = tables.tables.dentries();
+      disk.put(new Keys.Dentry(1, "z"), 2L);
+      tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+
+      disk.put(new Keys.Dentry(1, "temporary"), 3L);
+      disk.remove(new Keys.Dentry(1, "temporary"));
+      assertThat(disk.bytes()).isZero();
+      assertThat(tables.freeze()).isExhausted();
+    }
+  }
+
+  @Test
+  void loadedRowsStayCachedAndCurrentWhileNewRowsArrive(@TempDir Path directory)
+      throws IOException {
+    Keys.Dentry read = new Keys.Dentry(1, "read");
+    Keys.Dentry changed = new Keys.Dentry(1, "changed");
+    Keys.Dentry removed = new Keys.Dentry(1, "removed");
+    List<Keys.Dentry> keys = List.of(read, changed, removed);
+    Table<Keys.Dentry, Long> disk;
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      DiskTables tables = new DiskTables(store);
+      disk = tables.tables.dentries();
+      keys.forEach(key -> disk.put(key, 2L));
+      tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+      addRows(disk);
+      assertThat(keys).allMatch(key -> disk.get(key) == 2);
+      disk.put(changed, 3L);
+      disk.remove(removed);
+      addRows(disk);
+    }
+    // The store is closed, so a cache miss would throw.
+    assertThat(keys).map(disk::get).containsExactly(2L, 3L, null);
+  }
+
+  private static void addRows(Table<Keys.Dentry, Long> table) {
+    for (long i = 0; i < 100_000; i++) {
+      table.put(new Keys.Dentry(2, "file" + i), i);
     }
   }
 

@@ -62,6 +62,7 @@ final class Tuning implements AutoCloseable {
             .setMaxManifestFileSize(256 << 10) // Each checkpoint copies it.
             .setMaxOpenFiles(-1) // A read never fails for lack of a descriptor.
             .setMaxFileOpeningThreads(2)
+            .setBytesPerSync(1 << 20) // The log's fsync must not wait for a whole table file.
             .setAllowFAllocate(false)
             .setAvoidFlushDuringShutdown(true)
             .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)

@@ -36,7 +36,7 @@ final class ClusterScale implements AutoCloseable {
   private static final int FEW_FILES = 10_000;
   private static final int FILLERS = 3;
   private static final int CREATORS = 64;
-  private static final int ROUNDS = 5;
+  private static final int ROUNDS = 7;
   private static final int STATS = 4000;
   private static final Duration WARM_UP = Duration.ofSeconds(25);
   private static final Duration ROUND = Duration.ofSeconds(3);
@@ -68,6 +68,7 @@ final class ClusterScale implements AutoCloseable {
       } else {
         full.restart();
         compare(root, full);
+        full.restart();
       }
     }
   }
@@ -129,6 +130,7 @@ final class ClusterScale implements AutoCloseable {
   }
 
   private void restart() throws Exception {
+    kill();
     long start = System.nanoTime();
     nodes.startAll();
     try (SandFile file =
@@ -208,14 +210,18 @@ final class ClusterScale implements AutoCloseable {
         label, client.statfs().getFiles(), term, resident);
   }
 
+  private void kill() throws IOException {
+    for (String name : nodes.names()) {
+      nodes.kill(name);
+    }
+  }
+
   @Override
   public void close() throws IOException {
     try {
       client.close();
     } finally {
-      for (String name : nodes.names()) {
-        nodes.kill(name);
-      }
+      kill();
     }
   }
 }
