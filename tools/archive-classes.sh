@@ -15,6 +15,7 @@ for jar in "$jars"/sandstore-cli-*.jar; do :; done
 # The JVM does not archive classes older than Java 6, and picocli's are.
 "$java" -cp "$generators" io.sandstore.cli.ClassFiles "$jars"/picocli-*.jar
 rm -f "$out"/*.jsa
+"$java" -cp "$jar" io.sandstore.rocksdb.NativeLibrary || rm -rf "$out"/rocksdbjni-*.native
 
 ARCHIVE_CLASSES=yes "$home/bin/sandstore" node --check-profile raft >/dev/null 2>&1 || rm -f "$out/sandstore.jsa"
 

@@ -1,8 +1,6 @@
 package io.sandstore.rocksdb;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
@@ -10,9 +8,7 @@ import org.rocksdb.CompressionType;
 import org.rocksdb.IndexType;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
-import org.rocksdb.NativeLibraryLoader;
 import org.rocksdb.Options;
-import org.rocksdb.RocksDB;
 import org.rocksdb.TablePropertiesCollectorFactory;
 import org.rocksdb.WriteBufferManager;
 
@@ -31,7 +27,7 @@ final class Tuning implements AutoCloseable {
 
   /** The budget covers cached data, indexes, filters and memtables. */
   Tuning(long cacheBytes) throws IOException {
-    loadLibrary();
+    NativeLibrary.load();
     cache = new LRUCache(cacheBytes, 3, false, 0.5);
     filter = new BloomFilter(10);
     memtables = new WriteBufferManager(cacheBytes / 2, cache);
@@ -70,26 +66,6 @@ final class Tuning implements AutoCloseable {
             .setKeepLogFileNum(2)
             .setStatsDumpPeriodSec(0);
     options.setTablePropertiesCollectorFactory(List.of(deletions));
-  }
-
-  /** RocksDB's own loader would leave 17 MB in the temporary directory after every kill. */
-  @SuppressWarnings("restricted")
-  private static synchronized void loadLibrary() throws IOException {
-    try {
-      System.loadLibrary(org.rocksdb.util.Environment.getJniLibraryName("rocksdb"));
-    } catch (UnsatisfiedLinkError notInstalled) {
-      Path directory = Files.createTempDirectory("sandstore-rocksdb");
-      try {
-        NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
-      } catch (UnsatisfiedLinkError | RuntimeException e) {
-        throw new IOException(
-            "cannot load RocksDB; the temporary directory must allow programs: " + e.getMessage(),
-            e);
-      } finally {
-        Checkpoints.delete(directory);
-      }
-    }
-    RocksDB.loadLibrary();
   }
 
   @Override
