@@ -9,8 +9,8 @@ import java.util.stream.Stream;
 
 /** The namespace's large tables in one {@link SortedStore}. The namespace's lock guards them. */
 final class DiskTables {
-  /** With the default settings, 8 MiB of changes make a snapshot due. */
-  private static final int LOG_BYTES_PER_HEAP_BYTE = 8;
+  /** With the default settings, 16 MiB of changes make a snapshot due. */
+  private static final int LOG_BYTES_PER_HEAP_BYTE = 4;
 
   final SortedStore store;
   final Tables tables;
