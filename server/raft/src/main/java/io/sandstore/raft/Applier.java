@@ -54,7 +54,13 @@ final class Applier {
   /** For a snapshot that nobody wants any more to end; it may be in the middle of a force. */
   private static final Duration DROP_LIMIT = Duration.ofSeconds(30);
 
-  /** Is told the index of a snapshot that is durable. */
+  /** A state machine on disk takes a snapshot early after this long without commands. */
+  private static final Duration IDLE = Duration.ofSeconds(2);
+
+  /** Such a snapshot needs one in this many of the usual bytes. */
+  private static final int IDLE_DIVISOR = 16;
+
+  /** Is told, after each durable snapshot, up to which index the log may be discarded. */
   @FunctionalInterface
   interface OnSnapshot {
     void taken(long index) throws IOException;
@@ -98,6 +104,11 @@ final class Applier {
 
   /** What a restart would replay: bytes of entries, and what it takes to apply them. */
   private final AtomicLong replayed = new AtomicLong();
+
+  /** Early snapshots keep the log, so that a member that is briefly absent can catch up from it. */
+  private long discardable;
+
+  private long keptBytes;
 
   /** A snapshot is wanted at once, whoever else writes one. */
   private volatile boolean snapshotWanted;
@@ -153,6 +164,7 @@ final class Applier {
     this.configuration = base.getConfiguration();
     this.terms = new Terms(base);
     this.applied = base.getIndex();
+    this.discardable = base.getIndex();
     this.appliedBatchNanos = host.clock().nanos();
   }
 
@@ -452,7 +464,11 @@ final class Applier {
     if (!written.isDone() || !mayTakeSnapshot()) {
       return;
     }
-    replayed.set(0);
+    keptBytes += replayed.getAndSet(0);
+    if (keptBytes >= snapshotBytes || snapshotWanted || postponed || roomIsScarce.getAsBoolean()) {
+      keptBytes = 0;
+      discardable = applied;
+    }
     SnapshotMeta meta =
         SnapshotMeta.newBuilder()
             .setIndex(applied)
@@ -479,10 +495,17 @@ final class Applier {
     }
     long bytes = replayed.get();
     snapshotWanted |= bytes / 2 >= snapshotBytes;
-    boolean due = postponed || bytes >= snapshotBytes;
+    boolean due =
+        postponed
+            || keptBytes + bytes >= snapshotBytes
+            || (bytes > snapshotBytes / IDLE_DIVISOR && isIdleOnDisk());
     boolean may = snapshotWanted || (due && mayWrite());
     snapshotWaits = due && !may;
     return may;
+  }
+
+  private boolean isIdleOnDisk() {
+    return machine.isOnDisk() && host.clock().nanos() - appliedBatchNanos >= IDLE.toNanos();
   }
 
   /**
@@ -540,7 +563,7 @@ final class Applier {
       nextSnapshot = new CompletableFuture<>();
       durable.complete(true);
       log.info("snapshot at index {} is durable", meta.getIndex());
-      onSnapshot.taken(meta.getIndex());
+      onSnapshot.taken(discardable);
     } catch (IOException | RuntimeException | Error e) {
       // A force that failed may have lost blocks that only the log still has.
       host.halt().halt("cannot write a snapshot: " + e.getMessage(), e);

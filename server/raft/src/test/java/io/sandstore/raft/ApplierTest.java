@@ -18,8 +18,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -33,6 +35,7 @@ class ApplierTest {
   @TempDir Path directory;
   private final Host host = JvmHost.create(2);
   private final Counter counter = new Counter();
+  private final BlockingQueue<Long> discardable = new LinkedBlockingQueue<>();
   private SnapshotStore snapshots;
   private Applier applier;
 
@@ -55,7 +58,7 @@ class ApplierTest {
         () -> false,
         base,
         new ConcurrentHashMap<>(),
-        index -> {},
+        discardable::add,
         () -> {});
   }
 
@@ -155,6 +158,28 @@ class ApplierTest {
     assertThat(machine.snapshotBegun.getCount()).isOne();
     member.apply(List.of(entry(3)));
     assertThat(machine.snapshotBegun.getCount()).isZero();
+    member.close();
+  }
+
+  @Test
+  void anIdleMachineOnDiskTakesASnapshotEarlyButKeepsItsLog() throws Exception {
+    Counter machine =
+        new Counter() {
+          @Override
+          public boolean isOnDisk() {
+            return true;
+          }
+        };
+    Applier member = applier(machine, 2L * entry(1).bytes(), SnapshotMeta.getDefaultInstance());
+    member.turn(Long.MAX_VALUE);
+    member.start();
+
+    member.apply(List.of(entry(1)));
+    assertThat(discardable.poll(20, TimeUnit.SECONDS)).isZero();
+    assertThat(member.snapshotsTaken()).isOne();
+
+    member.apply(List.of(entry(2)));
+    assertThat(discardable.poll(20, TimeUnit.SECONDS)).isEqualTo(2);
     member.close();
   }
 

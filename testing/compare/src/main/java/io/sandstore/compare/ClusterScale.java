@@ -36,10 +36,10 @@ final class ClusterScale implements AutoCloseable {
   private static final int FEW_FILES = 10_000;
   private static final int FILLERS = 3;
   private static final int CREATORS = 64;
-  private static final int ROUNDS = 7;
+  private static final int ROUNDS = 5;
   private static final int STATS = 4000;
   private static final Duration WARM_UP = Duration.ofSeconds(25);
-  private static final Duration ROUND = Duration.ofSeconds(3);
+  private static final Duration ROUND = Duration.ofSeconds(8);
   private static final Duration START_LIMIT = Duration.ofMinutes(3);
 
   private interface Step {
