@@ -19,25 +19,21 @@ cp bin/sandstore bin/mount.sandstore deploy/dist/install-service "$home/bin"
 cp deploy/dist/sandstore.service "$home/share/systemd"
 find extensions -name '*.jar' -exec cp {} "$home/extensions" \;
 
-# RocksDB's jar has 85 MB of libraries for other platforms.
-(
-  case $platform in
-  linux-amd64) library=linux64.so ;;
-  linux-arm64) library=linux-aarch64.so ;;
-  darwin-*) library=osx-$(uname -m).jnilib ;;
-  *) exit ;;
-  esac
-  set -- "$home"/lib/jars/rocksdbjni-*.jar
-  mkdir "$home/rocksdb" && cd "$home/rocksdb"
-  "$jdk/bin/jar" xf "$1" org "librocksdbjni-$library"
-  "$jdk/bin/jar" cf "$1" org "librocksdbjni-$library"
-)
-rm -rf "$home/rocksdb"
-
 # The same modules as in the image.
 "$jdk/bin/jlink" --output "$home/runtime" --strip-java-debug-attributes --no-header-files --no-man-pages \
   --add-modules "$(sed -n 's/^ *--add-modules \([a-z.,]*\).*/\1/p' Dockerfile)"
 "$home/runtime/bin/java" -XX:+UseCompactObjectHeaders -XX:+UseG1GC --enable-native-access=ALL-UNNAMED -Xshare:dump >/dev/null
+
+# RocksDB's jar has 85 MB of libraries. Only the unpacked one for this platform is needed.
+(
+  set -- "$home"/lib/jars/rocksdbjni-*.jar
+  "$jdk/bin/java" -cp "$home/lib/jars/*" io.sandstore.rocksdb.NativeLibrary
+  mkdir "$home/rocksdb" && cd "$home/rocksdb"
+  "$jdk/bin/jar" xf "$1" org
+  "$jdk/bin/jar" cf "$1" org
+)
+rm -r "$home/rocksdb"
+
 tools/archive-classes.sh "$home"
 rm -f "$home/lib/commands.classlist" "$home/lib/jars/.built"
 

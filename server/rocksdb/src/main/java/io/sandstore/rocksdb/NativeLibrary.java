@@ -42,20 +42,22 @@ final class NativeLibrary {
       try {
         System.loadLibrary(Environment.getJniLibraryName("rocksdb"));
       } catch (UnsatisfiedLinkError notInstalled) {
-        loadFromJar();
+        loadFromJar(notUnpacked);
       }
       RocksDB.loadLibrary();
     }
   }
 
   /** RocksDB's own loader would leave its copy in the temporary directory after every kill. */
-  private static void loadFromJar() throws IOException {
+  private static void loadFromJar(Throwable notUnpacked) throws IOException {
     Path directory = Files.createTempDirectory("sandstore-rocksdb");
     try {
       NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
     } catch (UnsatisfiedLinkError | RuntimeException e) {
       throw new IOException(
-          "cannot load RocksDB; the temporary directory must allow programs: " + e.getMessage(), e);
+          "cannot load RocksDB from its installation (%s), or from the temporary directory, which must allow programs (%s)"
+              .formatted(notUnpacked.getMessage(), e.getMessage()),
+          e);
     } finally {
       Checkpoints.delete(directory);
     }
