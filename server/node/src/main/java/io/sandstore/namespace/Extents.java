@@ -101,6 +101,7 @@ final class Extents {
     moved.forEach(run -> blocks.reference(run.getValue().block())); // before the cut lets them go
     cut(target, to, to + copied);
     moved.forEach(run -> runs.put(new Keys.Offset(target, run.getKey()), run.getValue()));
+    fragmented.add(target);
     return copied;
   }
 

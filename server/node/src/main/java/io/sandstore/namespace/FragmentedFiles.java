@@ -5,7 +5,7 @@ import java.util.List;
 
 /**
  * A queue of the files that were written at an offset, and so may have extents to merge. It is a
- * hint that is local to this process, and drops files when it is full. Thread-safe.
+ * hint that is local to this process, and drops the oldest file when it is full. Thread-safe.
  */
 final class FragmentedFiles {
   static final int FILES_MAX = 16_384;
@@ -13,8 +13,9 @@ final class FragmentedFiles {
   private final LinkedHashSet<Long> inodes = new LinkedHashSet<>();
 
   synchronized void add(long inode) {
-    if (inodes.size() < FILES_MAX) {
-      inodes.add(inode);
+    inodes.add(inode);
+    if (inodes.size() > FILES_MAX) {
+      inodes.removeFirst();
     }
   }
 

@@ -77,6 +77,7 @@ final class RowCache<K, V> {
   }
 
   private int first(int hash) {
-    return ways * ((hash * 0x9E3779B9) >>> (Integer.SIZE - setBits));
+    int mixed = hash * 0x9E3779B9; // One round would cluster evenly spaced inode numbers.
+    return ways * (((mixed ^ (mixed >>> 15)) * 0x9E3779B9) >>> (Integer.SIZE - setBits));
   }
 }

@@ -9,10 +9,10 @@ class FragmentedFilesTest {
   @Test
   void keepsEachFileOnceInOrderUpToItsBound() {
     FragmentedFiles files = new FragmentedFiles();
-    files.add(7);
     LongStream.rangeClosed(0, FragmentedFiles.FILES_MAX).forEach(files::add);
+    files.add(1);
 
-    assertThat(files.take(2)).containsExactly(7L, 0L);
+    assertThat(files.take(2)).containsExactly(1L, 2L);
     assertThat(files.take(Integer.MAX_VALUE)).hasSize(FragmentedFiles.FILES_MAX - 2);
     assertThat(files.take(1)).isEmpty();
   }
