@@ -241,7 +241,8 @@ final class Invariants {
     for (Extent extent : primary.namespace().ask(layout).getExtentsList()) {
       if (!copy(extent, content, replicas)) {
         if (replicas.size() == simulation.members().size()
-            && !damaged.contains(extent.getBlock())) {
+            && !damaged.contains(extent.getBlock())
+            && !awaitsReplay(extent.getBlock(), primary, replicas)) {
           throw simulation.violation(
               "AcknowledgedReadable: block %d of %s on no member"
                   .formatted(extent.getBlock(), path));
@@ -255,6 +256,18 @@ final class Invariants {
             content.array(),
             file.getAttributes().getLinks(),
             Optional.of(attributes(primary.namespace(), inode))));
+  }
+
+  /**
+   * After a power loss, a small block is only in its holders' logs until they apply its entry
+   * again. A primary that was a storage member when the block was written has no copy.
+   */
+  private static boolean awaitsReplay(long block, Replica primary, List<Replica> replicas) {
+    Set<Long> ids = primary.holders(block);
+    List<Replica> holders =
+        replicas.stream().filter(replica -> ids.contains(replica.inspection.memberId())).toList();
+    return !holders.isEmpty()
+        && holders.stream().allMatch(holder -> holder.namespace().blockLength(block) == 0);
   }
 
   private static NavigableMap<String, String> attributes(Namespace namespace, long inode) {
