@@ -20,7 +20,9 @@ import org.junit.jupiter.api.TestFactory;
  */
 class ScriptsTest {
 
-  private static final Path SCRIPTS = Path.of("src/test/resources/scripts");
+  /** Also valid from testing/sim, where the mutation suite runs this test. */
+  private static final Path SCRIPTS = Path.of("../../server/raft/src/test/resources/scripts");
+
   private static final String RULE = "----";
 
   @TestFactory
