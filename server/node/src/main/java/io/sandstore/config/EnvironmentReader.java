@@ -93,7 +93,7 @@ record EnvironmentReader(Map<String, String> values) {
     return new Addressing(method, members, nodes, service, address, forClients);
   }
 
-  /** Who can write to etcd says who the members are: it must not be the one open door. */
+  /** Write access to etcd controls the membership, so it needs TLS if the nodes use TLS. */
   private void requireProtected(String endpoint) {
     boolean waived = optional("ETCD_CERTS").equals("insecure");
     if (endpoint.startsWith("https:")) {
