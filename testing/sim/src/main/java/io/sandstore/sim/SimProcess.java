@@ -13,6 +13,7 @@ import java.util.ArrayDeque;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 
@@ -34,6 +35,7 @@ final class SimProcess {
   }
 
   private static final long WALL_EPOCH_MILLIS = 1_700_000_000_000L;
+  private static final Duration MONITOR_TIMEOUT = Duration.ofSeconds(30);
 
   final String name;
   final Host host;
@@ -73,12 +75,11 @@ final class SimProcess {
     this.world = world;
     this.name = name;
     this.clocks = clocks;
-    Thread.Builder.OfVirtual builder = World.builder(this::schedule);
     this.host =
         new Host(
             new SimClock(),
             new Random(world.random.nextLong()),
-            new SimThreads(builder),
+            new SimThreads(this::schedule),
             network.of(this),
             new BufferPool(8, Frame.PAYLOAD_BYTES_MAX),
             new SimMemory(),
@@ -203,10 +204,10 @@ final class SimProcess {
     }
   }
 
-  private record SimThreads(Thread.Builder.OfVirtual builder) implements Threads {
+  private record SimThreads(Executor scheduler) implements Threads {
     @Override
     public void start(String name, Runnable task) {
-      builder.name(name).start(task);
+      new SimThread(name, task, scheduler, MONITOR_TIMEOUT).start();
     }
 
     @Override

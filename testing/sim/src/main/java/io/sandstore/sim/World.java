@@ -1,10 +1,8 @@
 package io.sandstore.sim;
 
-import java.lang.reflect.Constructor;
 import java.util.ArrayDeque;
 import java.util.PriorityQueue;
 import java.util.Random;
-import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -66,8 +64,7 @@ final class World {
   void enqueue(Runnable continuation) {
     Thread mine = runner;
     if (mine != null && Thread.currentThread() != mine && !Thread.currentThread().isVirtual()) {
-      disturbedBy =
-          Thread.currentThread().getName(); // the JDK's own, for those that wait for a monitor
+      disturbedBy = Thread.currentThread().getName();
       return;
     }
     // Now and then somebody overtakes: races show themselves only if both orders happen.
@@ -86,8 +83,7 @@ final class World {
       if (!disturbedBy.isEmpty()) {
         throw new IllegalStateException(
             disturbedBy
-                + " took part: a thread holds a monitor while it waits, and another wants it: the order of what"
-                + " follows is the JDK's; hold a lock of java.util.concurrent instead");
+                + " woke a simulated thread from outside; wait only through the host's clock");
       }
       Runnable next = ready.pollFirst();
       if (next == null) {
@@ -104,18 +100,5 @@ final class World {
       next.run();
     }
     return true;
-  }
-
-  static Thread.Builder.OfVirtual builder(Executor scheduler) {
-    try {
-      Constructor<?> constructor =
-          Class.forName("java.lang.ThreadBuilders$VirtualThreadBuilder")
-              .getDeclaredConstructor(Executor.class);
-      constructor.setAccessible(true);
-      return (Thread.Builder.OfVirtual) constructor.newInstance(scheduler);
-    } catch (ReflectiveOperationException | RuntimeException e) {
-      throw new IllegalStateException(
-          "the simulator needs --add-opens java.base/java.lang=ALL-UNNAMED on this JDK", e);
-    }
   }
 }
