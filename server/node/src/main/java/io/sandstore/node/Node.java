@@ -6,6 +6,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.Memory;
+import io.sandstore.host.NoRoomException;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.replication.BlockPlane;
@@ -253,7 +254,11 @@ public final class Node implements Closeable {
   void retire() throws IOException {
     retired = true;
     close();
-    dropIdentity();
+    try {
+      dropIdentity();
+    } catch (NoRoomException e) {
+      log.warn("cannot reset the identity; the next start will retry: {}", e.getMessage());
+    }
   }
 
   /** Returns true once this node has stopped serving because an admin removed it. */

@@ -173,12 +173,26 @@ final class MemberInvariants {
     if (!reason.isEmpty()
         && ended.add(new Incarnation(member.name, member.generation()))
         && !member.hadBadDisk()
+        && !(reason.startsWith("cannot start: No space left") && isRejoining(member))
         && !simulation.isTooOld(member)
         && !(reason.contains("was removed") && simulation.resizeInvariants.wasRemoved(member.name))
         && !(simulation.survivesRestart() ? "" : reason).contains(LEFT_OUT)) {
       throw simulation.violation(
           "EndsForCause: %s ended itself: %s".formatted(member.name, reason));
     }
+  }
+
+  /** Like a new node, a removed one needs space for an identity and a log before it can start. */
+  private boolean isRejoining(Member member) {
+    if (!simulation.resizeInvariants.wasRemoved(member.name)) {
+      return false;
+    }
+    if (member.disk.version("identity") < 0) {
+      return true;
+    }
+    Identity identity = parse(member.disk.contentOf("identity"));
+    return !identity.getLogBegun()
+        || simulation.resizeInvariants.wasRemoved(identity.getMemberId());
   }
 
   private void keepsWhatItHad(Member member, Inspection inspection) {

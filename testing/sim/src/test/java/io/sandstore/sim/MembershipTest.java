@@ -265,6 +265,37 @@ class MembershipTest {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void removedNodeOnAFullDiskExitsAndRejoinsOnceThereIsSpace(boolean connectedAtStart) {
+    run(
+        () -> {
+          grow(4);
+          writeFiles();
+          cluster.kill("n-3");
+          admin().remove(List.of("n-3"));
+          await("removed", () -> admin().list().size() == 3);
+          pause(30);
+        });
+    SimDisk disk = cluster.disks.get("n-3");
+    cluster.restart("n-3", false);
+    if (!connectedAtStart) {
+      cluster.cutAllLinks(Duration.ofSeconds(30));
+    }
+    disk.capacityBytes = 0;
+    cluster.inClientThoughSomeHalt(() -> pause(30));
+    assertThat(cluster.haltedBy("n-3"))
+        .contains(connectedAtStart ? "No space left" : "was removed");
+
+    disk.capacityBytes = Simulation.ROOMY;
+    cluster.restart("n-3", false);
+    run(
+        () -> {
+          await("rejoined", () -> admin().list().size() == 4);
+          verifyFiles();
+        });
+  }
+
   @Test
   void silentVoterIsMarkedOutAndInAgainButNeverRemoved() {
     cluster.settings = _ -> new MemberSettings("", "", 0, OUT_AFTER);

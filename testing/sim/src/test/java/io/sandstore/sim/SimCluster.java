@@ -158,7 +158,7 @@ final class SimCluster {
 
   /** Nothing reaches anybody, for so long. */
   void cutAllLinks(Duration time) {
-    List<String> all = new ArrayList<>(names);
+    List<String> all = new ArrayList<>(disks.keySet());
     all.add("client");
     all.forEach(from -> all.forEach(to -> network.cut(from, to)));
     records.away = true;
