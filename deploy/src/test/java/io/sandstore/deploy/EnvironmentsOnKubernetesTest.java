@@ -70,6 +70,18 @@ class EnvironmentsOnKubernetesTest {
         new Store(here, mine.toString(), "ENVIRONMENT=laptop"));
   }
 
+  @Test
+  @Tag("kubernetes-profiles")
+  void largeOnTheLaptop() throws Exception {
+    Store store = new Store(here, "large", "ENVIRONMENT=laptop");
+    try {
+      System.out.println(store.live());
+      store.destroy();
+    } finally {
+      store.remove();
+    }
+  }
+
   private void besideEachOther(Store first, Store second) throws Exception {
     try (ExecutorService both = Executors.newVirtualThreadPerTaskExecutor()) {
       Future<String> one = both.submit(first::live);
