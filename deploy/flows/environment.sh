@@ -31,6 +31,9 @@ check_choices() {
   local range='[0-9]{1,3}(\.[0-9]{1,3}){3}/[0-9]{1,2}'
   require_number REPLICAS 1 7 "the number of nodes"
   require_number NODE_MB 256 32768 "a node's memory in MiB"
+  [ "$NODE_MB" -ge 512 ] || [ "$(rocksdb_mb)" = 0 ] ||
+    die "NODE_MB must be at least 512 for profile '$PROFILE', not $NODE_MB" \
+      "metadata in RocksDB needs heap for pending changes and row caches" "deploy with NODE_MB=512 or more, or with another profile"
   [ -z "$CACHE_MB" ] || require_number CACHE_MB 32 1000000 "a node's memory for blocks in MiB"
   require_number CPUS 1 256 "a node's CPU limit"
   require_number CLAIM_GB 1 65536 "a node's volume in GiB"
@@ -53,7 +56,7 @@ override() { settings=$(grep -v "^$1=" <<<"$settings")$'\n'$1=$2; }
 
 # Sets pod_mb, and java_options where those of the image do not fit: it is made for 640 MiB and 256 of blocks.
 divide_memory() {
-  local blocks metadata buffers_mb=144 jvm_mb=$((92 + NODE_MB / 16)) compiler=''
+  local blocks buffers_mb=144 jvm_mb=$((92 + NODE_MB / 16)) compiler=''
   blocks=$(setting SANDSTORE_MEMORY_MB) # those of a profile that keeps them in memory, on top of all else
   if [ -n "$blocks" ] && [ -n "$CACHE_MB" ]; then
     blocks=$CACHE_MB
@@ -64,10 +67,7 @@ divide_memory() {
     buffers_mb=48 compiler=' -XX:TieredStopAtLevel=1 -XX:-UseTransparentHugePages'
     override SANDSTORE_BUFFERS 2
   fi
-  pod_mb=$((NODE_MB + ${blocks:-0})) java_options=''
-  # RocksDB's memory is outside the JVM's.
-  metadata=$(setting SANDSTORE_METADATA_MB)
-  [ -z "$metadata" ] || pod_mb=$((pod_mb + metadata + 64))
+  pod_mb=$((NODE_MB + ${blocks:-0} + $(rocksdb_mb))) java_options=''
   if [ "$NODE_MB" != 640 ] || [ "${blocks:-0}" -gt 256 ]; then
     java_options="-Xmx$((NODE_MB - buffers_mb - jvm_mb))m -Xmn$((NODE_MB / 20))m -XX:MaxDirectMemorySize=$((144 + ${blocks:-0}))m$compiler"
   fi

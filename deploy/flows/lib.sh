@@ -105,6 +105,13 @@ read_profile() {
 
 setting() { printf '%s\n' "$settings" | sed -n "s/^$1=//p"; }
 
+# Prints the MiB that RocksDB needs in addition to the JVM's memory: 0 if the profile's metadata is on the heap.
+rocksdb_mb() {
+  local cache
+  cache=$(setting SANDSTORE_METADATA_MB)
+  if [ -n "$cache" ]; then echo $((cache + 64)); else echo 0; fi
+}
+
 require_number() { # VARIABLE LEAST MOST MEANING
   local value=${!1:-}
   [[ $value =~ ^[1-9][0-9]{0,8}$ && $value -ge $2 && $value -le $3 ]] ||

@@ -16,7 +16,7 @@ environment: laptop
 replicas: 3
 # The number of nodes that vote, 3 or 5. Default: unchanged, at first 3.
 voters: null
-# Memory per node in MiB: 640, 256 or 2048 by environment.
+# Memory per node in MiB: 640, 256 or 2048 by environment. The profile large needs at least 512.
 nodeMb: null
 # Memory for blocks in MiB, for profiles that keep them in memory: 256, 64 or 2048. Set it for a custom one.
 cacheMb: null

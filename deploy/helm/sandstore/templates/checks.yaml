@@ -11,6 +11,9 @@
 {{- if gt (int .Values.voters) (int .Values.replicas) }}
   {{- fail (printf "voters=%v needs at least as many replicas, not %v" .Values.voters .Values.replicas) }}
 {{- end }}
+{{- if and $sizes.metadataMb (lt (int $sizes.nodeMb) 512) }}
+  {{- fail (printf "nodeMb must be at least 512 for profile %s, not %v: metadata in RocksDB needs heap for pending changes and row caches. Raise nodeMb, or choose another profile" .Values.profile $sizes.nodeMb) }}
+{{- end }}
 {{- range list "SANDSTORE_ZONE" "SANDSTORE_HOST" }}
   {{- if hasKey (default dict $.Values.settings) . }}
     {{- fail (printf "settings.%s cannot be set: it comes from the pod's machine" .) }}

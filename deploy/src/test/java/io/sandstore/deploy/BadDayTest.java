@@ -708,6 +708,14 @@ class BadDayTest {
         .contains("SANDSTORE_SLOW_MS=7\n", "SANDSTORE_PROFILE=mine\n");
   }
 
+  @ParameterizedTest
+  @CsvSource({"raft, 640m", "large, 832m"})
+  void composeMemoryLimitIncludesRocksDb(String profile, String limit) throws Exception {
+    compose(profile);
+    assertThat(Files.readAllLines(here.repository.resolve("target/compose/" + profile + ".yaml")))
+        .contains("  mem_limit: " + limit, "    mem_limit: 256m");
+  }
+
   private Result compose(String profile) throws Exception {
     return StandIns.finish(
         here.start(

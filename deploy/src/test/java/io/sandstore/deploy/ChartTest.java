@@ -64,6 +64,7 @@ class ChartTest {
       value = {
         "PROFILE=raft | profile=raft",
         "PROFILE=large NODES=5 | profile=large replicas=5",
+        "PROFILE=large ENVIRONMENT=edge NODE_MB=512 | profile=large environment=edge nodeMb=512",
         "NODES=32 | replicas=32",
         "PROFILE=flash S3=1 S3_PORT=31000 PULL_SECRET=login | profile=flash s3.enabled=true s3.nodePort=31000 imagePullSecrets={login}",
         "PROFILE=read REPLICAS=1 NODE_MB=1024 NODE_PORT=any | profile=read replicas=1 nodeMb=1024 nodePort=any",
@@ -145,6 +146,8 @@ class ChartTest {
         "voters=4 | voters",
         "voters=5 | at least as many replicas",
         "nodeMb=1Gi | nodeMb",
+        "profile=large environment=edge | nodeMb must be at least 512",
+        "profile=mine settings.SANDSTORE_METADATA_MB=64 nodeMb=511 | nodeMb must be at least 512",
         "nodePort=80 | nodePort",
         "environment=moon | environment",
         "environment=cloud | needs storageClass",

@@ -79,6 +79,9 @@ class EnvironmentsTest {
       for (String profile : Profile.names()) {
         for (String environment : List.of("ENVIRONMENT=laptop", "ENVIRONMENT=edge", CLOUD)) {
           String variables = environment + " PROFILE=" + profile;
+          if (variables.equals("ENVIRONMENT=edge PROFILE=large")) {
+            variables += " NODE_MB=512"; // the minimum with RocksDB
+          }
           assertThat(run("deploy", variables, "refused"))
               .containsAnyOf("no deploy created", "label it");
           List<Map<String, Object>> manifests =
@@ -251,6 +254,8 @@ class EnvironmentsTest {
         "NAMESPACE=My_Own | NAMESPACE must be",
         "REPLICAS=0 | REPLICAS must be a number from 1 to",
         "NODE_MB=255 | NODE_MB must be a number from 256",
+        "PROFILE=large ENVIRONMENT=edge | NODE_MB must be at least 512",
+        "PROFILE=large NODE_MB=511 | NODE_MB must be at least 512",
         "CLAIM_GB=20Gi | CLAIM_GB must be",
         "NODE_PORT=80 | NODE_PORT must be",
         "ARCH=riscv | ARCH must be amd64 or arm64",
