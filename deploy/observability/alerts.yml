@@ -8,7 +8,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The cluster has no primary; writes fail.
-          action: "No majority of the nodes can reach each other: check make k8s-status and the dashboard."
+          action: "No majority of the voters can reach each other: check make k8s-status and the dashboard."
       - alert: SandstoreNodeDown
         expr: up{job=~"sandstore.*"} == 0
         for: 30s
@@ -30,6 +30,14 @@ groups:
         annotations:
           summary: "{{ $labels.member }} is {{ $value }} entries behind the primary."
           action: "Its disk or network is too slow, or it is catching up after a restart or disk loss."
+      - alert: SandstoreMemberOut
+        # Only the primary's view counts: a partitioned or removed node reports stale members.
+        expr: max by (member) (sandstore_member_state{state="out"} and on (instance) sandstore_log_primary == 1)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.member }} was unresponsive and is marked out."
+          action: "Its blocks are being replicated elsewhere. Start it, or use sandstore node replace or sandstore node remove."
       - alert: SandstoreDiskFillsUp
         expr: sandstore_disk_free_bytes / sandstore_disk_size_bytes < 0.1
         for: 1m

@@ -14,7 +14,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: The cluster has no primary; writes fail.
-              action: "No majority of the nodes can reach each other: check make k8s-status and the dashboard."
+              action: "No majority of the voters can reach each other: check make k8s-status and the dashboard."
   - name: a primary that moves is no alarm
     interval: 5s
     input_series:
@@ -22,6 +22,24 @@ tests:
       - {series: 'sandstore_log_primary{instance="sandstore-1"}', values: "0 0 0 1 1 1 1 1 1 1 1 1"}
     alert_rule_test:
       - {eval_time: 55s, alertname: SandstoreNoPrimary, exp_alerts: []}
+  - name: a member alerts only while the primary reports it as out
+    interval: 30s
+    input_series:
+      - {series: 'sandstore_log_primary{instance="sandstore-0"}', values: "1x10"}
+      - {series: 'sandstore_log_primary{instance="sandstore-1"}', values: "0x10"}
+      - {series: 'sandstore_member_state{instance="sandstore-0",member="sandstore-3",state="out"}', values: "1x5 stale"}
+      - {series: 'sandstore_member_state{instance="sandstore-1",member="sandstore-3",state="out"}', values: "1x10"}
+      - {series: 'sandstore_member_state{instance="sandstore-0",member="sandstore-4",state="draining"}', values: "1x10"}
+    alert_rule_test:
+      - {eval_time: 30s, alertname: SandstoreMemberOut, exp_alerts: []}
+      - eval_time: 2m
+        alertname: SandstoreMemberOut
+        exp_alerts:
+          - exp_labels: {severity: warning, member: sandstore-3}
+            exp_annotations:
+              summary: sandstore-3 was unresponsive and is marked out.
+              action: "Its blocks are being replicated elsewhere. Start it, or use sandstore node replace or sandstore node remove."
+      - {eval_time: 4m, alertname: SandstoreMemberOut, exp_alerts: []}
   - name: a node is down
     interval: 5s
     input_series:
