@@ -137,7 +137,7 @@ final class PrepareCommand implements Callable<Integer> {
     Profile chosen = Profile.named(profile);
     if (chosen.needsViews()) {
       throw new IllegalArgumentException(
-          "profile '%s' needs etcd, which this command does not set up: choose raft, flash or read"
+          "profile '%s' needs etcd, which this command does not set up: choose raft, flash, read, training or large"
               .formatted(chosen.name()));
     }
     Map<String, String> settings = machine.settings();
