@@ -20,7 +20,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +54,7 @@ final class BlockCompactor {
 
   private static final Duration PAGE_PAUSE = Duration.ofMillis(8);
 
-  /** Extents held in memory: about 5 MiB, and up to 15 MiB if each has a block of its own. */
+  /** A scan holds up to 1.5 times this many extents, of 80 to 240 bytes each. */
   private static final int PIECES_MAX = 1 << 16;
 
   /** A round starts no new block after this time, so that its caller gets to other work. */
@@ -77,7 +76,7 @@ final class BlockCompactor {
   private Duration pause = PAUSE_MIN;
   private Deadline nextRound;
 
-  /** A pass takes one or more rounds and covers all block ids. The next round starts after this. */
+  /** A pass takes one or more scans and covers all block ids. The next scan starts after this. */
   private long cursor;
 
   /** {@link Namespace#blockUseChanges} at the start of the pass; {@link #NEVER} after a failure. */
@@ -94,8 +93,8 @@ final class BlockCompactor {
 
   private Piece position = START;
 
-  /** A complete scan whose round ran out of time. */
-  private Optional<SparseBlockScan> unfinished = Optional.empty();
+  /** Blocks that a scan has found and no round has reached yet. */
+  private List<SparseBlock> pending = List.of();
 
   private boolean failed;
   private int packedBytes = PACKED_BYTES_MAX;
@@ -130,7 +129,7 @@ final class BlockCompactor {
         || !namespace.level().includes(FeatureLevel.RELEASE_0_3)) {
       return;
     }
-    if (cursor == 0 && scanning == null) {
+    if (cursor == 0 && scanning == null && pending.isEmpty()) {
       long changes = namespace.blockUseChanges();
       if (changes == scannedChanges) {
         return;
@@ -142,12 +141,10 @@ final class BlockCompactor {
     failed = false;
     long before = rewritten();
     try {
-      Optional<SparseBlockScan> scan = unfinished.isPresent() ? unfinished : scanSome();
-      unfinished = Optional.empty();
-      if (scan.isEmpty()) {
+      if (pending.isEmpty() && !scanSome()) {
         return;
       }
-      round(scan.get());
+      round();
       packedBytes = scannedChanges == NEVER ? packedBytes : PACKED_BYTES_MAX;
     } catch (IOException | RuntimeException | Error e) {
       failed(e);
@@ -168,30 +165,30 @@ final class BlockCompactor {
     scannedChanges = NEVER;
   }
 
-  private void round(SparseBlockScan scan) throws IOException, InterruptedException {
+  private void round() throws IOException, InterruptedException {
     // The readers of a tree copy rely on its block ids. Deleting the copy causes another pass.
     List<SparseBlock> sparse =
-        scan.result().stream()
-            .filter(block -> block.id() > cursor)
+        pending.stream()
             .filter(block -> block.inodes().stream().noneMatch(namespace::isKeptAsItWas))
             .toList();
-    if (sparse.stream().mapToLong(SparseBlock::deadBytes).sum() >= DEAD_BYTES_MIN) {
-      Deadline limit = clock.deadline(ROUND_LIMIT);
-      for (List<SparseBlock> pack : packs(sparse)) {
-        if (limit.passed() || !active.getAsBoolean()) {
-          unfinished = Optional.of(scan).filter(_ -> active.getAsBoolean());
-          scannedChanges = NEVER;
-          return;
-        }
-        cursor = pack.getLast().id(); // first, so that a pack that always fails holds up no other
-        rewrite(pack);
+    boolean worthwhile = sparse.stream().mapToLong(SparseBlock::deadBytes).sum() >= DEAD_BYTES_MIN;
+    pending = worthwhile ? sparse : List.of();
+    Deadline limit = clock.deadline(ROUND_LIMIT);
+    for (List<SparseBlock> pack : packs(pending)) {
+      if (limit.passed() || !active.getAsBoolean()) {
+        pending = active.getAsBoolean() ? pending : List.of();
+        scannedChanges = NEVER;
+        return;
       }
+      // First, so that a pack that always fails holds up no other.
+      pending = pending.subList(pack.size(), pending.size());
+      rewrite(pack);
     }
-    cursor = scan.next();
+    pending = List.of();
   }
 
-  /** Returns the scan once it has seen all extents. */
-  private Optional<SparseBlockScan> scanSome() throws InterruptedException {
+  /** Continues the scan. Returns true if it has ended or filled {@link #pending}. */
+  private boolean scanSome() throws InterruptedException {
     SparseBlockScan scan = scanning == null ? new SparseBlockScan(cursor, PIECES_MAX) : scanning;
     scanning = scan;
     // A scan that follows only a start or new files rarely finds anything.
@@ -202,12 +199,19 @@ final class BlockCompactor {
       if (page.size() < PAGE) {
         scanning = null;
         position = START;
-        return Optional.of(scan);
+        cursor = scan.next();
+        pending = scan.result();
+        return true;
       }
       position = page.getLast();
       clock.sleep(PAGE_PAUSE);
+      if (scan.hasBatch()) {
+        handledFrees = NEVER; // There is work, so continue at full speed.
+        pending = scan.takeComplete();
+        return true;
+      }
     }
-    return Optional.empty();
+    return false;
   }
 
   private List<List<SparseBlock>> packs(List<SparseBlock> sparse) {

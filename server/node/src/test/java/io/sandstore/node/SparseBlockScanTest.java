@@ -51,7 +51,7 @@ class SparseBlockScanTest {
       rounds.add(ids(scan));
       after = scan.next();
     } while (after != 0);
-    assertThat(rounds).containsExactly(List.of(1L, 2L), List.of(3L, 4L), List.of(5L));
+    assertThat(rounds).containsExactly(List.of(1L, 2L, 3L, 4L), List.of(5L));
   }
 
   @Test
