@@ -3,6 +3,7 @@ package io.sandstore.namespace;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.Outcome;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -20,6 +21,8 @@ public final class CacheFiles {
    * them: a cache without a time. What is not understood keeps a file.
    */
   public static final String MARK = Keys.CACHE_MARK;
+
+  private static final int MARKS_CHECKED_MAX = 256;
 
   private final NamespaceState namespace;
   private final Names names;
@@ -63,43 +66,69 @@ public final class CacheFiles {
   /** Some files, and where to go on; empty: those were the last. */
   public record Page(List<CacheFile> files, Optional<Position> next) {}
 
+  /** Looks at up to {@code look} names. A directory that cannot hold cache files counts as one. */
   Page page(Position after, int look) {
     List<CacheFile> files = new ArrayList<>();
     Keys.Dentry from = new Keys.Dentry(after.directory(), after.name());
-    long directory = -1;
-    boolean cached = false;
     CacheRules rules = new CacheRules(namespace);
-    int looked = 0;
-    for (Map.Entry<Keys.Dentry, Long> entry :
-        namespace
-            .tree
-            .dentries
-            .range(from.successor(), Keys.Dentry.start(Long.MAX_VALUE))
-            .entrySet()) {
-      Keys.Dentry name = entry.getKey();
-      if (looked++ == look) {
+    boolean markedFiles = mayHaveMarkedFiles();
+    long directory = -1;
+    Iterator<Map.Entry<Keys.Dentry, Long>> entries = entriesAfter(from);
+    for (int looked = 0; entries.hasNext(); looked++) {
+      if (looked == look) {
         return new Page(files, Optional.of(new Position(from.parent(), from.name())));
       }
-      if (name.parent() != directory) {
-        directory = name.parent();
-        cached = hasCaches(directory);
+      Map.Entry<Keys.Dentry, Long> entry = entries.next();
+      from = entry.getKey();
+      if (from.parent() != directory) {
+        directory = from.parent();
+        if (!hasCaches(directory) || !(markedFiles || rules.inDirectory(directory).evictable())) {
+          from = Keys.Dentry.start(directory + 1);
+          entries = entriesAfter(from);
+          continue;
+        }
       }
-      Inode inode = namespace.tree.inode(entry.getValue());
-      CacheMark mark = cached && isCandidate(inode) ? rules.of(inode, directory) : CacheMark.NONE;
-      if (mark.evictable()) {
-        long skippedMs = mark.ttlMs() == 0 ? 0 : namespace.dateJumps.skippedSince(inode.ctimeMs());
-        files.add(
-            new CacheFile(
-                name.parent(),
-                name.name(),
-                inode.id(),
-                inode.size(),
-                inode.ctimeMs(),
-                mark.ttlMs() + skippedMs));
+      if (rules.inDirectory(directory).evictable()
+          || namespace.xattrs.marked.contains(entry.getValue())) {
+        cacheFile(rules, from, namespace.tree.inode(entry.getValue())).ifPresent(files::add);
       }
-      from = name;
     }
     return new Page(files, Optional.empty());
+  }
+
+  private Iterator<Map.Entry<Keys.Dentry, Long>> entriesAfter(Keys.Dentry name) {
+    return namespace
+        .tree
+        .dentries
+        .range(name.successor(), Keys.Dentry.start(Long.MAX_VALUE))
+        .entrySet()
+        .iterator();
+  }
+
+  /** A file does not know its directory, so one with an evictable mark could be anywhere. */
+  private boolean mayHaveMarkedFiles() {
+    Xattrs xattrs = namespace.xattrs;
+    return xattrs.marked.size() > MARKS_CHECKED_MAX
+        || xattrs.marked.stream()
+            .filter(id -> xattrs.cacheMark(id).filter(CacheMark::evictable).isPresent())
+            .map(namespace.tree.inodes::get)
+            .anyMatch(inode -> inode != null && isCandidate(inode));
+  }
+
+  private Optional<CacheFile> cacheFile(CacheRules rules, Keys.Dentry name, Inode inode) {
+    CacheMark mark = isCandidate(inode) ? rules.of(inode, name.parent()) : CacheMark.NONE;
+    if (!mark.evictable()) {
+      return Optional.empty();
+    }
+    long skippedMs = mark.ttlMs() == 0 ? 0 : namespace.dateJumps.skippedSince(inode.ctimeMs());
+    return Optional.of(
+        new CacheFile(
+            name.parent(),
+            name.name(),
+            inode.id(),
+            inode.size(),
+            inode.ctimeMs(),
+            mark.ttlMs() + skippedMs));
   }
 
   /** A file with more names than one is somebody's beside the cache. */

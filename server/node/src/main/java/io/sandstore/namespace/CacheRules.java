@@ -37,11 +37,17 @@ final class CacheRules {
     if (own.isPresent() && (!own.get().evictable() || mayRemoveFrom(directory, file.uid()))) {
       return own.get();
     }
+    CacheMark inherited = inDirectory(directoryId);
+    return own.map(inherited::keepingAsLongAs).orElse(inherited);
+  }
+
+  /** Returns the mark that governs a directory's files that have none of their own. */
+  CacheMark inDirectory(long directoryId) {
     if (directoryId != lastDirectory) {
       lastDirectory = directoryId;
-      lastInherited = inherited(directory);
+      lastInherited = inherited(state.tree.inode(directoryId));
     }
-    return own.map(lastInherited::keepingAsLongAs).orElse(lastInherited);
+    return lastInherited;
   }
 
   private CacheMark inherited(Inode directory) {

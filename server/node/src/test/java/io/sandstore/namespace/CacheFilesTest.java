@@ -240,6 +240,27 @@ class CacheFilesTest {
   }
 
   @Test
+  void directoriesOutsideCachesAreSkippedUnlessAFileMayBeMarked() {
+    mkdir("/data");
+    mkdir("/c");
+    create("/c/f", 1);
+    mark("/c", "ttl=60");
+    for (int i = 0; i < 256; i++) {
+      create("/data/" + i, 1);
+    }
+    for (int i = 1; i < 256; i++) {
+      mark("/data/" + i, "pin");
+    }
+    assertThat(namespace.cacheFiles(CacheFiles.Position.BEGIN, 3).files()).hasSize(1);
+    assertThat(files(1)).hasSize(1);
+
+    mark("/data/7", "ttl=60");
+    assertThat(names()).containsExactly("7", "f");
+    mark("/data/0", "pin"); // one more mark than is checked
+    assertThat(names()).containsExactly("7", "f");
+  }
+
+  @Test
   void marksComeBackWithASnapshot() throws Exception {
     mkdir("/c");
     create("/c/f", 1);
