@@ -11,11 +11,15 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * The membership in a cluster's status, as the primary or else the most current node reports it.
  */
 public final class MemberView {
+
+  private static final Pattern ORDINAL = Pattern.compile("-(\\d{1,4})$");
 
   private final ClusterStatus all;
   private final NodeStatus source;
@@ -114,10 +118,19 @@ public final class MemberView {
     }
     lines.add(
         "to recover, start them again; after a scale-down: kubectl scale statefulset sandstore --replicas="
-            + members().size());
+            + replicasForAll());
     if (hasPrimary() && all.getUnavailableBlocks() == 0 && members().size() - missing.size() >= 3) {
       lines.add("to continue without them: sandstore node remove " + String.join(" ", missing));
     }
     return lines;
+  }
+
+  /** Returns the StatefulSet size that starts every member, even if ordinals have gaps. */
+  private int replicasForAll() {
+    return members().stream()
+        .map(member -> ORDINAL.matcher(member.getMember().getName()))
+        .filter(Matcher::find)
+        .mapToInt(ordinal -> Integer.parseInt(ordinal.group(1)) + 1)
+        .reduce(members().size(), Math::max);
   }
 }

@@ -96,6 +96,13 @@ class MemberCommandsTest {
   }
 
   @Test
+  void advisedReplicasCoverTheHighestOrdinal() {
+    ClusterStatus.Builder status = cluster(5, 1);
+    status.getNodesBuilder(0).getStatusBuilder().removeMembers(3);
+    assertThat(new MemberView(status.build()).advice().toString()).contains("--replicas=5");
+  }
+
+  @Test
   void removalIsNotAdvisedWhileBlocksAreUnavailable() {
     ClusterStatus status = cluster(9, 3).setUnavailableBlocks(7).build();
     assertThat(new MemberView(status).advice().toString())
