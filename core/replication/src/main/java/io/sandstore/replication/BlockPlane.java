@@ -90,6 +90,11 @@ public interface BlockPlane extends Closeable {
     return lacks();
   }
 
+  /** Returns the heap usage of the index of local blocks, or 0 if it is not tracked. */
+  default long indexBytes() {
+    return 0;
+  }
+
   /**
    * Room on this member.
    *

@@ -21,10 +21,14 @@ final class BlockIndex {
   private static final int PAGE_IDS = 1 << PAGE_BITS;
   private static final int WORDS = PAGE_IDS / Long.SIZE;
 
+  /** A map entry, its key and an array header. */
+  private static final int PAGE_OVERHEAD_BYTES = 80;
+
   /** Each page is a bitmap of {@link #WORDS}, followed by the numbers of its ids in order. */
   private final TreeMap<Long, long[]> pages = new TreeMap<>();
 
   private long count;
+  private long bytes;
 
   /** The page used last, which saves the search for consecutive ids. */
   private long @Nullable [] recent;
@@ -46,9 +50,13 @@ final class BlockIndex {
   }
 
   private long[] replace(long id, long[] page) {
-    pages.put(id >> PAGE_BITS, page);
+    bytes += bytesOf(page) - bytesOf(pages.put(id >> PAGE_BITS, page));
     recent = null;
     return page;
+  }
+
+  private static long bytesOf(long @Nullable [] page) {
+    return page == null ? 0 : PAGE_OVERHEAD_BYTES + (long) Long.BYTES * page.length;
   }
 
   private static int word(long id) {
@@ -74,6 +82,11 @@ final class BlockIndex {
 
   long count() {
     return count;
+  }
+
+  /** Returns the approximate heap usage. */
+  long bytes() {
+    return bytes;
   }
 
   long get(long id) {
@@ -115,7 +128,7 @@ final class BlockIndex {
     count--;
     int ids = idsIn(page, WORDS);
     if (ids == 0) {
-      pages.remove(id >> PAGE_BITS);
+      bytes -= bytesOf(pages.remove(id >> PAGE_BITS));
       recent = null;
     } else if (WORDS + 4 * ids == page.length) {
       replace(id, Arrays.copyOf(page, WORDS + 2 * ids));

@@ -72,6 +72,11 @@ public interface BlockStore extends BlockSink {
     return lacks();
   }
 
+  /** Returns the heap usage of the index of local blocks, or 0 if it is not tracked. */
+  default long indexBytes() {
+    return 0;
+  }
+
   /**
    * The checksums that are kept with data that came: the sender's, or new ones if it made none or
    * of other chunks.

@@ -298,6 +298,11 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
+  public long indexBytes() {
+    return store.indexBytes();
+  }
+
+  @Override
   public Capacity capacity() throws IOException {
     return new Capacity(store.totalBytes(), store.freeBytes(), store.availableBytes());
   }

@@ -88,6 +88,11 @@ public final class SegmentBlockStore extends DiskBlockStore {
   }
 
   @Override
+  public long indexBytes() {
+    return space.indexBytes();
+  }
+
+  @Override
   public long freeBytes() throws IOException {
     return disk.freeBytes() + space.reusableBytes();
   }

@@ -56,6 +56,10 @@ final class SegmentSpace {
     return index.count();
   }
 
+  synchronized long indexBytes() {
+    return index.bytes();
+  }
+
   /** A block lies here now; if it did elsewhere, that is garbage. */
   synchronized void put(long id, Place place) {
     long before = index.put(id, place.packed());

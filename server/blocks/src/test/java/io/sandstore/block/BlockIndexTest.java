@@ -8,9 +8,22 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 class BlockIndexTest {
+
+  @Test
+  void heapUsageFollowsTheDensityOfIds() {
+    BlockIndex index = new BlockIndex();
+    LongStream.range(0, 1024).forEach(id -> index.put(id, 1));
+    assertThat(index.bytes()).isBetween(8L * 1024, 9L * 1024);
+    LongStream.range(0, 1024).forEach(index::remove);
+    assertThat(index.bytes()).isZero();
+    LongStream.range(0, 10).forEach(id -> index.put(1000 * id, 1));
+    assertThat(index.bytes()).isEqualTo(1200);
+  }
+
   @Test
   void behavesLikeASortedMapWhilePagesGrowAndShrink() {
     Random random = new Random(1);

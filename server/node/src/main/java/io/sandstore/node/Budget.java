@@ -37,7 +37,7 @@ final class Budget {
   Optional<String> shortage(Cost cost) {
     long total = namespace.bytes() + cost.heapBytes();
     return switch (cost.kind()) {
-      case GROWS -> heapShortage(total).or(() -> diskShortage(cost.diskBytes()));
+      case GROWS -> heapShortage(total + indexBytes()).or(() -> diskShortage(cost.diskBytes()));
       case ADJUSTS -> heapShortage(withoutReserves(total, 1));
       // The second term keeps removal possible when the state is far above the limit, as after a
       // restart with a smaller heap. With metadata on disk, removal itself takes heap for a while.
@@ -49,6 +49,11 @@ final class Budget {
                       withoutReserves(total, 2),
                       RESERVE_DIVISOR * (namespace.sessionBytes() + cost.heapBytes())));
     };
+  }
+
+  /** With metadata on disk, the block index is what fills the heap. Otherwise it is negligible. */
+  private long indexBytes() {
+    return namespace.isOnDisk() ? blocks.indexBytes() : 0;
   }
 
   /** Returns the limit that holds {@code bytes} together with this many reserves. */

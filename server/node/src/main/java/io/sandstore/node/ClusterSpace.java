@@ -36,6 +36,9 @@ final class ClusterSpace {
   /** The metadata of a file with a short name and one block. */
   private static final int SMALL_FILE_HEAP_BYTES = 400;
 
+  /** With metadata on disk, only its entry in the block index is on the heap. */
+  private static final int INDEX_ENTRY_BYTES = 9;
+
   private record Space(long member, String diskId, long totalBytes, long availableBytes) {}
 
   private final Node node;
@@ -88,7 +91,11 @@ final class ClusterSpace {
       stats.setAvailableBytes(share * members / replicas);
     }
     long heapBytes = node.memory().stateBytesMax() - parts.namespace().bytes();
-    stats.setAvailableFiles(Math.max(0, heapBytes / SMALL_FILE_HEAP_BYTES));
+    long files =
+        parts.namespace().isOnDisk()
+            ? (heapBytes - parts.blocks().indexBytes()) / INDEX_ENTRY_BYTES
+            : heapBytes / SMALL_FILE_HEAP_BYTES;
+    stats.setAvailableFiles(Math.max(0, files));
   }
 
   private static void describeLarge(
