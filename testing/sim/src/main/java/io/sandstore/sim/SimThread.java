@@ -6,6 +6,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedTransferQueue;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A virtual thread whose steps the simulation schedules.
@@ -26,7 +27,9 @@ final class SimThread {
   private final BlockingQueue<Runnable> unblocked = new LinkedTransferQueue<>();
 
   private volatile boolean scheduled;
-  private volatile boolean stepping;
+
+  /** The thread that runs the current step; null between steps. */
+  private volatile @Nullable Thread carrier;
 
   SimThread(String name, Runnable task, Executor scheduler, Duration monitorTimeout) {
     this.scheduler = scheduler;
@@ -39,7 +42,9 @@ final class SimThread {
   }
 
   private void submit(Runnable continuation) {
-    if (stepping && Thread.currentThread().getName().equals(UNBLOCKER)) {
+    // The carrier itself resubmits a thread whose monitor became free while it was unmounting.
+    Thread caller = Thread.currentThread();
+    if (caller.equals(carrier) || (carrier != null && caller.getName().equals(UNBLOCKER))) {
       unblocked.add(continuation);
     } else {
       scheduled = true;
@@ -49,12 +54,12 @@ final class SimThread {
 
   private void step(Runnable continuation) {
     scheduled = false;
-    stepping = true;
+    carrier = Thread.currentThread();
     continuation.run();
     while (stoppedAtMonitor()) {
       awaitMonitor().run();
     }
-    stepping = false;
+    carrier = null;
   }
 
   private boolean stoppedAtMonitor() {
