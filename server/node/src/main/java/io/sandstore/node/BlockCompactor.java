@@ -96,6 +96,7 @@ final class BlockCompactor {
   /** Blocks that a scan has found and no round has reached yet. */
   private List<SparseBlock> pending = List.of();
 
+  private long lastAttempted;
   private boolean failed;
   private int packedBytes = PACKED_BYTES_MAX;
 
@@ -150,6 +151,7 @@ final class BlockCompactor {
       failed(e);
       if (e instanceof PosixException posix && posix.errno() == Errno.ENOSPC) {
         packedBytes = PACKED_BYTES_WHEN_FULL;
+        rescanRemaining();
       }
     }
     // A failed write leaves garbage for minutes, so failures must not repeat quickly.
@@ -157,6 +159,14 @@ final class BlockCompactor {
     Duration longer = doubled.compareTo(PAUSE_MAX) < 0 ? doubled : PAUSE_MAX;
     pause = failed && rewritten() == before ? longer : PAUSE_MIN;
     nextRound = clock.deadline(pause);
+  }
+
+  /** Users truncate files on a full disk, so a new scan may find less to copy. */
+  private void rescanRemaining() {
+    cursor = lastAttempted;
+    pending = List.of();
+    scanning = null;
+    position = START;
   }
 
   private void failed(Throwable cause) {
@@ -182,6 +192,7 @@ final class BlockCompactor {
       }
       // First, so that a pack that always fails holds up no other.
       pending = pending.subList(pack.size(), pending.size());
+      lastAttempted = pack.getLast().id();
       rewrite(pack);
     }
     pending = List.of();
