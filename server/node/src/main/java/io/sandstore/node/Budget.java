@@ -35,9 +35,9 @@ final class Budget {
 
   /** Returns the reason why a cost does not fit on top of the applied state, or empty. */
   Optional<String> shortage(Cost cost) {
-    long total = namespace.bytes() + cost.heapBytes();
+    long total = usedBytes() + cost.heapBytes();
     return switch (cost.kind()) {
-      case GROWS -> heapShortage(total + indexBytes()).or(() -> diskShortage(cost.diskBytes()));
+      case GROWS -> heapShortage(total).or(() -> diskShortage(cost.diskBytes()));
       case ADJUSTS -> heapShortage(withoutReserves(total, 1));
       // The second term keeps removal possible when the state is far above the limit, as after a
       // restart with a smaller heap. With metadata on disk, removal itself takes heap for a while.
@@ -51,9 +51,13 @@ final class Budget {
     };
   }
 
-  /** With metadata on disk, the block index is what fills the heap. Otherwise it is negligible. */
-  private long indexBytes() {
-    return namespace.isOnDisk() ? blocks.indexBytes() : 0;
+  /**
+   * With metadata on disk, the block index is what fills the heap. It counts only up to the limit,
+   * so that deletes stay possible.
+   */
+  private long usedBytes() {
+    long index = namespace.isOnDisk() ? blocks.indexBytes() : 0;
+    return namespace.bytes() + Math.min(index, memory.stateBytesMax());
   }
 
   /** Returns the limit that holds {@code bytes} together with this many reserves. */
@@ -64,7 +68,7 @@ final class Budget {
   private Optional<String> heapShortage(long bytes) {
     Optional<String> node =
         memory.hasRoom(bytes)
-            ? peers.tooSmallFor(bytes, withoutReserves(namespace.bytes(), 2))
+            ? peers.tooSmallFor(bytes, withoutReserves(usedBytes(), 2))
             : Optional.of(self);
     return node.map(
         name -> "not enough memory on " + name + ": delete files or give the nodes a larger heap");

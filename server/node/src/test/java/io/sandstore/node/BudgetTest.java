@@ -47,6 +47,7 @@ class BudgetTest {
       assertThat(budget.shortage(new Cost(Cost.Kind.GROWS, 1000, 0)).orElse(""))
           .contains("not enough memory on n-0");
       assertThat(budget.shortage(new Cost(Cost.Kind.FREES, 1000, 0))).isEmpty();
+      assertThat(budget.shortage(new Cost(Cost.Kind.FREES, indexBytes / 10, 0))).isPresent();
     }
   }
 }

@@ -193,9 +193,7 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
     if (log instanceof RocksDbLogKind) {
       parts.add(
           new Profile.Part(
-              "metadata",
-              "rocksdb",
-              "metadata is on disk, so the heap does not limit the number of files"));
+              "metadata", "rocksdb", "metadata is on disk, so only blocks take heap, not files"));
     }
     if (blocks.replicas() != ReplicatedBlocks.COPIES) {
       parts.add(
