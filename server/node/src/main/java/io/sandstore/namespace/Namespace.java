@@ -292,7 +292,7 @@ public final class Namespace implements StateMachine, Catalog {
   public Frozen freeze() {
     lock.writeLock().lock();
     try {
-      NamespaceSnapshot onHeap = new NamespaceSnapshot(state, lock, sink);
+      NamespaceSnapshot onHeap = new NamespaceSnapshot(state, lock, sink, this::measure);
       return disk.isEmpty()
           ? onHeap
           : new DiskSnapshot(state, disk.get(), lock.writeLock(), onHeap, this::measure);

@@ -51,6 +51,10 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
 
   private final ReentrantReadWriteLock lock;
   private final BlockSink sink;
+
+  /** Runs under the write lock, after the rows that were kept for this snapshot are dropped. */
+  private final Runnable onRelease;
+
   private final NamespaceHeader header;
   private final List<Part<?, ?>> parts;
 
@@ -58,7 +62,9 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
   private boolean closed;
 
   /** Freezes the tables that are on the heap; the caller holds the write lock. */
-  NamespaceSnapshot(NamespaceState namespace, ReentrantReadWriteLock lock, BlockSink sink) {
+  NamespaceSnapshot(
+      NamespaceState namespace, ReentrantReadWriteLock lock, BlockSink sink, Runnable onRelease) {
+    this.onRelease = onRelease;
     this.lock = lock;
     this.sink = sink;
     NamespaceHeader all = header(namespace);
@@ -228,6 +234,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
       }
       records.flush();
     }
+    close();
     sink.force();
   }
 
@@ -284,6 +291,7 @@ final class NamespaceSnapshot implements StateMachine.Frozen {
       if (!closed) { // else another one may have frozen it since
         closed = true;
         parts.forEach(part -> part.onHeap().thaw());
+        onRelease.run();
       }
     } finally {
       lock.writeLock().unlock();
