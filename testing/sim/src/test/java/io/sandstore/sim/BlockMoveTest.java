@@ -57,8 +57,10 @@ class BlockMoveTest {
     target.change(member -> member.setDraining(true));
     target.start(Duration.ZERO);
     cluster.await("collection", 20, () -> target.stored() == 0);
+    // No other move may bring the blocks here or take them away.
+    cluster.moveDelay = Duration.ofHours(1);
+    cluster.nodes.subList(0, 3).forEach(node -> node.change(member -> member.setWeight(1 << 20)));
     target.change(member -> member.setDraining(false).setWeight(1));
-    cluster.nodes.getFirst().change(member -> member.setWeight(1 << 20));
     cluster.await("the late command", 30, () -> target.held() > 0);
     cluster.await("the copies", 2, () -> target.stored() == target.held());
   }
@@ -87,6 +89,20 @@ class BlockMoveTest {
         .as("a block was deleted")
         .isFalse();
     assertThat(source.hasReplayed()).isTrue();
+  }
+
+  @Test
+  void replayKeepsBlocksThatArriveLaterInTheLog() {
+    target.change(member -> member.setDraining(true));
+    target.change(member -> member.setDraining(false));
+    cluster.settle();
+    long copies = target.stored();
+    target.losePower();
+    target.start(Duration.ofSeconds(7));
+    assertThat(cluster.world.run(Duration.ofMinutes(4).toNanos(), () -> target.stored() < copies))
+        .as("a block was deleted")
+        .isFalse();
+    assertThat(target.hasReplayed()).isTrue();
   }
 
   @Test
