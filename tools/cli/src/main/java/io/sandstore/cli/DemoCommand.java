@@ -211,7 +211,8 @@ final class DemoCommand implements Callable<Integer> {
     while (bar.share() < 0.5 && copier.isAlive()) {
       Thread.sleep(5);
     }
-    String primary = cluster.awaitPrimary(1, Duration.ofSeconds(10));
+    // On an overloaded machine, a chain may have dropped its other members.
+    String primary = cluster.awaitPrimary(3, Duration.ofSeconds(60));
     cluster.kill(primary);
     long killed = System.nanoTime();
     System.out.printf("%nkilled %s (kill -9), the primary%n", primary);
