@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * the next timer.
  *
  * <p>The JDK has no public way to give virtual threads a scheduler; its own tests use the
- * constructor that {@link #builder} finds, which needs {@code --add-opens java.base/java.lang}.
+ * constructor that {@link SimThread} finds, which needs {@code --add-opens java.base/java.lang}.
  */
 final class World {
 
