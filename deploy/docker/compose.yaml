@@ -55,7 +55,7 @@ x-node: &node
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # Keep the unit m: 'make compose-up' adds RocksDB's memory for a profile that uses it.
+  # Keep the unit m: 'make compose-up' adds the profile's memory for RocksDB or blocks.
   mem_limit: 640m
   cpus: 2
   stop_grace_period: 30s

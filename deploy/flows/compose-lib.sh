@@ -8,7 +8,7 @@ compose() {
   mkdir -p target/compose
   printf '%s\n' "$settings" >"target/compose/$profile.env"
   # What stands last is the standard profile's: another one has other keys.
-  printf '%s\n' "$settings" | awk -v rocksdb_mb="$(rocksdb_mb)" '
+  printf '%s\n' "$settings" | awk -v rocksdb_mb="$(rocksdb_mb)" -v blocks_mb="$(setting SANDSTORE_MEMORY_MB)" '
     NR == FNR { if (i = index($0, "=")) { key = substr($0, 1, i - 1); value[key] = substr($0, i + 1); keys[++n] = key }; next }
     /^    # Of the profile/ {
       own = 1
@@ -16,7 +16,7 @@ compose() {
       next
     }
     match($0, /^    SANDSTORE_[A-Z0-9_]*:/) { if (own) next; there[substr($0, 5, RLENGTH - 5)] = 1 }
-    /^  mem_limit: [0-9]+m$/ { printf "  mem_limit: %dm\n", $2 + rocksdb_mb; next }
+    /^  mem_limit: [0-9]+m$/ { printf "  mem_limit: %dm\n", $2 + rocksdb_mb + blocks_mb; next }
     { print }' - deploy/docker/compose.yaml >"target/compose/$profile.yaml"
   # The shell's SANDSTORE_CERTS is a client's, on this computer.
   SANDSTORE_CERTS='' docker compose --file "target/compose/$profile.yaml" --env-file "target/compose/$profile.env" "$@"

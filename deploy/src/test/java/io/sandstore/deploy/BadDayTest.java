@@ -709,8 +709,8 @@ class BadDayTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"raft, 640m", "large, 832m"})
-  void composeMemoryLimitIncludesRocksDb(String profile, String limit) throws Exception {
+  @CsvSource({"raft, 640m", "large, 832m", "chain, 896m"})
+  void composeMemoryLimitFitsTheProfile(String profile, String limit) throws Exception {
     compose(profile);
     assertThat(Files.readAllLines(here.repository.resolve("target/compose/" + profile + ".yaml")))
         .contains("  mem_limit: " + limit, "    mem_limit: 256m");
