@@ -61,7 +61,10 @@ public enum FeatureLevel {
   ACCOUNTS("0.2"),
 
   /** All new commands, and all changes to how a command applies, of release 0.3.0. */
-  RELEASE_0_3("0.3");
+  RELEASE_0_3("0.3"),
+
+  /** All new commands, and all changes to how a command applies, of release 0.4.0. */
+  RELEASE_0_4("0.4");
 
   private final String since;
 

@@ -43,7 +43,7 @@ public final class Node implements Closeable {
   static final int LOG = 0;
 
   /** Release, as told in status. */
-  public static final String VERSION = "0.3.0";
+  public static final String VERSION = "0.4.0";
 
   static final String REMOVED =
       "this member was removed from the cluster; restart it to join as a new member";
