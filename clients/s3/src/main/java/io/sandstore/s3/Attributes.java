@@ -139,7 +139,10 @@ record Attributes(
   /** Returns the ETag that a gateway recorded, unless the file was written since. */
   Optional<String> storedEtag() {
     String etag = sums.get(ETAG);
-    if (etag != null && ETAG_FORMAT.matcher(etag).matches()) {
+    // An import may have recorded an ETag that looks like the MD5 without being it.
+    if (etag != null
+        && ETAG_FORMAT.matcher(etag).matches()
+        && (etag.length() != MD5_OF_NOTHING.length() || !sums.containsKey(Sum.MD5.header()))) {
       return Optional.of(etag);
     }
     return Optional.ofNullable(sums.get(Sum.MD5.header()))

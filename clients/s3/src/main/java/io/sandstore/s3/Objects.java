@@ -117,6 +117,7 @@ final class Objects {
                 exchange.set(name.substring(9), value);
               }
             });
+    OriginVersion.explainEtag(exchange, object);
     exchange.set("Accept-Ranges", "bytes");
     if (!object.attributes().tags().isEmpty()) {
       exchange.set("x-amz-tagging-count", Integer.toString(object.attributes().tags().size()));
@@ -124,7 +125,7 @@ final class Objects {
   }
 
   /** Removes the headers that describe an object which will not be sent after all. */
-  private static void undescribe(Exchange exchange) {
+  static void undescribe(Exchange exchange) {
     HttpFields.Mutable headers = exchange.response().getHeaders();
     for (HttpField field : headers.asImmutable()) {
       String name = field.getLowerCaseName();
@@ -243,6 +244,19 @@ final class Objects {
     if (!allowed.test(object)) {
       throw S3Error.ACCESS_DENIED.with("the object is not public");
     }
+    Range range = setHeaders(exchange, object);
+    if (!SnapshotKeys.contains(store.client(), object.path(), object.file())) {
+      expiration.accept(exchange, object);
+    }
+    if (file.isEmpty() || range.start == range.end) {
+      Content.Sink.write(exchange.response(), true, ByteBuffer.allocate(0));
+    } else {
+      send(exchange, file.get(), range);
+    }
+  }
+
+  /** Checks a read's conditions, sets its status and headers, and returns the range to send. */
+  static Range setHeaders(Exchange exchange, StoredObject object) throws IOException {
     // Also of an answer that says that nothing has changed.
     exchange.set("ETag", '"' + object.etag() + '"');
     exchange.setDate(HttpHeader.LAST_MODIFIED, object.modified());
@@ -251,9 +265,6 @@ final class Objects {
     Optional<Range> part = asked(exchange, object);
     Range range = part.orElse(new Range(0, size));
     describe(exchange, object);
-    if (!SnapshotKeys.contains(store.client(), object.path(), object.file())) {
-      expiration.accept(exchange, object);
-    }
     if (exchange.header("x-amz-checksum-mode").equalsIgnoreCase("ENABLED")) {
       setChecksums(exchange, object, part.isPresent());
     }
@@ -261,11 +272,7 @@ final class Objects {
         r -> exchange.set("Content-Range", "bytes %d-%d/%d".formatted(r.start, r.end - 1, size)));
     exchange.response().setStatus(part.isPresent() ? 206 : 200);
     exchange.response().getHeaders().put(HttpHeader.CONTENT_LENGTH, range.end - range.start);
-    if (file.isEmpty() || range.start == range.end) {
-      Content.Sink.write(exchange.response(), true, ByteBuffer.allocate(0));
-    } else {
-      send(exchange, file.get(), range);
-    }
+    return range;
   }
 
   /** The part of an object that a request names, by its bytes or by its number; empty: all. */

@@ -12,11 +12,11 @@ import java.time.temporal.ChronoUnit;
 record StoredObject(String path, FileStat file, Attributes attributes) {
 
   String etag() {
-    return attributes.etag(file);
+    return OriginVersion.etagOf(this).orElseGet(() -> attributes.etag(file));
   }
 
   /** To the second, as headers say it. */
   Instant modified() {
-    return file.mtime().truncatedTo(ChronoUnit.SECONDS);
+    return OriginVersion.modifiedOf(this).orElse(file.mtime()).truncatedTo(ChronoUnit.SECONDS);
   }
 }
