@@ -21,6 +21,7 @@ import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.Unlink;
 import io.sandstore.wire.Xattr;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -51,6 +52,9 @@ public final class WholeFiles {
    */
   public static final String OVERWRITES = "sandstore.overwrites";
 
+  /** A read-only pseudo attribute for {@link #arrived}. It counts toward the limit of four. */
+  public static final String ARRIVED = "sandstore.arrived";
+
   /**
    * As many bytes as {@link #publish(String, byte[], int, Map, Condition)} takes at any feature
    * level.
@@ -63,23 +67,28 @@ public final class WholeFiles {
   private final SandstoreClient client;
   private final Optional<KeepPermissions> keep;
   private final Optional<Subtree> subtree;
-  private final long linked;
+  private final Publish options;
   private final OptionalLong expectedOverwrites;
 
   public WholeFiles(SandstoreClient client) {
-    this(client, Optional.empty(), Optional.empty(), 0, OptionalLong.empty());
+    this(
+        client,
+        Optional.empty(),
+        Optional.empty(),
+        Publish.getDefaultInstance(),
+        OptionalLong.empty());
   }
 
   private WholeFiles(
       SandstoreClient client,
       Optional<KeepPermissions> keep,
       Optional<Subtree> subtree,
-      long linked,
+      Publish options,
       OptionalLong expectedOverwrites) {
     this.client = client;
     this.keep = keep;
     this.subtree = subtree;
-    this.linked = linked;
+    this.options = options;
     this.expectedOverwrites = expectedOverwrites;
   }
 
@@ -98,7 +107,7 @@ public final class WholeFiles {
         Optional.of(
             KeepPermissions.newBuilder().setModeMask(modeMask).setOtherName(otherName).build()),
         subtree,
-        linked,
+        options,
         expectedOverwrites);
   }
 
@@ -114,7 +123,7 @@ public final class WholeFiles {
         client,
         keep,
         Optional.of(new Subtree(client.metadata(), path, directory)),
-        linked,
+        options,
         expectedOverwrites);
   }
 
@@ -125,7 +134,27 @@ public final class WholeFiles {
    * @param inode of the second file; 0 requires nothing
    */
   public WholeFiles publishingWhileLinked(long inode) {
-    return new WholeFiles(client, keep, subtree, inode, expectedOverwrites);
+    return with(options.toBuilder().setWhileLinked(inode));
+  }
+
+  /**
+   * Returns a view in which publishing fails with EEXIST while a second path leads to a regular
+   * file. The cluster checks this from feature level 11 on.
+   */
+  public WholeFiles publishingUnlessFileAt(String path) throws IOException {
+    return with(options.toBuilder().setUnlessFile(MetadataClient.location(path)));
+  }
+
+  /**
+   * Returns a view in which an unnamed file gets the time of its publication as its modification
+   * time, from feature level 11 on.
+   */
+  public WholeFiles publishingWithCurrentTime() {
+    return with(options.toBuilder().setTouch(true));
+  }
+
+  private WholeFiles with(Publish.Builder changed) {
+    return new WholeFiles(client, keep, subtree, changed.build(), expectedOverwrites);
   }
 
   /**
@@ -133,7 +162,7 @@ public final class WholeFiles {
    * count, and so detects a write that kept the size and the modification time.
    */
   public WholeFiles expectingOverwrites(long count) {
-    return new WholeFiles(client, keep, subtree, linked, OptionalLong.of(count));
+    return new WholeFiles(client, keep, subtree, options, OptionalLong.of(count));
   }
 
   /**
@@ -145,6 +174,19 @@ public final class WholeFiles {
   public static long overwrites(Map<String, byte[]> xattrs) {
     byte[] count = xattrs.get(OVERWRITES);
     return count == null ? 0 : Long.parseLong(new String(count, US_ASCII));
+  }
+
+  /**
+   * Returns a time since which a path has led to the same contents. Unlike the modification time,
+   * it cannot be set back. From feature level 11 on, it also advances when the file or a directory
+   * above it is renamed, linked, cloned or restored.
+   *
+   * @param xattrs the result of a call that requested {@link #ARRIVED} for a path
+   * @return empty if a node of release 0.3.0 or earlier answered
+   */
+  public static Optional<Instant> arrived(Map<String, byte[]> xattrs) {
+    return Optional.ofNullable(xattrs.get(ARRIVED))
+        .map(millis -> Instant.ofEpochMilli(Long.parseLong(new String(millis, US_ASCII))));
   }
 
   private Location entry(String path) throws IOException {
@@ -327,7 +369,7 @@ public final class WholeFiles {
   private FileStat publish(
       Publish.Builder op, Location to, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
-    op.setTo(to).setWhileLinked(linked);
+    op.setTo(to).mergeFrom(options);
     xattrs.forEach(
         (name, value) ->
             op.addXattrs(Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(value))));

@@ -79,6 +79,9 @@ final class CompoundCommands {
     for (int i = 0; i < op.getStepsCount(); i++) {
       Publish step = op.getSteps(i).getPublish();
       try {
+        if (step.hasUnlessFile() && state.level.includes(FeatureLevel.RELEASE_0_4)) {
+          throw new Refused(Errno.EINVAL, "a file in a batch cannot depend on another path");
+        }
         Tree.Place place = names.placeToPublish(step);
         if (state.quotas.isEnforced()) {
           names.addDemand(demand, step, size(op.getSteps(i)), place);

@@ -81,6 +81,9 @@ final class Contents {
     if (namespace.isPosix()) {
       changed = changed.dated(op.getNowAtime(), op.getNowMtime(), namespace.time.dateMs());
     }
+    if (op.hasMtimeMs() && changed.isRegular()) {
+      changed = Arrivals.record(namespace, changed);
+    }
     namespace.tree.inodes.put(inode.id(), changed);
     namespace.changes.attributes(changed);
     return Outcomes.attributes(changed);

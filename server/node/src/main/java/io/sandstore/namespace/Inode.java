@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param target of a symbolic link
  * @param atimeNs what the time has beyond its millisecond; as with all times that commands set, and
  *     0 of those that come from a batch
- * @param device number of a character or block device. A regular file has none, and stores {@link
- *     #overwrites} here at no cost in memory.
+ * @param device number of a character or block device. To save memory, a regular file stores {@link
+ *     #overwrites} and {@link #ARRIVED_LATER} here, and a directory {@link #arrivedMs}.
  */
 record Inode(
     long id,
@@ -56,6 +56,9 @@ record Inode(
 
   private static final int FLAGS = SNAPSHOT | DELETED;
   private static final int PROJECT_SHIFT = 16;
+
+  /** Marks a regular file that got a name, or had its mtime set, since it was last written. */
+  private static final long ARRIVED_LATER = 1L << 62;
 
   /**
    * What is to be made, wherever that will be.
@@ -186,33 +189,44 @@ record Inode(
 
   /** Returns the number of commands that overwrote or removed bytes. Appends do not count. */
   long overwrites() {
-    return isRegular() ? device : 0;
+    return isRegular() ? device & ~ARRIVED_LATER : 0;
   }
 
   /** Returns this regular file with one more overwrite. */
   Inode overwritten() {
+    return withDevice(device + 1);
+  }
+
+  /**
+   * Returns a time since which this inode has had its names and bytes, or 0 for a directory that
+   * was never moved or copied. See {@link Arrivals}.
+   */
+  long arrivedMs() {
+    if (isDirectory()) {
+      return device;
+    }
+    return isRegular() && (device & ARRIVED_LATER) == 0 ? mtimeMs : ctimeMs;
+  }
+
+  /** Advances {@link #arrivedMs}. For a file, the caller also sets the ctime. */
+  Inode arrived(long nowMs) {
+    if (isDirectory()) {
+      return withDevice(nowMs);
+    }
+    return isRegular() && mtimeMs != nowMs ? withDevice(device | ARRIVED_LATER) : this;
+  }
+
+  private Inode withDevice(long newDevice) {
     return new Inode(
-        id,
-        type,
-        bits,
-        uid,
-        gid,
-        size,
-        links,
-        atimeMs,
-        mtimeMs,
-        ctimeMs,
-        parent,
-        target,
-        atimeNs,
-        mtimeNs,
-        device + 1);
+        id, type, bits, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, parent, target, atimeNs,
+        mtimeNs, newDevice);
   }
 
   Inode withContent(long newSize, long nowMs) {
+    long count = overwrites();
     return new Inode(
         id, type, bits, uid, gid, newSize, links, atimeMs, nowMs, nowMs, parent, target, atimeNs, 0,
-        device);
+        count);
   }
 
   Inode withLinks(int newLinks, long nowMs) {
@@ -316,7 +330,7 @@ record Inode(
         .setCtimeMs(ctimeMs)
         .setAtimeNs(atimeNs)
         .setMtimeNs(mtimeNs)
-        .setDevice(isRegular() ? 0 : device)
+        .setDevice(isDevice() ? device : 0)
         .setOverwrites(overwrites())
         .build();
   }

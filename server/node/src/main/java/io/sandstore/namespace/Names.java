@@ -210,7 +210,7 @@ final class Names {
     if (inode.links() >= LINKS_MAX) {
       throw new Refused(Errno.EMLINK, "too many hard links: the limit is " + LINKS_MAX);
     }
-    Inode linked = withAnotherName(inode, place);
+    Inode linked = Arrivals.record(namespace, withAnotherName(inode, place));
     namespace.requireQuota(inode, linked);
     follow(inode);
     tree.inodes.put(inode.id(), linked);
@@ -268,10 +268,16 @@ final class Names {
   }
 
   private Inode published(Publish op, Inode file, Tree.Place place) {
-    Inode named = withAnotherName(file, place).movedTo(place.directory().id(), nowMs());
+    boolean touches = op.getTouch() && namespace.level.includes(FeatureLevel.RELEASE_0_4);
+    Inode dated = touches && file.links() == 0 ? file.withContent(file.size(), nowMs()) : file;
+    Inode named = movedTo(withAnotherName(dated, place), place);
     return op.hasKeep() && objects.inForce() && file.links() == 0
         ? objects.withKeptPermissions(named, place, op.getKeep())
         : named;
+  }
+
+  private Inode movedTo(Inode inode, Tree.Place place) {
+    return Arrivals.record(namespace, inode.movedTo(place.directory().id(), nowMs()));
   }
 
   /** Adds what publishing a file does to the quotas. */
@@ -292,6 +298,7 @@ final class Names {
     if (op.hasExpected()) {
       requireExpected(op.getExpected(), place);
     }
+    objects.requireNoOtherFile(op);
     namespace.caller.requireAdd(place.directory());
     place.inode().ifPresent(replaced -> requireRemove(place, replaced));
     return place;
@@ -510,7 +517,7 @@ final class Names {
     to.inode().ifPresent(replaced -> remove(to, replaced));
     unlink(from, moved);
     link(to, moved);
-    Inode result = moved.movedTo(to.directory().id(), nowMs());
+    Inode result = movedTo(moved, to);
     tree.inodes.put(moved.id(), result);
     int directory = moved.isDirectory() ? 1 : 0;
     boolean elsewhere = from.directory().id() != to.directory().id();
@@ -607,9 +614,9 @@ final class Names {
     unlink(second, other);
     link(first, other);
     link(second, one);
-    Inode moved = one.movedTo(second.directory().id(), nowMs());
+    Inode moved = movedTo(one, second);
     tree.inodes.put(one.id(), moved);
-    tree.inodes.put(other.id(), other.movedTo(first.directory().id(), nowMs()));
+    tree.inodes.put(other.id(), movedTo(other, first));
     boolean elsewhere = first.directory().id() != second.directory().id();
     int gained = (other.isDirectory() ? 1 : 0) - (one.isDirectory() ? 1 : 0);
     tree.touch(first.directory().id(), elsewhere ? gained : 0, nowMs());

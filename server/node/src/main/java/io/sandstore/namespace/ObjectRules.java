@@ -1,8 +1,11 @@
 package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.KeepPermissions;
+import io.sandstore.wire.Location;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Publish;
 import java.util.Optional;
 import org.jspecify.annotations.NullMarked;
 
@@ -60,6 +63,28 @@ final class ObjectRules {
   private Optional<Inode> sibling(Tree.Place place, String name) {
     Long id = state.tree.dentries.get(new Keys.Dentry(place.directory().id(), name));
     return Optional.ofNullable(id).map(state.tree::inode);
+  }
+
+  /** Checks {@code Publish.unless_file}, which keeps an object from getting a file at each name. */
+  void requireNoOtherFile(Publish op) {
+    if (op.hasUnlessFile()
+        && state.level.includes(FeatureLevel.RELEASE_0_4)
+        && leadsToFile(op.getUnlessFile())) {
+      throw new Refused(Errno.EEXIST, "cannot publish: the file exists under its other name");
+    }
+  }
+
+  private boolean leadsToFile(Location path) {
+    try {
+      return state
+          .tree
+          .resolve(path, true, state.caller)
+          .inode()
+          .filter(Inode::isRegular)
+          .isPresent();
+    } catch (Refused unreachable) {
+      return false;
+    }
   }
 
   void markImplicit(Inode directory) {

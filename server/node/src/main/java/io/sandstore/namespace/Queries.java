@@ -106,11 +106,17 @@ final class Queries {
     boolean keeps = ask.getKeeper() != 0; // and will want to know where the rest is
     Answer answer =
         first > 0 && reads ? extents(inode, 0, keeps ? Long.MAX_VALUE : first) : attributes(inode);
-    return op.getXattrsCount() == 0
-        ? answer
-        : answer.toBuilder()
-            .addAllXattrs(namespace.xattrs.among(inode, wanted(op.getXattrsList()), caller))
-            .build();
+    if (op.getXattrsCount() == 0) {
+      return answer;
+    }
+    Answer.Builder described =
+        answer.toBuilder()
+            .addAllXattrs(namespace.xattrs.among(inode, wanted(op.getXattrsList()), caller));
+    if (op.getInode() == 0 && op.getXattrsList().contains(Arrivals.XATTR)) {
+      long pathMs = Arrivals.along(namespace.tree, op.getLocation(), !op.getNoFollow());
+      described.addXattrs(Arrivals.xattr(inode, pathMs));
+    }
+    return described.build();
   }
 
   private Answer lookupRanges(LookupRanges op, Access caller) {
@@ -186,6 +192,8 @@ final class Queries {
     }
     int limit = op.getLimit() <= 0 ? ENTRIES_MAX : Math.min(op.getLimit(), ENTRIES_MAX);
     Answer.Builder answer = Answer.newBuilder().setAttributes(directory.attributes());
+    boolean arrivals = searchable && op.getXattrsList().contains(Arrivals.XATTR);
+    long pathMs = arrivals ? Arrivals.along(tree, op.getLocation(), true) : 0;
     long besideBytes = 0;
     Keys.Dentry after = new Keys.Dentry(directory.id(), op.getAfter());
     for (Map.Entry<Keys.Dentry, Long> entry : tree.entriesAfter(after).entrySet()) {
@@ -208,11 +216,12 @@ final class Queries {
               ? namespace.xattrs.among(inode, wanted(op.getXattrsList()), caller)
               : List.of();
       besideBytes += xattrs.stream().mapToLong(Xattrs::bytes).sum();
-      answer.addEntries(
+      DirectoryEntry.Builder listed =
           DirectoryEntry.newBuilder()
               .setName(entry.getKey().name())
               .setAttributes(searchable ? attributes : numberAndType(attributes))
-              .addAllXattrs(xattrs));
+              .addAllXattrs(xattrs);
+      answer.addEntries(arrivals ? listed.addXattrs(Arrivals.xattr(inode, pathMs)) : listed);
     }
     return answer.build();
   }

@@ -198,6 +198,9 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
       if (op.getWhileLinked() != 0) {
         inode(op.getWhileLinked()); // A write-back client may have unlinked it in its cache.
       }
+      if (op.hasUnlessFile()) {
+        place(op.getUnlessFile(), Effect.NONE);
+      }
       name(op.getTo());
     }
 

@@ -194,8 +194,9 @@ final class Xattrs {
     List<Xattr> found = new ArrayList<>();
     for (String name :
         names.isEmpty() || !caller.may(inode, Access.READ) ? List.<String>of() : names) {
-      @Nullable ByteString value = values.get(new Keys.Xattr(inode.id(), name));
-      if (value != null && name.startsWith("user.")) {
+      @Nullable ByteString value =
+          name.startsWith("user.") ? values.get(new Keys.Xattr(inode.id(), name)) : null;
+      if (value != null) {
         found.add(Xattr.newBuilder().setName(name).setValue(value).build());
       }
     }
