@@ -210,7 +210,7 @@ test("bounds, over HTTPS", async (t) => {
       assert.ok(Buffer.concat(pages.map((page) => Buffer.from(page.content, page.encoding))).equals(bytes));
       assert.ok(pages.every((page) => page.encoding === (i < 4 ? "utf-8" : "base64")));
     }
-    const cursor = (await agent.call("read", { path: "f1" })).next_cursor;
+    const cursor = (await agent.call("read", { path: "f1", length: 49152 })).next_cursor;
     await agent.apply("write", { path: "f1", content: "new" });
     await agent.fails(/ESTALE/, "read", { path: "f1", cursor });
   });

@@ -22,6 +22,7 @@ final class ClientContext {
   private final Host host;
   private final ClientConfig config;
   private final ClusterClient clusterClient;
+  private final ClusterWatch clusterWatch;
   private final Session session;
   private final WriteBuffers writeBuffers;
   private final Semaphore readAheadPermits;
@@ -43,7 +44,10 @@ final class ClientContext {
   ClientContext(Host host, ClientConfig config, @Nullable Handover handover) {
     this.host = host;
     this.config = config;
-    this.clusterClient = new ClusterClient(host, config);
+    this.clusterClient =
+        new ClusterClient(
+            host, config, handover == null ? ClusterRecord.none() : handover.cluster());
+    this.clusterWatch = new ClusterWatch(host, config, clusterClient);
     this.session = new Session(host, clusterClient, handover);
     this.writeBuffers = new WriteBuffers(config.writeBufferBytes(), config.blockBytes());
     this.readAheadPermits = new Semaphore(readAheadLimit());
@@ -64,6 +68,10 @@ final class ClientContext {
 
   ClusterClient clusterClient() {
     return clusterClient;
+  }
+
+  ClusterWatch clusterWatch() {
+    return clusterWatch;
   }
 
   PermissionKeeper permissionKeeper() {
@@ -199,6 +207,7 @@ final class ClientContext {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+    clusterWatch.close();
     clusterClient.close();
   }
 

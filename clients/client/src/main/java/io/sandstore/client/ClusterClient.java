@@ -17,6 +17,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
+import io.sandstore.wire.Ping;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadBlockReply;
 import io.sandstore.wire.ReadRanges;
@@ -31,6 +32,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The nodes a client knows, and how a request gets to one that answers: the one that answered last
@@ -53,12 +55,19 @@ final class ClusterClient implements Closeable {
   private final Readers readers;
   private final Transfers uploads;
   private final Transfers downloads;
+  private final ClusterRecord record;
 
   private volatile RpcClient preferred;
   private volatile String clusterId = "";
   private volatile boolean replaced;
+  private volatile @Nullable PosixException abandoned;
 
   ClusterClient(Host host, ClientConfig config) {
+    this(host, config, ClusterRecord.none());
+  }
+
+  /** Continues with the cluster and the nodes in {@code record}, if it has any. */
+  ClusterClient(Host host, ClientConfig config, ClusterRecord record) {
     this.host = host;
     this.clock = host.clock();
     this.routes = new Routes(host, config, this::hello);
@@ -66,6 +75,10 @@ final class ClusterClient implements Closeable {
     this.uploads = new Transfers(clock, config.timeout());
     this.downloads = new Transfers(clock, config.timeout());
     this.preferred = routes.peers().getFirst();
+    this.record = record;
+    HelloReply inherited = record.read();
+    this.clusterId = inherited.getClusterId();
+    routes.heard(inherited);
   }
 
   /** Whose nodes these are; empty before the first of them has answered. */
@@ -73,9 +86,64 @@ final class ClusterClient implements Closeable {
     return clusterId;
   }
 
-  /** Returns true once a seed has responded as a member of another cluster. */
+  /** Returns true if a seed belongs to another cluster, and no poll has reached this one since. */
   boolean isReplaced() {
     return replaced;
+  }
+
+  /** Makes every current and future request fail with ESTALE, without a retry. */
+  void abandon() {
+    abandoned = new PosixException(Errno.MISMATCH, "a new cluster has replaced it");
+  }
+
+  void requireNotAbandoned() throws PosixException {
+    PosixException reason = abandoned;
+    if (reason != null) {
+      throw otherCluster(reason);
+    }
+  }
+
+  /**
+   * Requests the list of nodes from the first node that responds, and connects to new ones. Unlike
+   * a request, a late poll closes no connection.
+   *
+   * @return false if no node of the cluster responded
+   */
+  boolean pollNodes() throws InterruptedException {
+    Ping ping = Ping.newBuilder().setListNodes(true).build();
+    try {
+      for (RpcClient peer : order(preferred)) {
+        try (Frame response =
+            peer.call(Header.newBuilder().setPing(ping), clock.deadline(ATTEMPT_LIMIT))) {
+          HelloReply nodes = response.header().getHelloReply();
+          if (nodes.getClusterId().equals(clusterId)) {
+            replaced = false;
+            if (routes.polled(nodes)) {
+              record.write(nodes);
+            }
+            return true;
+          }
+          if (response.header().hasDone()) {
+            return true; // Releases until 0.3.0 list their nodes only in the handshake.
+          }
+        } catch (PosixException e) {
+          if (e.errno() == Errno.MISMATCH && !continuesWithout(peer)) {
+            replaced = true;
+            return false;
+          }
+        } catch (IOException _) {
+          routes.failed(peer);
+        }
+      }
+      return false;
+    } finally {
+      routes.seek();
+    }
+  }
+
+  /** Returns true if the cluster may still exist although another one has this address. */
+  private boolean continuesWithout(RpcClient foreign) {
+    return routes.forget(foreign) || routes.reaches(clusterId, foreign);
   }
 
   Transfers uploads() {
@@ -345,6 +413,7 @@ final class ClusterClient implements Closeable {
     boolean mayHaveHappened = false;
     int untrusted = 0;
     for (int attempt = 0; ; attempt++) {
+      requireNotAbandoned();
       RpcClient peer = order.get(attempt);
       IOException last;
       try {
@@ -356,7 +425,7 @@ final class ClusterClient implements Closeable {
         remember(peer, bulk || anyone);
         return answer;
       } catch (PosixException e) {
-        boolean elsewhere = e.errno() == Errno.MISMATCH && routes.forget(peer);
+        boolean elsewhere = e.errno() == Errno.MISMATCH && continuesWithout(peer);
         boolean open = mayHaveHappened && e.isOfOneNode();
         if (!elsewhere && !isTransient(e.errno()) && !open) {
           if (e.errno() == Errno.MISMATCH) {
@@ -428,11 +497,12 @@ final class ClusterClient implements Closeable {
     if (!anyone) {
       preferred = peer;
     }
-    routes.heard(peer.greeting());
-    Optional.ofNullable(peer.greeting())
-        .map(HelloReply::getClusterId)
-        .filter(id -> !id.isEmpty())
-        .ifPresent(id -> clusterId = id);
+    HelloReply greeting = peer.greeting();
+    routes.heard(greeting);
+    if (clusterId.isEmpty() && greeting != null && !greeting.getClusterId().isEmpty()) {
+      record.write(greeting);
+      clusterId = greeting.getClusterId();
+    }
   }
 
   private static boolean isTransient(Errno errno) {

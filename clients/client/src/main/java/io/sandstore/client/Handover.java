@@ -71,6 +71,7 @@ public final class Handover {
       MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
 
   private volatile ByteBuffer memory;
+  private final ClusterRecord cluster;
   private final Places requestPlaces = new Places(2 * REQUESTS_MAX);
   private final Places filePlaces = new Places(OpenFileTable.OPEN_MAX);
   private final List<Request> requests = new ArrayList<>();
@@ -81,6 +82,21 @@ public final class Handover {
    * @throws IllegalArgumentException if it is anything else, what another release left for instance
    */
   public Handover(ByteBuffer memory) {
+    this(memory, ClusterRecord.none());
+  }
+
+  /**
+   * Also hands over the cluster's ID and current nodes, so that the successor needs no seed and
+   * cannot mistake another cluster for this one.
+   *
+   * @param clusterMemory {@link #clusterBytes} long: zeros, or what a client left
+   */
+  public Handover(ByteBuffer memory, ByteBuffer clusterMemory) {
+    this(memory, new ClusterRecord(clusterMemory));
+  }
+
+  private Handover(ByteBuffer memory, ClusterRecord cluster) {
+    this.cluster = cluster;
     if (!memory.isDirect() || memory.capacity() < BYTES) {
       throw new IllegalArgumentException(
           "the handover memory must be a direct buffer of at least %d bytes".formatted(BYTES));
@@ -126,7 +142,16 @@ public final class Handover {
     memory = ByteBuffer.allocateDirect(BYTES).put(0, shared, 0, BYTES);
     stop.run();
     shared.put(0, new byte[BYTES]);
-    return new Handover(shared);
+    return new Handover(shared, cluster.reset());
+  }
+
+  /** Returns the size of the memory for the cluster's ID and nodes. */
+  public static int clusterBytes() {
+    return ClusterRecord.BYTES;
+  }
+
+  ClusterRecord cluster() {
+    return cluster;
   }
 
   private long load(int index) {

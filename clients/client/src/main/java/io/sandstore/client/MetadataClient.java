@@ -67,6 +67,11 @@ final class MetadataClient {
     return new MetadataClient(context, Optional.of(otherCredentials), otherUmask);
   }
 
+  /** Returns a client with this one's identity in another context. */
+  MetadataClient in(ClientContext other) {
+    return new MetadataClient(other, credentials, umask);
+  }
+
   ClientContext context() {
     return context;
   }

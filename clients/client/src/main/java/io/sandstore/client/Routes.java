@@ -50,6 +50,9 @@ final class Routes implements Closeable {
 
   private volatile HelloReply settled = heard;
 
+  /** True once a poll has returned the nodes. A handshake's list is as old as its connection. */
+  private volatile boolean polled;
+
   // Guarded by this.
   private final List<Learned> learned = new ArrayList<>();
   private HelloReply inVain = heard;
@@ -119,9 +122,9 @@ final class Routes implements Closeable {
     }
   }
 
-  /** A node that was last heard of under this name. */
+  /** Returns the node with this name. A learned address supersedes a seed's. */
   Optional<RpcClient> named(String name) {
-    return peers.stream()
+    return peers.reversed().stream()
         .filter(peer -> Optional.ofNullable(peer.greeting()).filter(is(name)).isPresent())
         .findFirst();
   }
@@ -133,12 +136,32 @@ final class Routes implements Closeable {
   /** A node answered, and had greeted with this. */
   void heard(@Nullable HelloReply greeting) {
     HelloReply before = heard;
-    if (greeting != null
+    if (!polled
+        && greeting != null
         && greeting != before
         && greeting.getNodesCount() > 0
         && !greeting.getNodesList().equals(before.getNodesList())) {
       heard = greeting;
     }
+  }
+
+  /** Records the current list of nodes, and returns true if it is the first or has changed. */
+  synchronized boolean polled(HelloReply current) {
+    if (polled && current.getNodesList().equals(heard.getNodesList())) {
+      return false;
+    }
+    polled = true;
+    heard = current;
+    pause = Duration.ZERO;
+    return true;
+  }
+
+  /** Returns true if a connection is open to a node of this cluster other than {@code except}. */
+  boolean reaches(String clusterId, RpcClient except) {
+    return peers.stream()
+        .filter(peer -> peer != except && peer.isOpen(RpcClient.CONTROL))
+        .map(RpcClient::greeting)
+        .anyMatch(greeting -> greeting != null && greeting.getClusterId().equals(clusterId));
   }
 
   /** Has the list of nodes refreshed if a layout names one that joined after the last handshake. */
@@ -189,7 +212,7 @@ final class Routes implements Closeable {
           latest.getNodesList().stream().limit(Addresses.NODES_MAX).toList();
       forgetAllBut(nodes);
       for (NodeAddresses node : nodes) {
-        if (named(node.getName()).isEmpty()) {
+        if (named(node.getName()).filter(peer -> !hasMoved(node, peer)).isEmpty()) {
           all &= !maySeedBe(node) && reach(node, latest.getClusterId());
         }
       }
@@ -197,12 +220,19 @@ final class Routes implements Closeable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
-      sought(latest, all);
+      sought(said, latest, all);
     }
   }
 
-  private synchronized void sought(HelloReply latest, boolean all) {
+  private static boolean hasMoved(NodeAddresses node, RpcClient peer) {
+    return !node.getAddressesList().contains(peer.address()) && peer.isSuspect();
+  }
+
+  private synchronized void sought(HelloReply said, HelloReply latest, boolean all) {
     seeking = false;
+    if (polled && heard != said) {
+      return; // The list has changed meanwhile, so the next search starts without a pause.
+    }
     heard = latest;
     pausedAt = host.clock().nanos();
     if (all) {
@@ -219,13 +249,13 @@ final class Routes implements Closeable {
 
   /** What a link said when it was opened, and led nowhere; or by a node that had no cluster yet. */
   private synchronized boolean isStale(HelloReply said) {
-    return said == inVain || said.getClusterId().isEmpty();
+    return !polled && (said == inVain || said.getClusterId().isEmpty());
   }
 
-  /** What a seed says now. */
+  /** Returns the list from a new handshake with any known node. */
   private HelloReply askedAgain(HelloReply said) throws InterruptedException {
-    for (RpcClient seed : seeds) {
-      try (RpcClient anew = new RpcClient(host, seed.address(), hello)) {
+    for (RpcClient peer : peers) {
+      try (RpcClient anew = new RpcClient(host, peer.address(), hello)) {
         HelloReply now = anew.greet(host.clock().deadline(GREET_LIMIT));
         if (now.getNodesCount() > 0) {
           return now;
@@ -237,9 +267,9 @@ final class Routes implements Closeable {
     return said;
   }
 
-  /** A node did not answer: one that was learned of may have moved. */
+  /** Records that a node did not respond. It may have moved. */
   synchronized void failed(RpcClient peer) {
-    if (learned.stream().anyMatch(node -> node.peer == peer)) {
+    if (polled || learned.stream().anyMatch(node -> node.peer == peer)) {
       settled = HelloReply.getDefaultInstance();
       inVain = heard;
     }
@@ -292,10 +322,7 @@ final class Routes implements Closeable {
         node ->
             nodes.stream()
                 .filter(now -> now.getName().equals(node.name))
-                .noneMatch(
-                    now ->
-                        now.getAddressesList().contains(node.peer.address())
-                            || !node.peer.isSuspect()));
+                .allMatch(now -> hasMoved(now, node.peer)));
   }
 
   /**

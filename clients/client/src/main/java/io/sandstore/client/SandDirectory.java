@@ -37,6 +37,16 @@ public final class SandDirectory {
   }
 
   /**
+   * Returns a location for a request that another client may send.
+   *
+   * @throws io.sandstore.rpc.PosixException ESTALE if this directory's cluster was replaced
+   */
+  Location operand(String path) throws IOException {
+    metadata.context().clusterClient().requireNotAbandoned();
+    return location(path);
+  }
+
+  /**
    * A directory below this one.
    *
    * @throws io.sandstore.rpc.PosixException ENOTDIR if it is none, ELOOP if the last name is a
@@ -89,16 +99,16 @@ public final class SandDirectory {
 
   public void rename(String from, SandDirectory toDirectory, String to, boolean noReplace)
       throws IOException {
-    metadata.rename(location(from), toDirectory.location(to), noReplace);
+    metadata.rename(location(from), toDirectory.operand(to), noReplace);
   }
 
   public void exchange(String first, SandDirectory secondDirectory, String second)
       throws IOException {
-    metadata.exchange(location(first), secondDirectory.location(second));
+    metadata.exchange(location(first), secondDirectory.operand(second));
   }
 
   public void link(String existing, SandDirectory nameDirectory, String name) throws IOException {
-    metadata.link(location(existing), nameDirectory.location(name), false);
+    metadata.link(location(existing), nameDirectory.operand(name), false);
   }
 
   /** Names an open file; see {@link SandstoreClient#link(SandFile, String)}. */

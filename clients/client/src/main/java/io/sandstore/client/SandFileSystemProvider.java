@@ -206,7 +206,7 @@ public final class SandFileSystemProvider extends FileSystemProvider {
 
     @Override
     public String clusterId() {
-      return client.context().clusterClient().clusterId();
+      return client.clusterId();
     }
 
     @Override
@@ -217,7 +217,7 @@ public final class SandFileSystemProvider extends FileSystemProvider {
     @Override
     public SandDirectory openDirectory(SandDirectory parent, String path, boolean noFollow)
         throws IOException {
-      return client.openDirectory(parent.location(path), noFollow);
+      return client.openDirectory(parent.operand(path), noFollow);
     }
   }
 }

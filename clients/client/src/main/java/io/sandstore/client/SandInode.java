@@ -59,7 +59,7 @@ public final class SandInode {
 
   /** One more name; see {@link SandstoreClient#link(String, String)}. */
   public FileStat link(SandDirectory directory, String name) throws IOException {
-    Link op = Link.newBuilder().setInode(inode).setTo(directory.location(name)).build();
+    Link op = Link.newBuilder().setInode(inode).setTo(directory.operand(name)).build();
     return FileStat.of(metadata.mutate(Command.newBuilder().setLink(op)).getAttributes());
   }
 

@@ -52,9 +52,14 @@ public final class SandstoreClient implements Closeable {
   private final AdminClient admin;
   private final MountTakeover takeover;
 
-  /** Creates a client from the addresses of one or more nodes, as {@code host:port[,...]}. */
+  /**
+   * Creates a client from the addresses of one or more nodes, as {@code host:port[,...]}. It
+   * {@linkplain #followMembers follows the members}.
+   */
   public static SandstoreClient connect(String seeds) {
-    return new SandstoreClient(JvmHost.create(16), ClientConfig.of(seeds));
+    SandstoreClient client = new SandstoreClient(JvmHost.create(16), ClientConfig.of(seeds));
+    client.followMembers();
+    return client;
   }
 
   public SandstoreClient(Host host, ClientConfig config) {
@@ -82,7 +87,11 @@ public final class SandstoreClient implements Closeable {
 
   /** Creates a view of {@code base} with other credentials and the umask of {@code identity}. */
   SandstoreClient(SandstoreClient base, Identity identity, Credentials credentials) {
-    this.metadata = base.metadata.as(credentials, identity.umask());
+    this(base, base.metadata.as(credentials, identity.umask()));
+  }
+
+  private SandstoreClient(SandstoreClient base, MetadataClient metadata) {
+    this.metadata = metadata;
     this.context = base.context;
     this.openFiles = base.openFiles;
     this.opener = base.opener;
@@ -412,6 +421,19 @@ public final class SandstoreClient implements Closeable {
     return metadata.query(Query.newBuilder().setStatFs(StatFs.getDefaultInstance())).getStats();
   }
 
+  /** Returns the cluster's ID, or "" before the first response. It never changes afterwards. */
+  public String clusterId() {
+    return context.clusterClient().clusterId();
+  }
+
+  /**
+   * Keeps the list of nodes current while this client is idle, so that it outlives its seeds. Costs
+   * one small request per second until the client is closed. Idempotent.
+   */
+  public void followMembers() {
+    context.clusterWatch().start();
+  }
+
   /** Sends a request that does no work, to measure the cost of the network and the framing. */
   public void ping() throws IOException {
     admin.ping();
@@ -506,20 +528,13 @@ public final class SandstoreClient implements Closeable {
    * by a new one at the same addresses. Every call of this client then fails with ESTALE.
    */
   public boolean isClusterReplaced() throws IOException {
-    if (!context.clusterClient().isReplaced()) {
-      return false;
-    }
-    try (SandstoreClient probe = new SandstoreClient(context.host(), context.config())) {
-      probe.inode(1).stat();
-      return !probe.context.clusterClient().clusterId().equals(context.clusterClient().clusterId())
-          && probe.status().getNodesList().stream()
-              .anyMatch(node -> node.getStatus().getGeneration() > 0);
-    }
+    return context.clusterWatch().isReplaced();
   }
 
   /**
    * Closes this client, discarding what it cannot flush, and returns a new one with the same
-   * configuration. Inode numbers of a replaced cluster mean other files in the new one.
+   * configuration and identity. Inode numbers of a replaced cluster mean other files in the new
+   * one.
    */
   public SandstoreClient reconnect() {
     Handover handover =
@@ -531,7 +546,10 @@ public final class SandstoreClient implements Closeable {
             });
     SandstoreClient next = new SandstoreClient(context.host(), context.config(), handover);
     context.registrations().forEach(next.context::show);
-    return next;
+    if (context.clusterWatch().isStarted()) {
+      next.followMembers();
+    }
+    return new SandstoreClient(next, metadata.in(next.context));
   }
 
   // --- Takeover by another process ---

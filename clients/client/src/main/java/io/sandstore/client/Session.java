@@ -237,6 +237,7 @@ final class Session {
     opening.lockInterruptibly();
     try {
       if (closed) {
+        clusterClient.requireNotAbandoned();
         throw new PosixException(Errno.EBADF, "the client is closed");
       }
       settleLeft(deadline);

@@ -5,6 +5,7 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.Status.Code;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.ClusterFollower;
 import io.sandstore.text.Units;
 import io.sandstore.wire.csi.CapacityRange;
 import io.sandstore.wire.csi.ControllerExpandVolumeRequest;
@@ -29,10 +30,10 @@ import java.util.function.UnaryOperator;
 
 /** The CSI controller service: creates, expands, snapshots, clones and deletes volumes. */
 final class ControllerService {
-  private final VolumeStore store;
+  private final ClusterFollower<VolumeStore> store;
   private final Layout layout;
 
-  ControllerService(VolumeStore store, Layout layout) {
+  ControllerService(ClusterFollower<VolumeStore> store, Layout layout) {
     this.store = store;
     this.layout = layout;
   }
@@ -85,10 +86,10 @@ final class ControllerService {
     VolumeContentSource content = request.getVolumeContentSource();
     Optional<String> source = sourcePath(content);
     // A retry must succeed even if the source has since grown or been deleted.
-    if (source.isPresent() && !store.exists(path)) {
+    if (source.isPresent() && !store.current().exists(path)) {
       requireSourceFits(source.get(), content.hasSnapshot(), bytes, files);
     }
-    Quotas.Quota quota = store.create(path, source, bytes, files);
+    Quotas.Quota quota = store.current().create(path, source, bytes, files);
     if (quota.bytesMax() < range.getRequiredBytes()
         || quota.bytesMax() > bytesMax
         || quota.filesMax() != files) {
@@ -124,7 +125,7 @@ final class ControllerService {
       bytes = snapshot.bytes();
       files = snapshot.files();
     } else {
-      Quotas.Quota volume = store.require(source);
+      Quotas.Quota volume = store.current().require(source);
       bytes = volume.bytes();
       files = volume.files();
     }
@@ -158,14 +159,14 @@ final class ControllerService {
     }
     long limit = upperBound(request.getCapacityRange());
     String path = layout.volume(request.getVolumeId());
-    long current = store.require(path).bytesMax();
+    long current = store.current().require(path).bytesMax();
     if (current > limit) {
       throw Errors.of(
           Code.OUT_OF_RANGE, "cannot shrink %s from %d to %d bytes", path, current, limit);
     }
     long bytes = Math.max(current, request.getCapacityRange().getRequiredBytes());
     if (bytes > current) {
-      store.resize(path, bytes);
+      store.current().resize(path, bytes);
     }
     return ControllerExpandVolumeResponse.newBuilder().setCapacityBytes(bytes).build();
   }
@@ -173,7 +174,7 @@ final class ControllerService {
   private ValidateVolumeCapabilitiesResponse validate(ValidateVolumeCapabilitiesRequest request)
       throws IOException {
     Optional<String> reason = Arguments.whyUnsupported(request.getVolumeCapabilitiesList());
-    store.require(layout.volume(request.getVolumeId()));
+    store.current().require(layout.volume(request.getVolumeId()));
     var response = ValidateVolumeCapabilitiesResponse.newBuilder();
     if (reason.isPresent()) {
       response.setMessage(reason.get());
@@ -189,10 +190,10 @@ final class ControllerService {
     Arguments.requireKnownKeys(request.getParametersMap(), List.of());
     String source = layout.volume(request.getSourceVolumeId());
     String path = layout.snapshot(id);
-    if (!store.exists(path)) {
-      store.require(source);
+    if (!store.current().exists(path)) {
+      store.current().require(source);
     }
-    store.createDirectory(path, Optional.of(source));
+    store.current().createDirectory(path, Optional.of(source));
 
     Workspaces.Origin origin = snapshotAt(path);
     Instant created = origin.created();
@@ -211,6 +212,7 @@ final class ControllerService {
 
   private Workspaces.Origin snapshotAt(String path) throws IOException {
     return store
+        .current()
         .origin(path)
         .orElseThrow(() -> Errors.of(Code.NOT_FOUND, "snapshot %s does not exist", path));
   }
@@ -218,7 +220,7 @@ final class ControllerService {
   /** An invalid id identifies nothing, and deleting nothing succeeds. */
   private Empty delete(Reference request, UnaryOperator<String> pathOf) throws IOException {
     if (Layout.isId(Arguments.required("the id", request.getId()))) {
-      store.delete(pathOf.apply(request.getId()));
+      store.current().delete(pathOf.apply(request.getId()));
     }
     return Empty.getDefaultInstance();
   }

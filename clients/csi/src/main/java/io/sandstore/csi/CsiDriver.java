@@ -2,6 +2,7 @@ package io.sandstore.csi;
 
 import io.grpc.ServerServiceDefinition;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.ClusterFollower;
 import io.sandstore.wire.csi.Empty;
 import io.sandstore.wire.csi.GetPluginInfoResponse;
 import io.sandstore.wire.csi.PluginInfo;
@@ -44,7 +45,7 @@ public final class CsiDriver implements AutoCloseable {
   private final String version;
   private final Path socket;
   private final Layout layout;
-  private final VolumeStore store;
+  private final ClusterFollower<VolumeStore> store;
   private final Deque<Runnable> closers = new ArrayDeque<>();
   private final BlockingQueue<String> rejection = new ArrayBlockingQueue<>(1);
 
@@ -64,7 +65,9 @@ public final class CsiDriver implements AutoCloseable {
     this.version = version;
     this.socket = socket.toAbsolutePath();
     this.layout = new Layout(root);
-    this.store = new VolumeStore(client, layout);
+    this.store =
+        new ClusterFollower<>(
+            client, new VolumeStore(client, layout), next -> new VolumeStore(next, layout));
   }
 
   /** Serves the identity and controller services. */
@@ -139,6 +142,11 @@ public final class CsiDriver implements AutoCloseable {
   public synchronized void close() {
     while (!closers.isEmpty()) {
       closers.pop().run();
+    }
+    try {
+      store.close();
+    } catch (IOException e) {
+      LOG.warn("cannot close the client: {}", e.getMessage());
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.sandstore.csi;
 
 import io.grpc.Status.Code;
+import io.sandstore.client.internal.ClusterFollower;
 import io.sandstore.text.Units;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -26,7 +27,7 @@ final class InlineVolumes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(InlineVolumes.class);
   private static final int RETRY_SECONDS = 5;
 
-  private final VolumeStore store;
+  private final ClusterFollower<VolumeStore> store;
   private final Layout layout;
   private final CsiDriver.Machine machine;
   private final Path active;
@@ -36,7 +37,8 @@ final class InlineVolumes implements AutoCloseable {
       Thread.ofPlatform().daemon().name("inline-reaper").unstarted(this::reap);
   private volatile boolean closed;
 
-  InlineVolumes(VolumeStore store, Layout layout, CsiDriver.Machine machine) throws IOException {
+  InlineVolumes(ClusterFollower<VolumeStore> store, Layout layout, CsiDriver.Machine machine)
+      throws IOException {
     this.store = store;
     this.layout = layout;
     this.machine = machine;
@@ -71,7 +73,7 @@ final class InlineVolumes implements AutoCloseable {
         Arguments.limit(
             attributes, "maxFiles", Units.COUNT, VolumeStore.DEFAULT_FILES, limits.files());
     reserve(key);
-    store.create(path(key), Optional.empty(), bytes, files);
+    store.current().create(path(key), Optional.empty(), bytes, files);
   }
 
   private synchronized void reserve(String key) throws IOException {
@@ -118,7 +120,7 @@ final class InlineVolumes implements AutoCloseable {
 
   private void delete(String key) {
     try {
-      store.delete(path(key));
+      store.current().delete(path(key));
       synchronized (this) {
         Files.delete(released.resolve(key));
         fsync(released); // Before the key is reused: a revived marker would delete the new volume.

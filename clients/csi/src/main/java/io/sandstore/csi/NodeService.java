@@ -4,6 +4,7 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
 import io.sandstore.client.Quotas;
+import io.sandstore.client.internal.ClusterFollower;
 import io.sandstore.wire.csi.Empty;
 import io.sandstore.wire.csi.NodeGetInfoResponse;
 import io.sandstore.wire.csi.NodeGetVolumeStatsResponse;
@@ -42,12 +43,16 @@ final class NodeService {
     }
   }
 
-  private final VolumeStore store;
+  private final ClusterFollower<VolumeStore> store;
   private final Layout layout;
   private final CsiDriver.Machine machine;
   private final InlineVolumes inline;
 
-  NodeService(VolumeStore store, Layout layout, CsiDriver.Machine machine, InlineVolumes inline) {
+  NodeService(
+      ClusterFollower<VolumeStore> store,
+      Layout layout,
+      CsiDriver.Machine machine,
+      InlineVolumes inline) {
     this.store = store;
     this.layout = layout;
     this.machine = machine;
@@ -87,7 +92,7 @@ final class NodeService {
       if (ephemeral) {
         inline.create(key, request.getVolumeContextMap());
       } else {
-        store.require(path);
+        store.current().require(path);
       }
       detachAll(target);
       Files.createDirectories(target);
@@ -169,7 +174,7 @@ final class NodeService {
       throw notPublished(id, text);
     }
 
-    Quotas.Quota quota = store.require(path);
+    Quotas.Quota quota = store.current().require(path);
     var response = NodeGetVolumeStatsResponse.newBuilder();
     response.addUsage(usage(VolumeUsage.Unit.BYTES, quota.bytesMax(), quota.bytes()));
     if (quota.filesMax() != Quotas.UNLIMITED) {

@@ -2,10 +2,12 @@ package io.sandstore.mcp;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.ClusterFollower;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
@@ -27,8 +29,10 @@ final class Cluster implements Closeable {
   private final Supplier<SandstoreClient> connector;
   private final String root;
   private final Runnable onAdmin;
-  private @Nullable SandstoreClient client;
-  private volatile boolean roleChecked;
+  private final ScopedValue<SandstoreClient> callClient = ScopedValue.newInstance();
+  private @Nullable SandstoreClient first;
+  private volatile @Nullable ClusterFollower<SandstoreClient> follower;
+  private volatile @Nullable SandstoreClient roleCheckedFor;
 
   Cluster(Supplier<SandstoreClient> connector, String root, Runnable onAdmin) {
     this.connector = connector;
@@ -36,16 +40,39 @@ final class Cluster implements Closeable {
     this.onAdmin = onAdmin;
   }
 
-  /** Returns the client without sending a request, so it also works without a primary. */
-  synchronized SandstoreClient client() throws IOException {
-    if (client == null) {
+  /** Returns a tool that runs all steps of a call in one cluster, the current one. */
+  Tool bind(Tool tool) {
+    return new Tool(
+        tool.name(),
+        tool.description(),
+        tool.effect(),
+        tool.parameters(),
+        arguments -> run(tool.body(), arguments));
+  }
+
+  private ObjectNode run(Tool.Body body, Arguments arguments) throws IOException {
+    ClusterFollower<SandstoreClient> connected = follower;
+    return connected == null
+        ? body.run(arguments)
+        : connected.call(
+            client -> ScopedValue.where(callClient, client).call(() -> body.run(arguments)));
+  }
+
+  /** Returns the running call's client. Sends no request, so it also works without a primary. */
+  SandstoreClient client() throws IOException {
+    return callClient.isBound() ? callClient.get() : firstClient();
+  }
+
+  private synchronized SandstoreClient firstClient() throws IOException {
+    if (first == null) {
       try {
-        client = connector.get();
+        first = connector.get();
       } catch (IllegalArgumentException | UncheckedIOException e) {
         throw new IOException("the MCP server is misconfigured: " + e.getMessage(), e);
       }
+      follower = new ClusterFollower<>(first, first, next -> next);
     }
-    return client;
+    return first;
   }
 
   WholeFiles files() throws IOException {
@@ -126,11 +153,11 @@ final class Cluster implements Closeable {
   }
 
   private void checkRole() throws IOException {
-    if (!roleChecked) {
+    if (roleCheckedFor != client()) {
       if (client().mayActForOthers()) {
         onAdmin.run();
       }
-      roleChecked = true;
+      roleCheckedFor = client();
     }
   }
 
@@ -152,8 +179,9 @@ final class Cluster implements Closeable {
 
   @Override
   public synchronized void close() throws IOException {
-    if (client != null) {
-      client.close();
+    if (follower != null) {
+      follower.close();
+      follower.latest().close();
     }
   }
 }

@@ -40,7 +40,7 @@ final class DiffTool {
 
   /** Returns the first differences, with a cursor for the tool if there are more. */
   ObjectNode preview(String before, String now) throws IOException {
-    return fill(new Page(50, 16 << 10), before, now, "");
+    return fill(new Page(50, Page.BYTES_MAX), before, now, "");
   }
 
   private ObjectNode fill(Page page, String before, String now, String start) throws IOException {

@@ -46,12 +46,18 @@ public final class McpService implements Closeable {
     tools.add(new StatusTool(cluster).tool());
     if (options.allowWrite()) {
       AutoSnapshots snapshots = new AutoSnapshots(cluster, options.snapshotTtl());
-      Planner planner = new Planner(new PlanTokens(options.planTtl(), System::nanoTime), snapshots);
+      Planner planner =
+          new Planner(cluster, new PlanTokens(options.planTtl(), System::nanoTime), snapshots);
       tools.addAll(new WriteTools(cluster).tools(planner));
       tools.addAll(new EntryTools(cluster, snapshots).tools(planner));
       tools.addAll(new WorkspaceTools(cluster, snapshots).tools(planner));
     }
-    dispatcher = new Dispatcher(new Catalog(options.version(), instructions(options), tools));
+    dispatcher =
+        new Dispatcher(
+            new Catalog(
+                options.version(),
+                instructions(options),
+                tools.stream().map(cluster::bind).toList()));
   }
 
   private static String instructions(Options options) {

@@ -9,8 +9,11 @@ import java.util.Base64;
 
 /** Collects the entries of a result while they fit in a response. Not thread-safe. */
 final class Page {
-  /** Leaves 8 KiB of a response for the JSON-RPC envelope and a cursor that holds a path. */
-  static final int BYTES_MAX = 56 << 10;
+  /**
+   * Keeps a result with its cursor below 10,000 bytes. Some hosts cut the middle out of a longer
+   * one and keep the cursor, so an agent would skip text while paging.
+   */
+  static final int BYTES_MAX = 8000;
 
   static final int ENTRIES_MAX = 1000;
   private static final int DEFAULT_ENTRIES = 200;
@@ -38,8 +41,10 @@ final class Page {
 
   /** Adds an entry, or returns false if the page is full. The first entry is always added. */
   boolean add(ObjectNode entry) {
-    freeBytes -= Json.wireSize(entry);
-    if (entries.size() == limit || (freeBytes < 0 && !entries.isEmpty())) {
+    int bytes = Json.wireSize(entry);
+    int cursorBytes = bytes * 4 / 3; // A cursor holds a path like this one, in base64.
+    freeBytes -= bytes;
+    if (entries.size() == limit || (freeBytes < cursorBytes && !entries.isEmpty())) {
       return false;
     }
     entries.add(entry);

@@ -19,10 +19,12 @@ final class Planner {
   }
 
   private final ReentrantLock lock = new ReentrantLock(true);
+  private final Cluster cluster;
   private final PlanTokens tokens;
   private final AutoSnapshots snapshots;
 
-  Planner(PlanTokens tokens, AutoSnapshots snapshots) {
+  Planner(Cluster cluster, PlanTokens tokens, AutoSnapshots snapshots) {
+    this.cluster = cluster;
     this.tokens = tokens;
     this.snapshots = snapshots;
   }
@@ -73,7 +75,7 @@ final class Planner {
         ObjectNode result = Json.object().put("status", "planned");
         result.setAll(destructive.preview().describe());
         yield result
-            .put("token", tokens.issue(call, destructive.state()))
+            .put("token", tokens.issue(call, stateOf(destructive)))
             .put("expires_in_seconds", tokens.ttl().toSeconds())
             .put("next", "Nothing has changed yet. To apply, repeat the call with this token.");
       }
@@ -96,9 +98,13 @@ final class Planner {
     return result;
   }
 
-  private static Change.Destructive requireState(String state, Change change)
-      throws PosixException {
-    if (change instanceof Change.Destructive destructive && destructive.state().equals(state)) {
+  /** Includes the cluster, because inode numbers and versions repeat in its replacement. */
+  private String stateOf(Change.Destructive change) throws IOException {
+    return cluster.client().clusterId() + " " + change.state();
+  }
+
+  private Change.Destructive requireState(String state, Change change) throws IOException {
+    if (change instanceof Change.Destructive destructive && stateOf(destructive).equals(state)) {
       return destructive;
     }
     throw new PosixException(

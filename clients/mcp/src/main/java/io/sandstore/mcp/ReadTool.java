@@ -18,11 +18,14 @@ import java.util.regex.Pattern;
 final class ReadTool {
   private static final int BYTES_MAX = 48 << 10;
 
+  /** With an explicit length. Leaves 8 KiB of a response for the envelope and the cursor. */
+  private static final int RESULT_BYTES_MAX = 56 << 10;
+
   /** The longest UTF-8 sequence, so that every call makes progress. */
   private static final int BYTES_MIN = 4;
 
   private static final long LARGEST_JSON_INTEGER = (1L << 53) - 1;
-  private static final Pattern POSITION = Pattern.compile("(\\d{1,18}):(\\d+\\.\\d+)");
+  private static final Pattern POSITION = Pattern.compile("(\\d{1,18}):(\\d+\\.\\d+.*)");
 
   private final Cluster cluster;
 
@@ -38,7 +41,11 @@ final class ReadTool {
         Parameter.text("path", "File"),
         Parameter.number(
             "offset", "First byte, if there is no cursor (default 0)", 0, LARGEST_JSON_INTEGER),
-        Parameter.number("length", "Maximum bytes", BYTES_MIN, BYTES_MAX),
+        Parameter.number(
+            "length",
+            "Maximum bytes. Omit it: many hosts truncate more than the default, " + Page.BYTES_MAX,
+            BYTES_MIN,
+            BYTES_MAX),
         Page.CURSOR);
   }
 
@@ -48,13 +55,15 @@ final class ReadTool {
     try (SandFile file = opened.file()) {
       long overwrites = WholeFiles.overwrites(opened.xattrs());
       file.failReadsAfterOverwrite(overwrites);
-      String version = file.inode() + "." + overwrites;
+      String version = file.inode() + "." + overwrites + "." + cluster.client().clusterId();
       long offset = offset(arguments, version);
       long size = file.statWhenOpened().size();
-      ByteBuffer bytes = FileText.read(file, offset, (int) arguments.number("length", BYTES_MAX));
+      int length = (int) arguments.number("length", 0);
+      ByteBuffer bytes = FileText.read(file, offset, length == 0 ? Page.BYTES_MAX : length);
+      int budget = length == 0 ? Page.BYTES_MAX : RESULT_BYTES_MAX;
       ObjectNode result = encode(bytes, offset + bytes.limit() >= size);
-      while (Json.wireSize(result) > Page.BYTES_MAX) {
-        result = encode(bytes.rewind().limit(bytes.limit() * 3 / 4), false);
+      while (Json.wireSize(result) > budget) {
+        result = encode(bytes.rewind().limit(bytes.limit() * 9 / 10), false);
       }
       long end = offset + bytes.position();
       result.put("offset", offset).put("size", size);

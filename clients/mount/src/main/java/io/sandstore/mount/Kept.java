@@ -28,7 +28,8 @@ public final class Kept {
   private static final Path MEMORY = Path.of("/dev/shm");
   private static final int HEADER_BYTES = 8;
   private static final int WRITE_BACK = HEADER_BYTES + Handover.BYTES + ShownPlaces.BYTES;
-  private static final int BYTES = WRITE_BACK + WriteBack.memoryBytes();
+  private static final int CLUSTER = WRITE_BACK + WriteBack.memoryBytes();
+  private static final int BYTES = CLUSTER + Handover.clusterBytes();
 
   private final ByteBuffer header;
   private final Handover handover;
@@ -37,7 +38,9 @@ public final class Kept {
 
   private Kept(ByteBuffer all) {
     header = all.slice(0, HEADER_BYTES);
-    handover = new Handover(all.slice(HEADER_BYTES, Handover.BYTES));
+    handover =
+        new Handover(
+            all.slice(HEADER_BYTES, Handover.BYTES), all.slice(CLUSTER, Handover.clusterBytes()));
     places = new ShownPlaces(all.slice(HEADER_BYTES + Handover.BYTES, ShownPlaces.BYTES));
     writeBack = all.slice(WRITE_BACK, WriteBack.memoryBytes());
   }

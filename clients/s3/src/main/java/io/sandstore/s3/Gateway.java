@@ -1,14 +1,13 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.ClusterFollower;
 import io.sandstore.host.jvm.ServerCertificate;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executors;
@@ -48,14 +47,17 @@ public final class Gateway implements Closeable {
   private final Server server;
   private final ServerConnector connector;
   private final DrainingHandler handler;
-  private final Sweeper sweeper;
+  private final ClusterFollower<Backend> cluster;
 
   private Gateway(
-      Server server, ServerConnector connector, DrainingHandler handler, Sweeper sweeper) {
+      Server server,
+      ServerConnector connector,
+      DrainingHandler handler,
+      ClusterFollower<Backend> cluster) {
     this.handler = handler;
     this.server = server;
     this.connector = connector;
-    this.sweeper = sweeper;
+    this.cluster = cluster;
   }
 
   /**
@@ -111,10 +113,6 @@ public final class Gateway implements Closeable {
       throw new IOException(
           "invalid listen address '" + options.listen() + "': expected HOST:PORT");
     }
-    client.mkdirs(options.root());
-    ObjectStore store = new ObjectStore(client, options.root());
-    AttachedBuckets attached = new AttachedBuckets(store, attachments, bucketMode);
-    Signatures signatures = new Signatures(keys.with(new AccountBook(client)), Instant::now);
 
     QueuedThreadPool threads = new QueuedThreadPool(THREADS);
     threads.setVirtualThreadsExecutor(Executors.newVirtualThreadPerTaskExecutor());
@@ -132,18 +130,19 @@ public final class Gateway implements Closeable {
     connector.setAcceptQueueSize(CONNECTIONS_MAX);
     server.addConnector(connector);
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
-    S3Handler requests = new S3Handler(store, signatures, options, bucketMode, attached);
-    DrainingHandler handler = new DrainingHandler(requests);
+    ClusterFollower.Operation<SandstoreClient, Backend> start =
+        connected -> Backend.start(connected, keys, options, bucketMode, attachments);
+    ClusterFollower<Backend> cluster =
+        new ClusterFollower<>(client, start.apply(client), start, Backend::stop);
+    DrainingHandler handler = new DrainingHandler(new S3Handler(cluster, options));
     server.setHandler(handler);
-    Sweeper sweeper = new Sweeper(store, requests.lifecycles(), options.uploadsKept());
-    Gateway gateway = new Gateway(server, connector, handler, sweeper);
+    Gateway gateway = new Gateway(server, connector, handler, cluster);
     try {
       server.start();
     } catch (Exception e) { // it says no more of what it throws
       gateway.close();
       throw new IOException("cannot listen on " + options.listen() + ": " + e.getMessage(), e);
     }
-    sweeper.start();
     return gateway;
   }
 
@@ -200,11 +199,12 @@ public final class Gateway implements Closeable {
   /** Ends what is under way, and serves no more. */
   @Override
   public void close() throws IOException {
-    sweeper.close();
-    try {
+    try (cluster) {
       server.stop();
     } catch (Exception e) {
       throw new IOException("cannot stop the HTTP server: " + e.getMessage(), e);
+    } finally {
+      cluster.latest().stop();
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.internal.ClusterFollower;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -28,36 +29,14 @@ final class S3Handler extends Handler.Abstract {
   /** Of a body that nobody wanted: read, so that the client gets to hear why. */
   private static final int DRAINED_MAX = 4 << 20;
 
-  private final Signatures signatures;
+  private final ClusterFollower<Backend> cluster;
   private final Gateway.Options options;
-  private final ObjectStore store;
-  private final Cors cors;
-  private final Dispatcher dispatcher;
-  private final FormUploads forms;
-  private final Batches batches;
-  private final WorkspaceRoutes workspaces;
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
-  S3Handler(
-      ObjectStore store,
-      Signatures signatures,
-      Gateway.Options options,
-      int bucketMode,
-      AttachedBuckets attached) {
-    BucketSettings settings = new BucketSettings(store);
-    this.store = store;
-    this.cors = new Cors(settings);
-    this.dispatcher = new Dispatcher(store, settings, bucketMode, attached);
-    this.forms = new FormUploads(signatures, dispatcher);
-    this.batches = new Batches(store, attached);
-    this.workspaces = new WorkspaceRoutes(store, settings, bucketMode, attached);
-    this.signatures = signatures;
+  S3Handler(ClusterFollower<Backend> cluster, Gateway.Options options) {
+    this.cluster = cluster;
     this.options = options;
-  }
-
-  Lifecycles lifecycles() {
-    return dispatcher.lifecycles();
   }
 
   @Override
@@ -74,7 +53,7 @@ final class S3Handler extends Handler.Abstract {
         throw S3Error.SLOW_DOWN.with(
             "more than %d concurrent requests: retry later".formatted(options.requestsMax()));
       }
-      call.run();
+      call.run(cluster.current());
       callback.succeeded();
     } catch (IOException | RuntimeException e) {
       call.fail(e, callback);
@@ -102,7 +81,7 @@ final class S3Handler extends Handler.Abstract {
       case "/-/metrics" -> text = metrics.scrape();
       case "/-/healthz" -> {
         try {
-          store.client().stat(store.root());
+          cluster.call(backend -> backend.store().client().stat(backend.store().root()));
           text = "ok\n";
         } catch (IOException e) {
           status = 503;
@@ -134,7 +113,7 @@ final class S3Handler extends Handler.Abstract {
       response.getHeaders().put("x-amz-request-id", id);
     }
 
-    void run() throws IOException {
+    void run(Backend backend) throws IOException {
       String query = request.getHttpURI().getQuery();
       String path = request.getHttpURI().getPath();
       Signatures.Message message =
@@ -147,15 +126,15 @@ final class S3Handler extends Handler.Abstract {
       Target target = Target.of(message.header("host"), options.domain(), resource);
       if (message.method().equals("OPTIONS")) {
         title = "Preflight";
-        cors.preflight(target.bucket(), message, response);
+        backend.cors().preflight(target.bucket(), message, response);
         return;
       }
-      cors.addHeaders(target.bucket(), message, response);
+      backend.cors().addHeaders(target.bucket(), message, response);
       List<Uris.Parameter> parameters = Uris.parameters(message.query());
       InputStream in = Content.Source.asInputStream(request);
       if (FormUploads.isForm(message, target, parameters)) {
         title = "PostObject";
-        forms.upload(message, target, in, response);
+        backend.forms().upload(message, target, in, response);
         return;
       }
       boolean presigned = Signatures.isPresigned(parameters);
@@ -165,35 +144,44 @@ final class S3Handler extends Handler.Abstract {
         }
         if (!PublicReads.isRead(message, target)) {
           boolean mayCreate = message.method().equals("PUT") && target.key().isEmpty();
-          throw mayCreate ? PublicReads.denied() : dispatcher.anonymousRejection(target.bucket());
+          throw mayCreate
+              ? PublicReads.denied()
+              : backend.dispatcher().anonymousRejection(target.bucket());
         }
         Exchange exchange = exchange(message, target, parameters, Body.of(message, Seal.NONE, in));
-        dispatcher.answerAnonymous(operation(exchange), exchange);
+        backend.dispatcher().answerAnonymous(operation(exchange), exchange);
         return;
       }
-      Seal seal = signatures.verify(message, parameters, target.hosted() ? target.bucket() : "");
+      Seal seal =
+          backend.signatures().verify(message, parameters, target.hosted() ? target.bucket() : "");
       if (presigned) {
         message = RequestHeaders.withQuery(message, parameters);
       }
       if (Batches.isAddressed(target)) {
         Batches.Route route = Batches.Route.of(message.method(), target);
         title = route.action().title;
-        batches.answer(
-            route.action(),
-            exchange(message, route.target(), parameters, Body.of(message, seal, in)),
-            seal.user());
+        backend
+            .batches()
+            .answer(
+                route.action(),
+                exchange(message, route.target(), parameters, Body.of(message, seal, in)),
+                seal.user());
         return;
       }
       if (WorkspaceRoutes.isAddressed(target)) {
         WorkspaceRoutes.Action action = WorkspaceRoutes.Action.of(message.method(), target);
         title = action.title;
-        workspaces.answer(
-            action, exchange(message, target, parameters, Body.of(message, seal, in)), seal.user());
+        backend
+            .workspaces()
+            .answer(
+                action,
+                exchange(message, target, parameters, Body.of(message, seal, in)),
+                seal.user());
         return;
       }
       target.requireValidBucket(message.method());
       Exchange exchange = exchange(message, target, parameters, Body.of(message, seal, in));
-      dispatcher.answer(operation(exchange), exchange, seal.user());
+      backend.dispatcher().answer(operation(exchange), exchange, seal.user());
     }
 
     private Exchange exchange(

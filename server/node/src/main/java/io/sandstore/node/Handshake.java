@@ -39,17 +39,26 @@ final class Handshake {
       checkNode(name, hello);
     }
     checkLogin(caller);
-    Identity identity = node.founding().identity();
     HelloReply.Builder reply =
-        HelloReply.newBuilder()
-            .setName(identity.getName())
-            .setClusterId(identity.getClusterId())
-            .addAllAddresses(node.config().addressing().clientAddresses())
+        describeSelf()
             .setReadsEverywhere(node.profile().readsEverywhere())
             .setGivesLeases(node.profile().givesLeases());
     return caller instanceof Caller.Node
         ? reply.setStateBytesMax(node.memory().stateBytesMax()).build()
         : withNodes(reply).build();
+  }
+
+  /** Returns the cluster's current nodes, for a client whose handshake may be outdated. */
+  HelloReply nodes() {
+    return withNodes(describeSelf()).build();
+  }
+
+  private HelloReply.Builder describeSelf() {
+    Identity identity = node.founding().identity();
+    return HelloReply.newBuilder()
+        .setName(identity.getName())
+        .setClusterId(identity.getClusterId())
+        .addAllAddresses(node.config().addressing().clientAddresses());
   }
 
   /** Rejects an unknown account before it occupies a client slot. */

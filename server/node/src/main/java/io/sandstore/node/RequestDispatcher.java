@@ -18,11 +18,13 @@ final class RequestDispatcher {
   private final Node node;
   private final FileRequests files;
   private final AdminRequests admin;
+  private final Handshake handshake;
 
   RequestDispatcher(Node node, Clock clock) {
     this.node = node;
     this.files = new FileRequests(node, clock);
     this.admin = new AdminRequests(node);
+    this.handshake = new Handshake(node, clock);
   }
 
   /** Delays a poll for a lock and returns true, or returns false for any other request. */
@@ -87,7 +89,10 @@ final class RequestDispatcher {
               request.getKeepLeases().hasCache()
                   ? node.serving().router().renew(request.getKeepLeases().getCache(), deadline)
                   : node.serving().leases().keep(request.getKeepLeases(), deadline));
-      case PING -> done();
+      case PING ->
+          request.getPing().getListNodes()
+              ? Reply.of(Header.newBuilder().setHelloReply(handshake.nodes()))
+              : done();
       case DOOR -> {
         node.doors().heard(request.getDoor());
         yield done();

@@ -42,7 +42,7 @@ final class SimCluster {
   private final List<String> names;
   private final UnaryOperator<String> profiles;
   final SimNetwork network;
-  private final SimProcess clientProcess;
+  final SimProcess clientProcess;
   private final SimViews records;
   private final Map<String, SimProcess> processes = new LinkedHashMap<>();
   private final Map<String, Node> nodes = new LinkedHashMap<>();

@@ -48,6 +48,7 @@ final class Target {
     ClientConfig config = ClientConfig.of(seeds()).withTimeout(Duration.ofSeconds(timeoutSeconds));
     Optional<Identity> identity = identity();
     SandstoreClient client = new SandstoreClient(where.host(32), config);
+    client.followMembers();
     return identity.map(client::as).orElse(client);
   }
 }

@@ -60,7 +60,7 @@ final class WatchCommand extends FileCommand {
         "sandstore: watching " + Escapes.value(path) + " from position " + feed.position());
     long shown = 0;
     while (shown < count && !System.out.checkError()) {
-      for (FileChange change : next(feed, path)) {
+      for (FileChange change : next(client, feed, path)) {
         if (shown++ < count) {
           show(path, change);
         }
@@ -69,11 +69,12 @@ final class WatchCommand extends FileCommand {
     }
   }
 
-  private static Iterable<FileChange> next(ChangeFeed feed, String path) throws IOException {
+  private static Iterable<FileChange> next(SandstoreClient client, ChangeFeed feed, String path)
+      throws IOException {
     try {
       return feed.next(WAIT);
     } catch (PosixException e) {
-      if (e.errno() == Errno.ESTALE && feed.isGone()) {
+      if (e.errno() == Errno.ESTALE && !client.isClusterReplaced() && feed.isGone()) {
         throw new PosixException(Errno.ENOENT, path + " was removed");
       }
       throw e;

@@ -1,5 +1,5 @@
 /**
- * Classes that are public only so that the client's packages can share them. They are not supported
+ * Classes that are public only so that the project's clients can share them. They are not supported
  * API and may change in any release.
  */
 @NullMarked

@@ -22,7 +22,7 @@ final class NioErrors {
   /** Runs an action on a path and translates its {@link PosixException}, if any. */
   static <T> T translated(SandPath path, Action<T> action) throws IOException {
     try {
-      return action.run();
+      return path.sand().call(action);
     } catch (PosixException e) {
       throw translate(path.toString(), e);
     }

@@ -91,7 +91,7 @@ public final class ProviderOperations {
 
   /**
    * @param provider the value of {@link FileSystem#provider} for the file systems opened here
-   * @param accessFactory called once for the client of each file system
+   * @param accessFactory called once for each client of a file system
    */
   public ProviderOperations(
       FileSystemProvider provider, Function<SandstoreClient, ClientAccess> accessFactory) {
@@ -142,7 +142,7 @@ public final class ProviderOperations {
   private SandFileSystem create(String authority, @Nullable Identity as) {
     SandstoreClient connected = SandstoreClient.connect(authority);
     SandstoreClient client = as == null ? connected : connected.as(as);
-    return new SandFileSystem(this, authority, client, accessFactory.apply(client));
+    return new SandFileSystem(this, authority, client, accessFactory);
   }
 
   public FileSystem getFileSystem(URI uri) {
@@ -228,19 +228,31 @@ public final class ProviderOperations {
       flags.add(OpenFlag.O_NOFOLLOW);
     }
     Set<OpenFlag> all = flags;
-    Place place = translated(sand, at::find);
-    SandFile file = translated(sand, () -> open(place, all, mode));
-    SandFileChannel channel = new SandFileChannel(sand.sand(), file, read, write, append, sync);
+    Opened opened = translated(sand, () -> open(sand.sand(), at, all, mode));
+    SandFileChannel channel =
+        new SandFileChannel(sand.sand(), opened.connection, opened.file, read, write, append, sync);
     if (options.contains(StandardOpenOption.DELETE_ON_CLOSE)) {
       try {
         // The channel stays readable and writable until it is closed.
-        translated(sand, () -> unlink(place));
+        translated(sand, () -> unlink(opened.place));
       } catch (IOException e) {
         channel.close();
         throw e;
       }
     }
     return channel;
+  }
+
+  private record Opened(SandFileSystem.Connection connection, Place place, SandFile file) {}
+
+  private static Opened open(SandFileSystem system, Place.Finder at, Set<OpenFlag> flags, int mode)
+      throws IOException {
+    SandFileSystem.Connection connection = system.connection();
+    Place place = at.find();
+    if (connection != system.connection()) { // The file must not use another cluster's cache.
+      throw new PosixException(Errno.ESTALE, "the cluster was replaced");
+    }
+    return new Opened(connection, place, open(place, flags, mode));
   }
 
   /**
@@ -375,7 +387,12 @@ public final class ProviderOperations {
           link.toString(), existing.toString(), "EXDEV: cannot link across clusters");
     }
     try {
-      client(sand).link(sand.inCluster(), name.inCluster());
+      sand.sand()
+          .call(
+              () -> {
+                client(sand).link(sand.inCluster(), name.inCluster());
+                return true;
+              });
     } catch (PosixException e) {
       boolean taken = e.errno() == Errno.EEXIST;
       throw translate(name.toString(), taken ? null : sand.toString(), e);
@@ -390,7 +407,7 @@ public final class ProviderOperations {
   /** Returns the target of a symbolic link exactly as it was created. */
   static String target(SandPath link) throws IOException {
     try {
-      return client(link).readlink(link.inCluster());
+      return link.sand().call(() -> client(link).readlink(link.inCluster()));
     } catch (PosixException e) {
       if (e.errno() == Errno.EINVAL) {
         throw new NotLinkException(link.toString());

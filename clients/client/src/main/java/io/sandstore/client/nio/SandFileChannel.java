@@ -54,12 +54,14 @@ final class SandFileChannel extends FileChannel {
   private final boolean writable;
   private final boolean append;
   private final boolean sync;
+  private final ChannelLocks locks;
 
   /**
    * @param sync every write is forced
    */
   SandFileChannel(
       SandFileSystem fileSystem,
+      SandFileSystem.Connection connection,
       SandFile file,
       boolean readable,
       boolean writable,
@@ -71,9 +73,10 @@ final class SandFileChannel extends FileChannel {
     this.writable = writable;
     this.append = append;
     this.sync = sync;
+    this.locks = connection.locks();
     file.finishDespiteInterrupts();
     file.waitForLocksAs(PROGRAM);
-    fileSystem.cacheSmallReads(file);
+    connection.access().cacheSmallReads(file);
     fileSystem.opened(this);
   }
 
@@ -474,7 +477,7 @@ final class SandFileChannel extends FileChannel {
     } else {
       checkWritable();
     }
-    return fileSystem.locks().claim(this, through, file, position, size, shared);
+    return locks.claim(this, through, file, position, size, shared);
   }
 
   /** Waits for a lock. An interrupt ends the wait and leaves the channel open. */
@@ -495,7 +498,7 @@ final class SandFileChannel extends FileChannel {
       throw e;
     } finally {
       if (!held) {
-        fileSystem.locks().drop(claimed);
+        locks.drop(claimed);
       }
     }
   }
@@ -507,7 +510,7 @@ final class SandFileChannel extends FileChannel {
       return held ? claimed : null;
     } finally {
       if (!held) {
-        fileSystem.locks().drop(claimed);
+        locks.drop(claimed);
       }
     }
   }
@@ -520,7 +523,7 @@ final class SandFileChannel extends FileChannel {
     try {
       file.close();
     } finally {
-      fileSystem.locks().dropAllOf(this, file.inode());
+      locks.dropAllOf(this, file.inode());
     }
   }
 }

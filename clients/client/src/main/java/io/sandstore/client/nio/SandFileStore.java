@@ -36,12 +36,12 @@ final class SandFileStore extends FileStore {
 
   @Override
   public long getTotalSpace() throws IOException {
-    return fileSystem.client().statfs().getCapacityBytes();
+    return fileSystem.call(() -> fileSystem.client().statfs()).getCapacityBytes();
   }
 
   @Override
   public long getUsableSpace() throws IOException {
-    return fileSystem.client().statfs().getAvailableBytes();
+    return fileSystem.call(() -> fileSystem.client().statfs()).getAvailableBytes();
   }
 
   @Override

@@ -1,8 +1,8 @@
 package io.sandstore.client.nio;
 
 import io.sandstore.client.SandDirectory;
-import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.ClusterFollower;
 import io.sandstore.host.Host;
 import java.io.Closeable;
 import java.io.IOException;
@@ -18,15 +18,18 @@ import java.nio.file.spi.FileSystemProvider;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 
 /** A cluster as a file system of java.nio.file, with a client of its own. */
 final class SandFileSystem extends FileSystem {
 
+  /** The state that is valid for only one cluster. */
+  record Connection(
+      SandstoreClient client, ProviderOperations.ClientAccess access, ChannelLocks locks) {}
+
   private final ProviderOperations operations;
   private final String authority;
-  private final SandstoreClient client;
-  private final ChannelLocks locks = new ChannelLocks();
-  private final ProviderOperations.ClientAccess access;
+  private final ClusterFollower<Connection> cluster;
   private final Set<Closeable> closeWithThis = ConcurrentHashMap.newKeySet();
   private volatile boolean open = true;
 
@@ -34,11 +37,12 @@ final class SandFileSystem extends FileSystem {
       ProviderOperations operations,
       String authority,
       SandstoreClient client,
-      ProviderOperations.ClientAccess access) {
+      Function<SandstoreClient, ProviderOperations.ClientAccess> accessFactory) {
     this.operations = operations;
     this.authority = authority;
-    this.client = client;
-    this.access = access;
+    Function<SandstoreClient, Connection> connect =
+        next -> new Connection(next, accessFactory.apply(next), new ChannelLocks());
+    this.cluster = new ClusterFollower<>(client, connect.apply(client), connect::apply);
   }
 
   String authority() {
@@ -52,15 +56,24 @@ final class SandFileSystem extends FileSystem {
     if (!open) {
       throw new ClosedFileSystemException();
     }
-    return client;
+    return connection().client;
+  }
+
+  Connection connection() {
+    return cluster.latest();
+  }
+
+  /** Runs an action, in the new cluster if the old one was replaced. */
+  <T> T call(NioErrors.Action<T> action) throws IOException {
+    return cluster.call(_ -> action.run());
   }
 
   /**
    * True if both are of one cluster, as far as its nodes have said so, whatever their addresses.
    */
   boolean sameCluster(SandFileSystem other) {
-    String id = access.clusterId();
-    return this == other || (!id.isEmpty() && id.equals(other.access.clusterId()));
+    String id = connection().access.clusterId();
+    return this == other || (!id.isEmpty() && id.equals(other.connection().access.clusterId()));
   }
 
   /**
@@ -68,7 +81,7 @@ final class SandFileSystem extends FileSystem {
    */
   Host host() {
     client();
-    return access.host();
+    return connection().access.host();
   }
 
   /**
@@ -77,16 +90,7 @@ final class SandFileSystem extends FileSystem {
   SandDirectory openDirectory(SandDirectory parent, String path, boolean noFollow)
       throws IOException {
     client();
-    return access.openDirectory(parent, path, noFollow);
-  }
-
-  /** Serves the file's small reads from a cache that all channels of this file system share. */
-  void cacheSmallReads(SandFile file) {
-    access.cacheSmallReads(file);
-  }
-
-  ChannelLocks locks() {
-    return locks;
+    return connection().access.openDirectory(parent, path, noFollow);
   }
 
   /** What ends with this file system, unless it is closed before. */
@@ -121,7 +125,8 @@ final class SandFileSystem extends FileSystem {
         failure = e;
       }
     }
-    client.close();
+    cluster.close();
+    connection().client.close();
     if (failure != null) {
       throw failure;
     }

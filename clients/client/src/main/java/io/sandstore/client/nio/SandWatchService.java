@@ -7,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.ClosedWatchServiceException;
 import java.nio.file.NotDirectoryException;
@@ -40,12 +41,14 @@ final class SandWatchService implements WatchService {
   private static final Duration ASK = Duration.ofSeconds(1);
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
+  private record DirectoryId(String cluster, long inode) {}
+
   private final SandFileSystem system;
-  private final Map<Long, Key> keys = new HashMap<>();
+  private final Map<DirectoryId, Key> keys = new HashMap<>();
   private final BlockingDeque<Key> signalled = new LinkedBlockingDeque<>();
 
   /** Taken by nobody: wakes whoever waits when the service is closed. */
-  private final Key end = new Key(null, 0, Set.of());
+  private final Key end = new Key(null, new DirectoryId("", 0), Set.of());
 
   private volatile boolean closed;
 
@@ -72,24 +75,25 @@ final class SandWatchService implements WatchService {
     if (wanted.isEmpty()) {
       throw new IllegalArgumentException("no event kinds to register");
     }
-    SandstoreClient client = system.client();
     Host host = system.host();
     String path = NioErrors.translated(directory, directory::inCluster);
-    FileStat stat = NioErrors.translated(directory, () -> client.stat(path));
+    FileStat stat = NioErrors.translated(directory, () -> system.client().stat(path));
     if (!stat.isDirectory()) {
       throw new NotDirectoryException(directory.toString());
     }
+    SandstoreClient client = system.client();
     // What changes from here on is told.
     ChangeFeed feed = NioErrors.translated(directory, () -> client.watch(path, false));
+    DirectoryId id = new DirectoryId(client.clusterId(), stat.inode());
     synchronized (keys) {
       checkOpen();
-      Key known = keys.get(stat.inode());
+      Key known = keys.get(id);
       if (known != null && known.isValid()) {
         known.wanted = Set.copyOf(wanted);
         return known;
       }
-      Key key = new Key(directory, stat.inode(), Set.copyOf(wanted));
-      keys.put(stat.inode(), key);
+      Key key = new Key(directory, id, Set.copyOf(wanted));
+      keys.put(id, key);
       host.threads().start("watch " + directory, () -> follow(key, feed, host.clock()));
       return key;
     }
@@ -113,7 +117,7 @@ final class SandWatchService implements WatchService {
             key.tell(change);
           }
         } catch (PosixException e) {
-          if (feed.isGone()) {
+          if (e.errno() != Errno.ETIMEDOUT && feed.isGone()) {
             key.invalidate();
             key.signal();
             return;
@@ -184,7 +188,7 @@ final class SandWatchService implements WatchService {
   private final class Key implements WatchKey {
 
     private final @Nullable SandPath directory;
-    private final long inode;
+    private final DirectoryId id;
     private volatile Set<WatchEvent.Kind<?>> wanted;
     private volatile boolean valid = true;
 
@@ -192,9 +196,9 @@ final class SandWatchService implements WatchService {
     private final List<WatchEvent<?>> events = new ArrayList<>();
     private boolean waits;
 
-    Key(@Nullable SandPath directory, long inode, Set<WatchEvent.Kind<?>> wanted) {
+    Key(@Nullable SandPath directory, DirectoryId id, Set<WatchEvent.Kind<?>> wanted) {
       this.directory = directory;
-      this.inode = inode;
+      this.id = id;
       this.wanted = wanted;
     }
 
@@ -281,7 +285,7 @@ final class SandWatchService implements WatchService {
     public void cancel() {
       invalidate();
       synchronized (keys) {
-        keys.remove(inode, this);
+        keys.remove(id, this);
       }
     }
 

@@ -1,0 +1,110 @@
+package io.sandstore.client;
+
+import io.sandstore.host.Host;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/** Notices when a cluster's nodes change, and when a new cluster has replaced it. Thread-safe. */
+final class ClusterWatch {
+  /** Shorter than the time in which a node can join and all others can leave. */
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  /** During an outage, so that a replacement is usually known before the next request. */
+  private static final Duration RETRY = Duration.ofMillis(250);
+
+  private final Host host;
+  private final ClientConfig config;
+  private final ClusterClient cluster;
+  private final AtomicBoolean started = new AtomicBoolean();
+  private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
+  private final ReentrantLock probing = new ReentrantLock();
+  private volatile Probe latest = new Probe(false, null);
+
+  private record Probe(boolean replaced, @Nullable IOException failure) {}
+
+  ClusterWatch(Host host, ClientConfig config, ClusterClient cluster) {
+    this.host = host;
+    this.config = config;
+    this.cluster = cluster;
+  }
+
+  /** Polls the list of nodes from the client's first response until {@link #close}. Idempotent. */
+  void start() {
+    if (started.compareAndSet(false, true)) {
+      host.threads().start("watch cluster", this::poll);
+    }
+  }
+
+  boolean isStarted() {
+    return started.get();
+  }
+
+  private void poll() {
+    try {
+      Duration pause = INTERVAL;
+      while (staysOpenFor(pause)) {
+        boolean outage =
+            !cluster.clusterId().isEmpty() && !cluster.pollNodes() && !cluster.isReplaced();
+        pause = outage ? RETRY : INTERVAL;
+      }
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private boolean staysOpenFor(Duration pause) throws InterruptedException {
+    try {
+      host.clock().await(closed, pause);
+      return false;
+    } catch (ExecutionException | TimeoutException _) {
+      return true;
+    }
+  }
+
+  /** See {@link SandstoreClient#isClusterReplaced}. Concurrent callers share one probe. */
+  boolean isReplaced() throws IOException {
+    Probe before = latest;
+    if (before.replaced || !cluster.isReplaced()) {
+      return before.replaced;
+    }
+    probing.lock();
+    try {
+      if (latest == before) {
+        latest = probe();
+      }
+      if (latest.failure != null) {
+        throw latest.failure;
+      }
+      return latest.replaced;
+    } finally {
+      probing.unlock();
+    }
+  }
+
+  /** Only in-memory clusters count generations. A new cluster on disks is not followed. */
+  private Probe probe() {
+    try (SandstoreClient probe = new SandstoreClient(host, config)) {
+      probe.statfs();
+      boolean replaced =
+          !probe.clusterId().equals(cluster.clusterId())
+              && probe.status().getNodesList().stream()
+                  .anyMatch(node -> node.getStatus().getGeneration() > 0);
+      if (replaced) {
+        cluster.abandon();
+      }
+      return new Probe(replaced, null);
+    } catch (IOException e) {
+      return new Probe(false, e);
+    }
+  }
+
+  void close() {
+    closed.complete(true);
+  }
+}
