@@ -325,6 +325,11 @@ final class CacheLeaseTable {
     return owners.anyForeign(from.getClient());
   }
 
+  /** See {@link DirectoryOwners#countExcept}. */
+  synchronized int ownersExcept(long client, long at) {
+    return owners.countExcept(client, at);
+  }
+
   /** Returns true if any of these files is under an exclusive lease. */
   synchronized boolean isOwned(Collection<Long> inodes) {
     return owners.anyForeign(0)

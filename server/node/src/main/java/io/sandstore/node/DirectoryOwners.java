@@ -56,6 +56,14 @@ final class DirectoryOwners {
         && tenures.keySet().stream().anyMatch(holder -> holder.id.client() != client);
   }
 
+  /** Counts the holders other than this client whose leases have not expired. */
+  int countExcept(long client, long at) {
+    return (int)
+        tenures.keySet().stream()
+            .filter(holder -> holder.id.client() != client && !holder.isExpired(at))
+            .count();
+  }
+
   Set<Long> directories() {
     return owners.keySet();
   }

@@ -113,11 +113,18 @@ final class FileRequests {
     Ask.Builder effective = ask.toBuilder();
     effectiveCredentials(principal.caller(), ask.hasCredentials(), ask.getCredentials())
         .ifPresent(effective::setCredentials);
+    WriteBackSpace writeBack = node.serving().writeBack();
+    if (ask.getCache().getExclusive() && !writeBack.admits(ask.getCache().getClient(), deadline)) {
+      effective.getCacheBuilder().clearExclusive();
+    }
     Router router = node.serving().router();
     Header.Builder answer =
         ask.getForwarded()
             ? router.askHere(effective.build(), deadline)
             : router.askRouted(effective.build(), deadline);
+    if (answer.getCacheUpdate().hasExclusive()) {
+      writeBack.monitor();
+    }
     if (answer.getAnswer().getExtentsCount() + answer.getAnswer().getFilesCount() > 0) {
       capabilities(principal).ifPresent(issuer -> issue(issuer, answer.getAnswerBuilder()));
     }
@@ -177,17 +184,27 @@ final class FileRequests {
   Reply writeBlock(Principal principal, Header request, ByteBuffer payload, Deadline deadline)
       throws IOException, InterruptedException {
     int length = payload.remaining();
-    BlockPlane blocks = node.serving().blocks();
     WriteBlockReply stored =
         node.serving()
             .evictor()
-            .whereRoomIsMade(
-                deadline,
-                () -> blocks.write(requireNonEmpty(payload), Payloads.sums(request), deadline));
+            .whereRoomIsMade(deadline, () -> store(request, requireNonEmpty(payload), deadline));
     Header.Builder answer = Header.newBuilder().setWriteBlockReply(stored);
     capabilities(principal)
         .ifPresent(issuer -> issuer.issue(answer.getWriteBlockReplyBuilder(), length));
     return Reply.of(answer);
+  }
+
+  private WriteBlockReply store(Header request, ByteBuffer payload, Deadline deadline)
+      throws IOException, InterruptedException {
+    BlockPlane blocks = node.serving().blocks();
+    try {
+      return blocks.write(payload, Payloads.sums(request), deadline);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOSPC || !request.getWriteBlock().getWrittenBack()) {
+        throw e;
+      }
+      return blocks.writeCompacted(payload, deadline); // It may use part of the reserve.
+    }
   }
 
   private static ByteBuffer requireNonEmpty(ByteBuffer payload) throws PosixException {

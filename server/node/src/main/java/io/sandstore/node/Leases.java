@@ -30,6 +30,8 @@ import io.sandstore.wire.Query;
 import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -117,6 +119,11 @@ final class Leases {
   /** A quota is being set, so no exclusive lease is granted. */
   private boolean settingQuota;
 
+  /**
+   * The {@link #redefinedTrees} of the commands in flight. No exclusive lease is granted in them.
+   */
+  private final List<Long> redefining = new ArrayList<>();
+
   private boolean awaited;
   private CompletableFuture<Boolean> moved = new CompletableFuture<>();
 
@@ -137,7 +144,8 @@ final class Leases {
   }
 
   /** A command under way, and when it was looked at. */
-  private record Begun(LeaseTable.Change change, CacheLeaseTable.Change cached, long period) {}
+  private record Begun(
+      LeaseTable.Change change, CacheLeaseTable.Change cached, long period, List<Long> redefined) {}
 
   // --- Changes ---
 
@@ -283,7 +291,9 @@ final class Leases {
             CacheLeaseTable.Change cached =
                 cacheTable.begin(
                     change.get().touched, permissionsChangedBy(command), from.getCache(), at);
-            return new Begun(change.get(), cached, period);
+            List<Long> redefined = redefinedTrees(command, touched);
+            redefining.addAll(redefined);
+            return new Begun(change.get(), cached, period, redefined);
           }
         }
         next = recalled.map(CacheHolder.Wait::acknowledged).orElseGet(this::next);
@@ -308,13 +318,30 @@ final class Leases {
   private Optional<CacheHolder.Wait> recallFor(
       Command command, Touched touched, CacheRequest from, long at) {
     boolean invisible = command.hasMerge() || command.hasCompact();
-    return invisible || !cacheTable.hasOtherOwners(from)
-        ? Optional.empty()
-        : cacheTable.recall(
-            touched,
-            cacheTable.withOwnedIn(namespace.consultedTrees(command), namespace.consulted(command)),
-            from,
-            at);
+    if (invisible || !cacheTable.hasOtherOwners(from)) {
+      return Optional.empty();
+    }
+    Set<Long> trees = new HashSet<>(namespace.consultedTrees(command));
+    trees.addAll(redefinedTrees(command, touched));
+    return cacheTable.recall(
+        touched, cacheTable.withOwnedIn(trees, namespace.consulted(command)), from, at);
+  }
+
+  /** Returns the directories below which a command may change the quotas or the access rights. */
+  private List<Long> redefinedTrees(Command command, Touched touched) {
+    if (command.hasRename() || command.hasExchange()) {
+      return touched.changed().stream()
+          .filter(name -> name.name().equals(".."))
+          .map(Touched.Name::directory)
+          .toList();
+    }
+    if (!changesPermissions(command.getSetAttributes())) {
+      return List.of();
+    }
+    return touched.inodes().stream()
+        .filter(inode -> namespace.scopes(inode, 1).contains(inode))
+        .filter(permissionsChangedBy(command)::test)
+        .toList();
   }
 
   /** A user's attempt on the directory of another fails, and must not end the leases on it. */
@@ -395,6 +422,7 @@ final class Leases {
       lost += over ? 0 : 1;
       table.end(begun.change);
       cacheTable.end(begun.cached);
+      begun.redefined.forEach(redefining::remove);
       if (begun.period == period) {
         current--;
       } else {
@@ -491,6 +519,8 @@ final class Leases {
     try {
       long at = clock.nanos();
       return !settingQuota
+          && (redefining.isEmpty()
+              || Collections.disjoint(redefining, namespace.scopes(directory, Integer.MAX_VALUE)))
           && namespace.allowsWriteBack(directory, uid)
           && !table.mayHaveLeased(
               file -> namespace.scopes(file, 1).equals(List.of(directory)), FILE_LEASES_CHECKED, at)

@@ -88,7 +88,8 @@ public final class Node implements Closeable {
       Housekeeping chores,
       LevelRaise level,
       Evictor evictor,
-      Merger merger) {}
+      Merger merger,
+      WriteBackSpace writeBack) {}
 
   /** What the profile made, and the state that the log drives. */
   private record Planes(CommandLog log, Namespace namespace, BlockPlane blocks) {}
@@ -228,9 +229,14 @@ public final class Node implements Closeable {
             config.cache(),
             !profile.survivesRestart());
     Merger merger = new Merger(host, router, namespace, blocks, commands::coordinates);
+    WriteBackSpace writeBack =
+        new WriteBackSpace(
+            host, new ClusterSpace(this, clock()), budget, namespace, leases.cacheTable());
     parts =
         Optional.of(
-            new Parts(commands, namespace, blocks, router, leases, chores, level, evictor, merger));
+            new Parts(
+                commands, namespace, blocks, router, leases, chores, level, evictor, merger,
+                writeBack));
     commands.refersTo(() -> blocks.health().complete());
     if (profile.isResizable()) {
       membership = Optional.of(new MembershipLoop(this, host, serving(), holds));

@@ -1,10 +1,7 @@
 package io.sandstore.sim;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.FrozenTree;
@@ -13,22 +10,15 @@ import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.WriteBack;
-import io.sandstore.host.Host;
-import io.sandstore.host.Proof;
-import io.sandstore.host.Subject;
-import io.sandstore.namespace.CacheFiles;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -38,101 +28,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a client that writes back sends, what others see, and what it reports as lost. */
-class WriteBackTest {
-
-  private static final Duration LEASE = Duration.ofMillis(700);
-  private static final Duration ROUND_TRIPS = Duration.ofMillis(100);
-  private static final Identity ROOT = Identity.of(0, 0).withUmask(0);
-
-  private final ByteBuffer memory = ByteBuffer.allocateDirect(WriteBack.memoryBytes());
-  private final List<String> warnings = new ArrayList<>();
-
-  private CalmCluster cluster;
-  private Host host;
-  private SandstoreClient other;
-  private SandstoreClient client;
-  private WriteBack writeBack;
-  private KernelCalls mount;
-
-  // What the client that writes back has sent.
-  private int commands;
-  private int blocks;
-  private int steps;
-
-  private interface Action {
-    void run() throws Exception;
-  }
-
-  private void run(String profile, Action action) throws Exception {
-    run(new CalmCluster(Map.of("SANDSTORE_PROFILE", profile)), action);
-  }
-
-  private void run(CalmCluster started, Action action) throws Exception {
-    cluster = started;
-    cluster.run(
-        test -> {
-          host = test;
-          cluster.awaitAll(host);
-          other = CalmCluster.client(host);
-          other.mkdir("/d", 0777);
-          start("mount");
-          host.clock().sleep(Duration.ofSeconds(1));
-          mount.list("");
-          cluster.observe(
-              sent -> {
-                if (sent.from().name.equals("mount")) {
-                  commands += sent.header().hasMutate() ? 1 : 0;
-                  blocks += sent.header().hasWriteBlock() ? 1 : 0;
-                  steps += sent.header().getMutate().getCommand().getCompound().getStepsCount();
-                }
-              });
-          action.run();
-        });
-  }
-
-  private void run(Action action) throws Exception {
-    run("raft", action);
-  }
-
-  private void start(String process) throws IOException {
-    start(cluster.begin(process));
-  }
-
-  /** Replaces the client by one with the certificate of the user ann, whose uid is 501. */
-  private void startAsUser() throws Exception {
-    client.close();
-    new AccountBook(other).addUser("ann", Account.User.newBuilder().setRole("user").setUid(501));
-    start(
-        cluster.begin("mount", new Proof.Certified(new Subject("sand", Subject.Role.USER, "ann"))));
-    mount.list("");
-  }
-
-  private void start(Host process) throws IOException {
-    client = CalmCluster.client(process);
-    InodeCache cache = InodeCache.enable(client, InodeCache.Listener.NONE);
-    writeBack = WriteBack.enable(client, memory, warnings::add);
-    mount = new KernelCalls(cache, client.as(ROOT), other.stat("/d").inode());
-  }
-
-  private void sync() throws IOException {
-    writeBack.sync(mount.root(), true);
-  }
-
-  private String text(String path) throws IOException {
-    return new String(other.readAll(path), UTF_8);
-  }
-
-  private Duration time(Action action) throws Exception {
-    long start = host.clock().nanos();
-    action.run();
-    return Duration.ofNanos(host.clock().nanos() - start);
-  }
-
-  private static void assertFails(Action action, Errno errno) {
-    assertThatThrownBy(action::run)
-        .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno));
-  }
+/** What a client that writes back sends, and what others see. */
+class WriteBackTest extends WriteBackFixture {
 
   // --- Requests ---
 
@@ -420,7 +317,7 @@ class WriteBackTest {
             assertFails(this::sync, Errno.ENOSPC);
 
             String in = "#" + mount.root() + "/";
-            assertThat(audit.all())
+            assertThat(audit.all().stream().distinct()) // Each retry is an event too.
                 .containsExactly(
                     "create [" + in + "a] ok",
                     "write [#" + file + "] ok",
@@ -429,137 +326,6 @@ class WriteBackTest {
                     "mkdir [" + in + "d] ENOSPC");
           });
     }
-  }
-
-  // --- A full cluster ---
-
-  private void fillDisks() throws InterruptedException {
-    for (String name : cluster.names()) {
-      cluster.disk(name).capacityBytes = cluster.disk(name).used() + (40 << 20); // of the reserve
-    }
-    host.clock().sleep(Duration.ofSeconds(2)); // Nodes sample their free space.
-  }
-
-  @Test
-  void fullClusterIsReportedOnceAndLaterCallsFailExactly() throws Exception {
-    run(
-        () -> {
-          mount.create("kept", 0644, "kept");
-          sync();
-          fillDisks();
-          mount.create("a", 0644, "lost");
-          mount.create("b", 0644, "lost");
-          assertFails(this::sync, Errno.ENOSPC);
-          assertThat(warnings).singleElement().asString().contains("4 completed operations");
-          assertFails(() -> mount.unlink("kept"), Errno.ENOSPC); // The next change reports it too.
-
-          steps = 0;
-          assertFails(() -> mount.create("c", 0644, ""), Errno.ENOSPC);
-          assertThat(mount.list("")).containsExactly("kept");
-          mount.unlink("kept");
-          sync();
-          assertThat(steps).isZero();
-          assertThat(other.readdir("/d")).isEmpty();
-        });
-  }
-
-  @Test
-  void writesToAFullCacheWaitForEvictionAndAreNotLost() throws Exception {
-    run(
-        new CalmCluster(Map.of("SANDSTORE_CACHE_FULL", "evict")),
-        () -> {
-          other.xattrs("/d").set(CacheFiles.MARK, new byte[0]);
-          for (int i = 0; i < 100; i++) {
-            mount.create("old" + i, 0644, "text");
-          }
-          sync();
-          cluster.fillMemory();
-          mount.create("a", 0644, "first");
-          mount.create("b", 0644, "second");
-          // The eviction waits for the lease, whose holder waits for room, until the return limit.
-          assertThat(time(this::sync)).isLessThan(Duration.ofSeconds(7));
-          assertThat(text("/d/b")).isEqualTo("second");
-        });
-  }
-
-  // --- Losses ---
-
-  @Test
-  void killedClientLosesOnlyItsLastChangesAndItsSuccessorSaysSo() throws Exception {
-    run(
-        () -> {
-          mount.create("kept", 0644, "kept");
-          mount.create("changed", 0644, "old");
-          sync();
-          mount.write("changed", 0, "new");
-          mount.create("lost", 0644, "lost");
-          cluster.end("mount");
-          assertThat(time(() -> assertThat(other.readdir("/d")).hasSize(2))).isLessThan(LEASE);
-          assertThat(text("/d/changed")).isEqualTo("old");
-
-          start("successor");
-          assertThat(warnings).singleElement().asString().contains("3 completed operations");
-          long changed = mount.stat("changed").inode();
-          writeBack.sync(mount.stat("kept").inode(), false);
-          assertFails(() -> mount.create("next", 0644, ""), Errno.EIO);
-          assertFails(() -> writeBack.sync(changed, false), Errno.EIO);
-          assertFails(this::sync, Errno.EIO);
-
-          mount.create("next", 0644, "");
-          writeBack.sync(changed, false);
-          sync();
-        });
-  }
-
-  @Test
-  void clientThatLostItsLeaseDoesNotRemoveAnothersFile() throws Exception {
-    run(
-        () -> {
-          mount.create("file", 0644, "mine");
-          sync();
-          mount.create("before", 0644, "");
-          mount.unlink("file");
-          mount.create("after", 0644, "");
-          cluster.cutOff("mount", cluster.names());
-          other.mkdir("/elsewhere", 0755);
-          other.symlink("theirs", "/elsewhere/file");
-          other.rename("/elsewhere/file", "/d/file");
-          cluster.heal();
-
-          assertFails(this::sync, Errno.EIO);
-          assertThat(mount.list("")).containsExactly("before", "file");
-          assertThat(other.readlink("/d/file")).isEqualTo("theirs");
-          assertThat(warnings).singleElement().asString().contains("changed by another client");
-        });
-  }
-
-  @Test
-  void lossFailsItsWriterAndTheRenameOfItsFileButNoOtherWrite() throws Exception {
-    run(
-        () -> {
-          for (String name : List.of("real", "draft", "log", "contested")) {
-            mount.create(name, 0644, name);
-          }
-          sync();
-          SandFile draft =
-              mount.caller().open(mount.stat("draft").inode(), EnumSet.of(OpenFlag.O_WRONLY));
-          mount.unlink("contested");
-          draft.write(ByteBuffer.allocate(10));
-          draft.flush();
-          cluster.cutOff("mount", cluster.names());
-          other.unlink("/d/contested");
-          cluster.heal();
-          host.clock().sleep(Duration.ofSeconds(10));
-
-          mount.write("log", -1, " goes on");
-          assertFails(() -> mount.mkdir("anyone", 0755), Errno.EIO);
-          assertFails(() -> writeBack.sync(draft.inode(), false), Errno.EIO);
-          assertFails(draft::close, Errno.EIO);
-          assertFails(() -> mount.rename("draft", "real", false), Errno.EIO);
-          assertFails(() -> client.rename("/d/draft", "/d/real"), Errno.EIO);
-          assertThat(text("/d/real")).isEqualTo("real");
-          assertThat(text("/d/log")).isEqualTo("log goes on");
-        });
   }
 
   @Test

@@ -1,0 +1,120 @@
+package io.sandstore.sim;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.client.AccountBook;
+import io.sandstore.client.Identity;
+import io.sandstore.client.InodeCache;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
+import io.sandstore.host.Host;
+import io.sandstore.host.Proof;
+import io.sandstore.host.Subject;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Account;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** A simulated cluster with a client that writes back in /d, and another client. */
+abstract class WriteBackFixture {
+
+  static final Duration LEASE = Duration.ofMillis(700);
+  static final Duration ROUND_TRIPS = Duration.ofMillis(100);
+  static final Identity ROOT = Identity.of(0, 0).withUmask(0);
+
+  final ByteBuffer memory = ByteBuffer.allocateDirect(WriteBack.memoryBytes());
+  final List<String> warnings = new ArrayList<>();
+
+  CalmCluster cluster;
+  Host host;
+  SandstoreClient other;
+  SandstoreClient client;
+  WriteBack writeBack;
+  KernelCalls mount;
+
+  // What the client that writes back has sent.
+  int commands;
+  int blocks;
+  int steps;
+
+  interface Action {
+    void run() throws Exception;
+  }
+
+  void run(String profile, Action action) throws Exception {
+    run(new CalmCluster(Map.of("SANDSTORE_PROFILE", profile)), action);
+  }
+
+  void run(CalmCluster started, Action action) throws Exception {
+    cluster = started;
+    cluster.run(
+        test -> {
+          host = test;
+          cluster.awaitAll(host);
+          other = CalmCluster.client(host);
+          other.mkdir("/d", 0777);
+          start("mount");
+          host.clock().sleep(Duration.ofSeconds(1));
+          mount.list("");
+          cluster.observe(
+              sent -> {
+                if (sent.from().name.equals("mount")) {
+                  commands += sent.header().hasMutate() ? 1 : 0;
+                  blocks += sent.header().hasWriteBlock() ? 1 : 0;
+                  steps += sent.header().getMutate().getCommand().getCompound().getStepsCount();
+                }
+              });
+          action.run();
+        });
+  }
+
+  void run(Action action) throws Exception {
+    run("raft", action);
+  }
+
+  void start(String process) throws IOException {
+    start(cluster.begin(process));
+  }
+
+  /** Replaces the client by one with the certificate of the user ann, whose uid is 501. */
+  void startAsUser() throws Exception {
+    client.close();
+    new AccountBook(other).addUser("ann", Account.User.newBuilder().setRole("user").setUid(501));
+    start(
+        cluster.begin("mount", new Proof.Certified(new Subject("sand", Subject.Role.USER, "ann"))));
+    mount.list("");
+  }
+
+  void start(Host process) throws IOException {
+    client = CalmCluster.client(process);
+    InodeCache cache = InodeCache.enable(client, InodeCache.Listener.NONE);
+    writeBack = WriteBack.enable(client, memory, warnings::add);
+    mount = new KernelCalls(cache, client.as(ROOT), other.stat("/d").inode());
+  }
+
+  void sync() throws IOException {
+    writeBack.sync(mount.root(), true);
+  }
+
+  String text(String path) throws IOException {
+    return new String(other.readAll(path), UTF_8);
+  }
+
+  Duration time(Action action) throws Exception {
+    long start = host.clock().nanos();
+    action.run();
+    return Duration.ofNanos(host.clock().nanos() - start);
+  }
+
+  static void assertFails(Action action, Errno errno) {
+    assertThatThrownBy(action::run)
+        .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+  }
+}
