@@ -46,6 +46,9 @@ final class HandleReader {
   /** The number of bytes read sequentially up to {@link #nextOffset}. */
   private long sequentialBytes;
 
+  /** The size in the layout of the last read. */
+  private volatile long lastSize;
+
   /** Null if small reads are not cached. */
   private @Nullable ReadPieces smallReadCache;
 
@@ -115,6 +118,7 @@ final class HandleReader {
               ? layouts.getShared(offset, into.remaining(), window)
               : layouts.get(offset, into.remaining() + window);
       long size = layout.getAttributes().getSize();
+      lastSize = size;
       if (offset >= size) {
         return -1;
       }
@@ -144,6 +148,11 @@ final class HandleReader {
         failedExtents = layout.getExtentsList();
       }
     }
+  }
+
+  /** See {@link SandFile#sizeWhenRead}. Needs no lock. */
+  long lastSize() {
+    return lastSize;
   }
 
   private void pauseForReplica() throws IOException {

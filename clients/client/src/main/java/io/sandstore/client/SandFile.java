@@ -185,6 +185,11 @@ public final class SandFile implements Closeable {
     return statWhenOpened;
   }
 
+  /** Returns the file's size in the last layout that a read has used, or 0. Sends no request. */
+  public long sizeWhenRead() {
+    return reader.lastSize();
+  }
+
   // --- Writing ---
 
   /** Writes at the handle's position, or at the end of the file with O_APPEND. */

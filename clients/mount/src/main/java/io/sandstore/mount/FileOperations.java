@@ -61,6 +61,7 @@ final class FileOperations {
       if (file.markedKind() == OpenFile.OPENED) {
         OpenFile open = new OpenFile(file, null, this::openAgain);
         opened.put(files.add(open), open);
+        kernel.pages().inherited(file.inode());
       } else if (RangeLocks.isHolder(file)) {
         ranges.inherit(file);
       } else {
@@ -203,11 +204,14 @@ final class FileOperations {
       }
     }
     long handle = opened(file, request);
+    if (truncates) {
+      kernel.pages().truncated(file.inode(), 0);
+    }
     if (truncates || !files.usesPageCache(file)) {
       return Replies.opened(handle, flagsOf(file));
     }
     try {
-      kernel.pages().validate(kernel.inodes().statWithVersion(file.inode()));
+      kernel.pages().validate(file.inode(), file.statWhenOpened().size(), () -> release(request));
     } catch (IOException e) {
       files.close(handle);
       throw e;
@@ -276,12 +280,22 @@ final class FileOperations {
     OpenFile file = files.get(request.nextLong());
     long offset = request.nextOffset();
     int size = request.nextInt();
-    long process = request.skip(4).nextLong();
+    boolean direct = (request.nextInt() & Fuse.READ_LOCKOWNER) != 0;
+    long process = request.nextLong();
     ranges.check(file.inode(), process);
+    if (!direct) {
+      kernel.pages().filled(file.inode());
+    }
     files.settle(file.inode(), file);
     ByteBuffer room = request.room(size);
     file.read(room, offset);
-    return room.flip();
+    int count = room.position();
+    if (direct) { // Afterwards, so that a mapping is at least as new as what was read.
+      kernel
+          .pages()
+          .validate(file.inode(), file.file().sizeWhenRead(), () -> request.moveResponse(count));
+    }
+    return request.room(count);
   }
 
   private ByteBuffer write(FuseRequest request) throws IOException {
@@ -295,17 +309,44 @@ final class FileOperations {
     if ((writeFlags & Fuse.WRITE_LOCKOWNER) != 0) {
       ranges.check(file.inode(), process);
     }
-    files.settle(file.inode(), file);
-    int count = file.write(data, offset, (flags & Fuse.O_APPEND) != 0);
-    kernel.pages().extended(file.inode(), offset + count);
-    if ((writeFlags & Fuse.WRITE_CACHE) == 0 && !files.usesPageCache(file.file())) {
-      kernel.pages().writtenDirectly(file.inode());
+    boolean append = (flags & Fuse.O_APPEND) != 0;
+    boolean direct = (writeFlags & Fuse.WRITE_CACHE) == 0 && !files.usesPageCache(file.file());
+    if (!direct) {
+      kernel.pages().filled(file.inode());
     }
+    files.settle(file.inode(), file);
+    boolean completed = request.isResent() && file.file().markedValue() == request.name();
+    int count = completed ? size : file.write(data, offset, append);
+    kernel.pages().extended(file.inode(), offset + count);
     if ((flags & Fuse.O_DSYNC) != 0) {
       file.flush();
       durability.sync(file.inode(), false);
     }
+    if (direct) {
+      kernel.pages().writtenDirectly(file.inode(), () -> releaseWrite(request, file, append));
+    }
     return Replies.count(count);
+  }
+
+  /**
+   * Unlike other writes, an append must not be repeated, so it is flushed and recorded in its open
+   * file. The kernel sends a file's appends one at a time.
+   */
+  private void releaseWrite(FuseRequest request, OpenFile file, boolean append) {
+    if (append) {
+      files.settle(file.inode(), null);
+      file.file().mark(OpenFile.OPENED, request.name());
+    }
+    release(request);
+  }
+
+  /**
+   * Releases a request's buffer and its handover record before it waits for the kernel, which may
+   * be waiting for requests that need both. A successor process will carry the request out again.
+   */
+  private void release(FuseRequest request) {
+    request.releaseBuffer();
+    client.answered(request.name());
   }
 
   /** A program closes the file, or one of its copies of it. */

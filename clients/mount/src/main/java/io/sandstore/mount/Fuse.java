@@ -71,6 +71,7 @@ final class Fuse {
   static final int NOTIFY_RESEND = 7;
 
   static final int NOTIFY_INVAL_INODE = 2;
+  static final int NOTIFY_STORE = 4;
 
   // Flags of INIT.
   static final long POSIX_LOCKS = 1 << 1;
@@ -102,6 +103,9 @@ final class Fuse {
   static final int FATTR_FH = 1 << 6;
   static final int FATTR_ATIME_NOW = 1 << 7;
   static final int FATTR_MTIME_NOW = 1 << 8;
+
+  /** Set in a read that bypasses the page cache. */
+  static final int READ_LOCKOWNER = 1 << 1;
 
   static final int WRITE_CACHE = 1;
   static final int WRITE_LOCKOWNER = 1 << 1;

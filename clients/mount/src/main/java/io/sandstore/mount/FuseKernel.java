@@ -40,6 +40,8 @@ final class FuseKernel {
   private final MethodHandle open =
       handle("open", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT), 2);
   private final MethodHandle close = handle("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
+  private final MethodHandle writev =
+      handle("writev", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_INT));
   private final MethodHandle poll =
       handle("poll", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT));
   private final MethodHandle mount =
@@ -154,6 +156,15 @@ final class FuseKernel {
 
   long write(int fd, MemorySegment from, long count) {
     return Device.transfer(false, fd, from.asSlice(0, count));
+  }
+
+  /** Writes a message that continues with one byte at address 0. Reading that gives EFAULT. */
+  long writeWithUnreadableByte(int fd, MemorySegment message) {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment iovecs =
+          arena.allocateFrom(JAVA_LONG, message.address(), message.byteSize(), 0, 1);
+      return call(state -> (long) writev.invokeExact(state, fd, iovecs, 2));
+    }
   }
 
   /** True if a read would return something at once. */

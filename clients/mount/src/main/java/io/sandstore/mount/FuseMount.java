@@ -155,7 +155,7 @@ public final class FuseMount implements Closeable {
       Options options,
       ShownPlaces places,
       @Nullable ByteBuffer writeBackMemory) {
-    KernelNotifier notifier = KernelNotifier.of(kernel, fd);
+    KernelNotifier notifier = new DeviceNotifier(kernel, fd);
     return (client, ids) ->
         new Operations(client, options.cache, writeBackMemory, ids, notifier, places);
   }

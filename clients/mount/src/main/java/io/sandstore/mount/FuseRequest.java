@@ -1,5 +1,7 @@
 package io.sandstore.mount;
 
+import io.sandstore.host.BufferPool;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -21,11 +23,16 @@ final class FuseRequest {
   private final int gid;
   private final int pid;
   private final ByteBuffer body;
-  private final @Nullable MemorySegment memory;
+  private final @Nullable BufferPool pool;
+
+  /** Holds a large request or the response to a read. Used by one thread at a time. */
+  private BufferPool.@Nullable Lease buffer;
+
   private NodeIds ids = new NodeIds(0);
   private long inode;
 
-  private FuseRequest(ByteBuffer in, @Nullable MemorySegment memory) throws KernelException {
+  private FuseRequest(ByteBuffer in, BufferPool.@Nullable Lease buffer, @Nullable BufferPool pool)
+      throws KernelException {
     in.order(ByteOrder.nativeOrder());
     if (in.remaining() < Fuse.IN_HEADER_BYTES || in.getInt(0) != in.remaining()) {
       throw new KernelException(
@@ -41,17 +48,23 @@ final class FuseRequest {
     pid = in.getInt();
     in.getInt(); // extensions, which nobody asked for
     body = in.slice().order(ByteOrder.nativeOrder());
-    this.memory = memory;
+    this.buffer = buffer;
+    this.pool = pool;
   }
 
-  /** One that lies in memory of its own. */
+  /** Parses a request whose response goes on the heap. */
   static FuseRequest of(byte[] bytes) throws KernelException {
-    return new FuseRequest(ByteBuffer.wrap(bytes), null);
+    return new FuseRequest(ByteBuffer.wrap(bytes), null, null);
   }
 
-  /** One that lies at the beginning of a piece of memory, where the answer may go as well. */
-  static FuseRequest in(MemorySegment memory, long length) throws KernelException {
-    return new FuseRequest(memory.asSlice(0, length).asByteBuffer(), memory);
+  /** Parses a request that takes a buffer from the pool if its response needs one. */
+  static FuseRequest of(byte[] bytes, BufferPool pool) throws KernelException {
+    return new FuseRequest(ByteBuffer.wrap(bytes), null, pool);
+  }
+
+  /** Parses the request at the start of a buffer, which it owns from then on. */
+  static FuseRequest in(BufferPool.Lease buffer, int length) throws KernelException {
+    return new FuseRequest(buffer.buffer().slice(0, length), buffer, null);
   }
 
   int opcode() {
@@ -175,7 +188,8 @@ final class FuseRequest {
   }
 
   /**
-   * Room for an answer behind its header. What is written there may overwrite the request.
+   * Returns the space for a response, after its header. The first call may wait for a buffer, and
+   * later calls return the start of the same space.
    *
    * @throws KernelException EINVAL if there is not so much
    */
@@ -184,12 +198,38 @@ final class FuseRequest {
       throw new KernelException(
           KernelException.EINVAL, "invalid response size of %d bytes".formatted(bytes));
     }
-    return memory == null
-        ? ByteBuffer.allocate(bytes)
-        : memory.asSlice(Fuse.OUT_HEADER_BYTES, bytes).asByteBuffer();
+    if (buffer == null) {
+      int all = Fuse.OUT_HEADER_BYTES + bytes;
+      buffer =
+          pool == null ? new BufferPool.Lease(ByteBuffer.allocate(all), () -> {}) : pool.take(all);
+    }
+    return buffer.buffer().slice(Fuse.OUT_HEADER_BYTES, bytes);
+  }
+
+  /**
+   * Moves the first bytes of the {@link #room} out of the pool. The copy is no larger than the
+   * memory that the blocked caller has provided for it.
+   */
+  @SuppressWarnings("MustBeClosedChecker") // The lease closes the arena.
+  void moveResponse(int bytes) {
+    if (buffer != null) {
+      Arena arena = Arena.ofConfined();
+      ByteBuffer copy = arena.allocate(Fuse.OUT_HEADER_BYTES + bytes).asByteBuffer();
+      copy.put(0, buffer.buffer(), 0, copy.capacity());
+      buffer.close();
+      buffer = new BufferPool.Lease(copy, arena::close);
+    }
+  }
+
+  /** Releases the buffer, if any. The body and the room must not be used afterwards. */
+  void releaseBuffer() {
+    if (buffer != null) {
+      buffer.close();
+      buffer = null;
+    }
   }
 
   @Nullable MemorySegment memory() {
-    return memory;
+    return buffer == null ? null : MemorySegment.ofBuffer(buffer.buffer());
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.mount;
 
+import io.sandstore.host.BufferPool;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -14,9 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -25,9 +24,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The kernel's side of a mount: threads that read its requests and carry them out, as long as
- * another one reads meanwhile; else a virtual thread does. Requests with data stay in the piece of
- * memory that they were read into, of which there are {@value #MEMORIES}; when all are in use no
- * more is read.
+ * another one reads meanwhile; else a virtual thread does.
+ *
+ * <p>Readers, large requests and the responses to reads share {@value #BUFFERS} buffers. A request
+ * that holds one may wait for the cluster, but never for the kernel (decision 31).
  */
 final class FuseSession {
 
@@ -36,14 +36,22 @@ final class FuseSession {
   /** Bytes of one read or write: what the kernel allows without being told otherwise. */
   static final int IO_BYTES_MAX = 1 << 20;
 
-  private static final int HEADERS_BYTES = 4096;
+  static final int BUFFERS = 32;
+
+  private static final int BUFFER_BYTES = IO_BYTES_MAX + 4096;
   private static final int READERS = 4;
-  private static final int MEMORIES = 32;
 
   /** Requests up to this size are copied out, and their memory is free again. */
   private static final int SMALL_BYTES = 16 << 10;
 
-  private static final int BACKGROUND_MAX = 64;
+  /**
+   * The protocol's maximum. Asynchronous direct I/O keeps its background slot while it waits for
+   * pages to be dropped, and writing a dirty page needs one too.
+   */
+  private static final int BACKGROUND_MAX = 0xffff;
+
+  /** With this many background requests, the kernel postpones read-ahead and writeback. */
+  private static final int CONGESTION_THRESHOLD = 48;
 
   /** How long a request may take although a signal wants it to end. */
   private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -96,8 +104,7 @@ final class FuseSession {
   private final int fd;
   private final Handler handler;
   private final long wanted;
-  private final BlockingQueue<MemorySegment> memories = new LinkedBlockingQueue<>();
-  private final AtomicInteger made = new AtomicInteger();
+  private final BufferPool buffers = new BufferPool(BUFFERS, BUFFER_BYTES);
   private final Map<Long, Running> running = new ConcurrentHashMap<>();
   private final List<Thread> readers = new ArrayList<>();
 
@@ -132,7 +139,7 @@ final class FuseSession {
                   + " this needs Linux 6.9 or later; unmount and mount again")
               .formatted(-written));
     }
-    MemorySegment memory = FuseKernel.memory(IO_BYTES_MAX + HEADERS_BYTES);
+    MemorySegment memory = FuseKernel.memory(BUFFER_BYTES);
     List<FuseRequest> again = new ArrayList<>();
     long next = readAgain(memory, again);
     handler.takeOver(
@@ -169,18 +176,16 @@ final class FuseSession {
     return 0;
   }
 
-  /**
-   * In memory of its own, be it one piece more than there are otherwise: none comes back before all
-   * requests are here.
-   */
+  /** Copies a request without using the pool: during a takeover, no buffer would come back. */
+  @SuppressWarnings("MustBeClosedChecker") // The lease closes the arena.
   private FuseRequest copy(MemorySegment read, long count) throws KernelException {
-    if (!keepsMemory(read, count)) {
-      return request(read, count);
+    MemorySegment bytes = read.asSlice(0, count);
+    if (count <= SMALL_BYTES) {
+      return FuseRequest.of(bytes.toArray(ValueLayout.JAVA_BYTE), buffers);
     }
-    made.incrementAndGet();
-    MemorySegment own = FuseKernel.memory(IO_BYTES_MAX + HEADERS_BYTES);
-    MemorySegment.copy(read, 0, own, 0, count);
-    return request(own, count);
+    Arena arena = Arena.ofShared();
+    ByteBuffer own = arena.allocate(count).copyFrom(bytes).asByteBuffer();
+    return FuseRequest.in(new BufferPool.Lease(own, arena::close), (int) count);
   }
 
   void start() {
@@ -207,47 +212,28 @@ final class FuseSession {
     }
   }
 
-  private MemorySegment memory() throws InterruptedException {
-    MemorySegment free = memories.poll();
-    if (free != null) {
-      return free;
-    }
-    if (made.incrementAndGet() <= MEMORIES) {
-      return FuseKernel.memory(IO_BYTES_MAX + HEADERS_BYTES);
-    }
-    made.decrementAndGet();
-    return memories.take();
-  }
-
   private void read() {
-    try {
-      while (true) {
-        MemorySegment memory = memory();
-        boolean kept = false;
-        try {
-          waiting.incrementAndGet();
-          long count = kernel.read(fd, memory);
-          boolean othersRead = waiting.decrementAndGet() > 0;
-          if (count == -KernelException.ENODEV || count == -KernelException.EBADF) {
-            return;
-          }
-          if (count > 0) {
-            kept = take(memory, count, othersRead);
-          } else if (count != -KernelException.ENOENT
-              && count != -KernelException.EINTR
-              && count != -KernelException.EAGAIN) {
-            LOG.error("cannot read /dev/fuse (errno {}): no more requests will be served", -count);
-            return;
-          }
-        } finally {
-          if (!kept) {
-            memories.add(memory);
-          }
-        }
+    BufferPool.Lease buffer = buffers.take(BUFFER_BYTES);
+    while (true) {
+      MemorySegment memory = MemorySegment.ofBuffer(buffer.buffer());
+      waiting.incrementAndGet();
+      long count = kernel.read(fd, memory);
+      boolean othersRead = waiting.decrementAndGet() > 0;
+      if (count == -KernelException.ENODEV || count == -KernelException.EBADF) {
+        break;
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+      if (count > 0) {
+        if (dispatch(buffer, memory, (int) count, othersRead)) {
+          buffer = buffers.take(BUFFER_BYTES);
+        }
+      } else if (count != -KernelException.ENOENT
+          && count != -KernelException.EINTR
+          && count != -KernelException.EAGAIN) {
+        LOG.error("cannot read /dev/fuse (errno {}): no more requests will be served", -count);
+        break;
+      }
     }
+    buffer.close();
   }
 
   private static int opcode(MemorySegment memory) {
@@ -259,31 +245,22 @@ final class FuseSession {
     return opcode == Fuse.FORGET || opcode == Fuse.BATCH_FORGET;
   }
 
-  private static boolean keepsMemory(MemorySegment memory, long count) {
-    return opcode(memory) == Fuse.READ || count > SMALL_BYTES;
-  }
-
-  private static FuseRequest request(MemorySegment memory, long count) throws KernelException {
-    return keepsMemory(memory, count)
-        ? FuseRequest.in(memory, count)
-        : FuseRequest.of(memory.asSlice(0, count).toArray(ValueLayout.JAVA_BYTE));
-  }
-
-  /** True if the request keeps the memory until it is answered. */
-  private boolean take(MemorySegment memory, long count, boolean here) {
+  /** Returns true if the request has taken over the reader's buffer. */
+  private boolean dispatch(BufferPool.Lease buffer, MemorySegment memory, int count, boolean here) {
     if (isForget(opcode(memory))) {
       return false;
     }
     try {
-      FuseRequest request = request(memory, count);
+      boolean large = count > SMALL_BYTES;
+      FuseRequest request = large ? FuseRequest.in(buffer, count) : copy(memory, count);
       if (here && request.opcode() != Fuse.INTERRUPT && request.opcode() != Fuse.SETLKW) {
         running.put(request.unique(), new Running(Thread.currentThread(), request));
-        run(request, memory);
+        run(request, large ? null : memory);
         Thread.interrupted(); // that was for this request
       } else {
         serve(request);
       }
-      return request.memory() != null;
+      return large;
     } catch (KernelException e) {
       LOG.error("invalid request from the kernel: {}", e.getMessage());
       return false;
@@ -295,7 +272,7 @@ final class FuseSession {
       interrupt(request);
       return;
     }
-    Thread thread = Thread.ofVirtual().unstarted(() -> run(request, request.memory()));
+    Thread thread = Thread.ofVirtual().unstarted(() -> run(request, null));
     running.put(request.unique(), new Running(thread, request));
     thread.start();
   }
@@ -335,9 +312,9 @@ final class FuseSession {
   }
 
   /**
-   * @param room for the response; null if the request has none
+   * @param spare for the response, unless the request has a buffer
    */
-  private void run(FuseRequest request, @Nullable MemorySegment room) {
+  private void run(FuseRequest request, @Nullable MemorySegment spare) {
     long begin = System.nanoTime();
     int error = 0;
     ByteBuffer payload = Replies.NOTHING;
@@ -352,12 +329,14 @@ final class FuseSession {
       LOG.error("operation {} on inode {} failed", request.opcode(), request.node(), e);
     } finally {
       running.remove(request.unique());
-      answer(request.unique(), -error, error == 0 ? payload : Replies.NOTHING, room);
+      MemorySegment own = request.memory();
+      answer(
+          request.unique(),
+          -error,
+          error == 0 ? payload : Replies.NOTHING,
+          own == null ? spare : own);
       handler.answered(request);
-      MemorySegment memory = request.memory();
-      if (memory != null) {
-        memories.add(memory);
-      }
+      request.releaseBuffer();
     }
     long millis = (System.nanoTime() - begin) / 1_000_000;
     if (millis > SLOW.toMillis() && request.opcode() != Fuse.SETLKW) {
@@ -437,7 +416,7 @@ final class FuseSession {
     ByteBuffer out = Replies.buffer(64);
     out.putInt(Fuse.MAJOR).putInt(Math.min(minor, Fuse.MINOR)).putInt(readAhead);
     out.putInt((int) agreed);
-    out.putShort((short) BACKGROUND_MAX).putShort((short) (BACKGROUND_MAX * 3 / 4));
+    out.putShort((short) BACKGROUND_MAX).putShort((short) CONGESTION_THRESHOLD);
     out.putInt(IO_BYTES_MAX).putInt(1);
     // Few programs have their memory begin with a page; the kernel allows 256 unless told
     // otherwise.

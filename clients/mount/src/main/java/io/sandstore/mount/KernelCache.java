@@ -64,9 +64,9 @@ final class KernelCache implements InodeCache.Listener {
   KernelCache(SandstoreClient client, NodeIds ids, KernelNotifier notifier) {
     this.ids = ids;
     this.notifier = notifier;
-    this.pages = new KernelPages(ids, notifier);
     this.inodes = InodeCache.enable(client, this);
     this.clock = inodes.clock();
+    this.pages = new KernelPages(ids, notifier, inodes);
     this.namesPausedUntil = clock.nanos();
   }
 
@@ -160,7 +160,7 @@ final class KernelCache implements InodeCache.Listener {
       until = attributes.remove(inode);
     }
     // The kernel may not have the inode yet, because the thread that looked it up has not run.
-    while (isPending(until) && !notifier.invalidate(ids.node(inode), false)) {
+    while (isPending(until) && !notifier.invalidateAttributes(ids.node(inode))) {
       clock.sleep(RETRY);
     }
   }

@@ -2,92 +2,223 @@ package io.sandstore.mount;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.function.Consumer;
 
 /**
- * Keeps the kernel's page cache coherent. It remembers which version of a file the pages are from,
- * and drops them when the file is opened, or its attributes are fetched, with another version. The
- * kernel fetches expired attributes before each read. Thread-safe.
+ * Keeps the kernel's pages and sizes of open files coherent. It remembers which version of a file
+ * the pages are from, and drops them when an open, a direct read or a request for attributes finds
+ * another. The kernel requests expired attributes before each cached read. Thread-safe.
+ *
+ * <p>A larger size is sent as a notification, after the pages are dropped. A response is not
+ * enough: the kernel discards all but one of several that overlap, and it shows the new size before
+ * it drops the last page, which ends in zeros.
  */
 final class KernelPages {
 
   /** Inodes are numbered consecutively, so this many files do not displace each other. 8 MiB. */
   private static final int VERSIONS = 1 << 20;
 
-  /**
-   * @param size the size that the kernel has
-   */
-  private record Open(int handles, long size) {}
+  /** How often to fetch attributes that truncations keep overtaking. */
+  private static final int ATTEMPTS = 3;
 
   private final NodeIds ids;
   private final KernelNotifier notifier;
+  private final InodeCache inodes;
 
   /** No page of a file is older than its version here. A version includes the inode's number. */
   private final AtomicLongArray versions = new AtomicLongArray(VERSIONS);
 
-  /** The files that are open through the page cache. */
-  private final Map<Long, Open> open = new ConcurrentHashMap<>();
+  private final Map<Long, KernelFile> open = new ConcurrentHashMap<>();
 
-  KernelPages(NodeIds ids, KernelNotifier notifier) {
+  KernelPages(NodeIds ids, KernelNotifier notifier, InodeCache inodes) {
     this.ids = ids;
     this.notifier = notifier;
+    this.inodes = inodes;
   }
 
-  void opened(long inode, long size) {
-    open.merge(inode, new Open(1, size), (before, _) -> new Open(before.handles + 1, before.size));
+  // --- Recording. These methods never wait. ---
+
+  /**
+   * @param cached whether the handle's reads and writes use the page cache
+   */
+  void opened(FileStat stat, boolean cached) {
+    open.compute(
+        stat.inode(),
+        (_, file) ->
+            (file == null ? new KernelFile(stat, inodes.clock()) : file).addHandle(cached));
   }
 
-  void closed(long inode) {
-    open.computeIfPresent(
-        inode, (_, was) -> was.handles == 1 ? null : new Open(was.handles - 1, was.size));
+  void closed(long inode, boolean cached) {
+    open.computeIfPresent(inode, (_, file) -> file.removeHandle(cached) ? null : file);
   }
 
-  /** A local write has made the kernel's size at least this large. */
+  /** An earlier process opened the file, so the kernel may have any pages and any size. */
+  void inherited(long inode) {
+    filled(inode);
+    extended(inode, Long.MAX_VALUE);
+  }
+
+  /** The kernel reads or writes pages. Call this before fetching their data. */
+  void filled(long inode) {
+    ifOpen(inode, KernelFile::setFilled);
+  }
+
+  /** A local write makes the kernel's size at least this large. */
   void extended(long inode, long size) {
-    open.computeIfPresent(inode, (_, was) -> new Open(was.handles, Math.max(was.size, size)));
+    ifOpen(inode, file -> file.extend(size));
+  }
+
+  /** A local call sets the kernel's size. */
+  void truncated(long inode, long size) {
+    ifOpen(inode, file -> file.truncate(size));
+  }
+
+  private void ifOpen(long inode, Consumer<KernelFile> action) {
+    KernelFile file = open.get(inode);
+    if (file != null) {
+      action.accept(file);
+    }
+  }
+
+  /** Returns false if the kernel must request the attributes again before it reads. */
+  boolean attributesSent(FileStat stat, long version) {
+    KernelFile file = open.get(stat.inode());
+    if (file == null) {
+      return true;
+    }
+    file.attributesSent(stat);
+    return file.size().bytes() == stat.size()
+        && (!file.usesPages() || (version != 0 && versions.get(slot(stat.inode())) == version));
+  }
+
+  /**
+   * Returns true if a lookup with this result must use {@link #stat}. A new owner or mode goes
+   * first, because the kernel checks a chmod against the lookup's response.
+   */
+  boolean lookupExtends(FileStat stat) {
+    KernelFile file = open.get(stat.inode());
+    return file != null && !file.takePermissionsChanged(stat) && stat.size() > file.size().bytes();
+  }
+
+  // --- Updating. These methods wait as KernelNotifier.dropPages does. ---
+
+  /**
+   * Returns an inode's attributes for a response, after updating the kernel's pages and size.
+   *
+   * @param flush makes local writes visible
+   */
+  InodeCache.Inode stat(long inode, Runnable flush) throws IOException {
+    KernelFile file = open.get(inode);
+    if (file == null) {
+      flush.run();
+      return inodes.stat(inode);
+    }
+    for (int attempt = 1; ; attempt++) {
+      KernelFile.Size before = file.size();
+      flush.run();
+      InodeCache.Inode found = fetch(inode, file);
+      // The kernel drops the pages by itself when a response lowers the size.
+      if (file.shrinksTo(found, before)
+          || isCurrent(found, before)
+          || update(file, found, before)
+          || attempt == ATTEMPTS) {
+        return found;
+      }
+    }
+  }
+
+  /**
+   * Updates the kernel's pages and size during an open or a direct read.
+   *
+   * @param size the size that the request has found
+   * @param beforeWait releases everything that the request holds
+   */
+  void validate(long inode, long size, Runnable beforeWait) throws IOException {
+    KernelFile file = open.get(inode);
+    if (file == null || (!file.usesPages() && size <= file.size().bytes())) {
+      return;
+    }
+    KernelFile.Size before = file.size();
+    InodeCache.Inode found = fetch(inode, file);
+    if (!isCurrent(found, before)) {
+      beforeWait.run();
+      update(file, found, before);
+    }
   }
 
   /**
    * Drops the pages that a direct write has outdated, before the kernel raises the file's size. A
-   * reader would otherwise find zeros behind the old end.
+   * reader would otherwise find zeros after the old end.
+   *
+   * @param beforeWait releases everything that the request holds
    */
-  void writtenDirectly(long inode) {
-    if (isOpen(inode)) {
-      notifier.invalidate(ids.node(inode), true);
+  void writtenDirectly(long inode, Runnable beforeWait) {
+    KernelFile file = open.get(inode);
+    if (file == null || !file.hasCachedHandles() || !file.mayHavePages()) {
+      return;
+    }
+    beforeWait.run();
+    file.dropping.lock();
+    try {
+      if (file.takeFilled()) {
+        notifier.dropPages(ids.node(inode), () -> 0);
+      }
+    } finally {
+      file.dropping.unlock();
     }
   }
 
-  boolean isOpen(long inode) {
-    return open.containsKey(inode);
-  }
-
-  /** Drops the file's pages unless they are from this version. */
-  void validate(InodeCache.Inode file) {
-    long inode = file.stat().inode();
-    if (versions.get(slot(inode)) != file.version()) {
-      notifier.invalidate(ids.node(inode), true);
-      versions.set(slot(inode), file.version());
+  /** A version costs the whole layout, so it is fetched only for a file that uses pages. */
+  private InodeCache.Inode fetch(long inode, KernelFile file) throws IOException {
+    try {
+      return file.usesPages() ? inodes.statWithVersion(inode) : inodes.stat(inode);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      return inodes.stat(inode); // A user has lost the right to read it, but may still stat it.
     }
   }
 
-  /**
-   * As {@link #validate}, while the kernel waits for the file's attributes. A notification would
-   * make it discard a new size. In that case it drops the pages by itself.
-   */
-  void validateForAttributes(InodeCache.Inode file) {
-    Open known = open.get(file.stat().inode());
-    if (known != null && known.size == file.stat().size()) {
-      validate(file);
-    }
+  private boolean isCurrent(InodeCache.Inode found, KernelFile.Size before) {
+    return found.version() == 0
+        ? found.stat().size() <= before.bytes()
+        : found.version() == versions.get(slot(found.stat().inode()));
   }
 
-  /** Records the size. Returns false if a read could find pages from before this version. */
-  boolean attributesSent(FileStat stat, long version) {
-    Open known =
-        open.computeIfPresent(stat.inode(), (_, was) -> new Open(was.handles, stat.size()));
-    return known == null || (version != 0 && versions.get(slot(stat.inode())) == version);
+  /** Returns false if only the pages were dropped, because a truncation intervened. */
+  private boolean update(KernelFile file, InodeCache.Inode found, KernelFile.Size before)
+      throws IOException {
+    long inode = found.stat().inode();
+    long size = found.stat().size();
+    file.dropping.lock();
+    try {
+      if (isCurrent(found, before)) {
+        return true;
+      }
+      Duration shrinking = file.shrinkTimeLeft();
+      if (shrinking.isPositive()) {
+        inodes.clock().sleep(shrinking);
+      }
+      file.takeFilled();
+      notifier.dropPages(
+          ids.node(inode), () -> file.extendUnlessTruncated(size, before) ? size : 0);
+      boolean extended = file.size().truncations() == before.truncations();
+      versions.set(slot(inode), extended ? found.version() : 0);
+      return extended;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new KernelException(KernelException.EINTR, "interrupted");
+    } finally {
+      file.dropping.unlock();
+    }
   }
 
   private static int slot(long inode) {

@@ -19,7 +19,7 @@ final class OpenFile {
     SandFile open(SandFile file, boolean append) throws IOException;
   }
 
-  /** Marks what a program has open; with the request by which it was opened. */
+  /** Marks what a program has open; with the request that opened it, or a completed append. */
   static final long OPENED = 1;
 
   /** Marks a second one of the same file, with the first one's id. */

@@ -67,9 +67,7 @@ final class OpenFiles {
   long add(OpenFile file) {
     long handle = file.file().id();
     byHandle.put(handle, file);
-    if (usesPageCache(file.file())) {
-      pages.opened(file.inode(), file.file().statWhenOpened().size());
-    }
+    pages.opened(file.file().statWhenOpened(), usesPageCache(file.file()));
     byInode.compute(
         file.inode(),
         (inode, files) -> {
@@ -96,9 +94,7 @@ final class OpenFiles {
     if (file == null) {
       return;
     }
-    if (usesPageCache(file.file())) {
-      pages.closed(file.inode());
-    }
+    pages.closed(file.inode(), usesPageCache(file.file()));
     if (file.isUnseen()) {
       flushOne(file);
     }

@@ -191,6 +191,7 @@ final class Operations implements FuseSession.Handler {
       long inode = found.stat().inode();
       // Includes what programs here have written and not flushed.
       found = files.settle(inode) ? inodes.stat(inode) : found;
+      found = kernel.pages().lookupExtends(found.stat()) ? stat(inode) : found;
       return Replies.entry(
           ids.node(inode),
           attributes(found.stat(), found.holeBytes()),
@@ -291,10 +292,8 @@ final class Operations implements FuseSession.Handler {
 
   private ByteBuffer getAttributes(FuseRequest request) throws IOException {
     long inode = request.node();
-    files.settle(inode);
     try {
-      boolean hasPages = kernel.pages().isOpen(inode);
-      InodeCache.Inode found = hasPages ? statOpenFile(inode) : inodes.stat(inode);
+      InodeCache.Inode found = stat(inode);
       return Replies.attributes(attributes(found.stat(), found.holeBytes()));
     } catch (PosixException e) {
       FileStat last = removed.stat(inode).filter(_ -> isRemoved(e)).orElseThrow(() -> e);
@@ -302,17 +301,8 @@ final class Operations implements FuseSession.Handler {
     }
   }
 
-  private InodeCache.Inode statOpenFile(long inode) throws IOException {
-    try {
-      InodeCache.Inode found = inodes.statWithVersion(inode);
-      kernel.pages().validateForAttributes(found);
-      return found;
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EACCES) {
-        throw e;
-      }
-      return inodes.stat(inode); // A user has lost the right to read it, but may still stat it.
-    }
+  private InodeCache.Inode stat(long inode) throws IOException {
+    return kernel.pages().stat(inode, () -> files.settle(inode));
   }
 
   /** Checks the caller's permissions. A removed directory has nothing left to protect. */
@@ -380,7 +370,9 @@ final class Operations implements FuseSession.Handler {
     } else {
       caller.inode(request.node()).access(SandstoreClient.WRITE);
     }
-    return Replies.attributes(attributes(caller.inode(request.node()).setattr(change, size), 0));
+    FileStat stat = caller.inode(request.node()).setattr(change, size);
+    kernel.pages().truncated(stat.inode(), stat.size());
+    return Replies.attributes(attributes(stat, 0));
   }
 
   /** Unless the kernel checks permissions, it would follow the names that it has cached. */

@@ -13,12 +13,15 @@ import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.Phaser;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A session at one end of a pair of sockets, with the test as its kernel at the other. */
 @EnabledOnOs(OS.LINUX)
@@ -29,7 +32,7 @@ class FuseSessionTest {
   private static final int SOCK_SEQPACKET = 5;
 
   private final FuseKernel kernel = FuseKernel.linux();
-  private final MemorySegment message = FuseKernel.memory(4096);
+  private final MemorySegment message = FuseKernel.memory(32 << 10);
   private int served;
   private int asking;
 
@@ -56,11 +59,15 @@ class FuseSessionTest {
   }
 
   private void ask(int opcode, long unique) {
+    ask(opcode, unique, Fuse.IN_HEADER_BYTES);
+  }
+
+  private void ask(int opcode, long unique, int bytes) {
     message.fill((byte) 0);
-    message.set(JAVA_INT, 0, Fuse.IN_HEADER_BYTES);
+    message.set(JAVA_INT, 0, bytes);
     message.set(JAVA_INT, 4, opcode);
     message.set(JAVA_LONG, 8, unique);
-    assertThat(kernel.write(asking, message, Fuse.IN_HEADER_BYTES)).isEqualTo(Fuse.IN_HEADER_BYTES);
+    assertThat(kernel.write(asking, message, bytes)).isEqualTo(bytes);
   }
 
   /** Reads an answer; its error. */
@@ -99,6 +106,38 @@ class FuseSessionTest {
     for (int i = 1; i <= 10; i++) { // more than there are readers
       ask(Fuse.FSYNC, 2 * i);
       assertThat(answer()).isEqualTo(-KernelException.EIO);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {Fuse.READ, Fuse.WRITE})
+  @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void waitingRequestsThatReleasedTheirBuffersDoNotBlockLaterOnes(int opcode) {
+    int requests = 4 * FuseSession.BUFFERS;
+    Phaser allArrived = new Phaser(requests);
+    Nothing handler =
+        new Nothing() {
+          @Override
+          public ByteBuffer handle(FuseRequest request) throws IOException {
+            ByteBuffer response = Replies.number(request.unique());
+            if (opcode == Fuse.READ) {
+              request.room(8).put(response);
+              request.moveResponse(8);
+              response = request.room(8);
+            } else {
+              request.releaseBuffer();
+            }
+            allArrived.arriveAndAwaitAdvance();
+            return response;
+          }
+        };
+    new FuseSession(kernel, served, 0, handler).start();
+    for (long i = 1; i <= requests; i++) {
+      ask(opcode, 2 * i, opcode == Fuse.READ ? Fuse.IN_HEADER_BYTES : 32 << 10);
+    }
+    for (int i = 0; i < requests; i++) {
+      assertThat(answer()).isZero();
+      assertThat(message.get(JAVA_LONG, 16)).isEqualTo(message.get(JAVA_LONG, 8));
     }
   }
 

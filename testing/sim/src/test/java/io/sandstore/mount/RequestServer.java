@@ -4,6 +4,7 @@ import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Set;
+import java.util.function.LongSupplier;
 
 /** What serves a mount, for a test that is its kernel. */
 public final class RequestServer {
@@ -16,11 +17,21 @@ public final class RequestServer {
     void answer(int error, ByteBuffer payload);
   }
 
+  private static final class NoKernelCache implements KernelNotifier {
+    @Override
+    public boolean invalidateAttributes(long node) {
+      return true;
+    }
+
+    @Override
+    public void dropPages(long node, LongSupplier minimumSize) {}
+  }
+
   private final Operations operations;
 
   public RequestServer(SandstoreClient client) {
     this.operations =
-        new Operations(client, false, null, new NodeIds(0), (_, _) -> true, new ShownPlaces());
+        new Operations(client, false, null, new NodeIds(0), new NoKernelCache(), new ShownPlaces());
   }
 
   public void takeOver(Set<Long> unanswered) throws IOException {
