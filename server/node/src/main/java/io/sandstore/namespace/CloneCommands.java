@@ -2,6 +2,7 @@ package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.wire.CloneTree;
+import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
@@ -12,14 +13,21 @@ import java.util.List;
 
 /** Creates, promotes and discards writable clones of directories (decision 59). */
 final class CloneCommands {
+  /** Starts the name of the snapshot that precedes a forced promotion. Clients rely on it. */
+  private static final String SAVED_PREFIX = "before-promote-";
+
+  private static final long SAVED_TTL_MS = 7 * 86_400_000L;
+
   private final NamespaceState state;
   private final Tree tree;
   private final Names names;
+  private final SnapshotCommands snapshots;
 
   CloneCommands(NamespaceState state, Names names) {
     this.state = state;
     this.tree = state.tree;
     this.names = names;
+    this.snapshots = new SnapshotCommands(state, names);
   }
 
   Outcome create(CloneTree op, long heapBytesMax) {
@@ -95,16 +103,54 @@ final class CloneCommands {
       requireVersion(workspace, op.getVersion(), "the clone has changed since the given version");
     }
 
-    CopyRules rules =
-        state.caller.isRoot() && clone.getReowned() ? CopyRules.ADOPT : CopyRules.of(state.caller);
-    TreeSync sync = new TreeSync(state, names, rules, heapBytesMax, tree.nextInode);
-    sync.planOnto(workspace, source);
+    CopyRules rules = CopyRules.ofPromotion(state.level, state.caller, clone);
+    boolean saves = op.getForce() && state.level.includes(FeatureLevel.RELEASE_0_4);
+    long number = saves ? unusedNumber(source) : 0;
+    SnapshotCommands.Planned saved =
+        saves ? planSnapshot(op, workspace, number, heapBytesMax) : null;
+    TreeSync sync =
+        saved == null
+            ? new TreeSync(state, names, rules, heapBytesMax, tree.nextInode)
+            : saved.sync().next(names, rules);
+    sync.planOnto(clone, source);
     TreeDeletion deletion = planDeletion(place, sync.demand);
     sync.demand.require();
 
+    if (saved != null) {
+      snapshots.apply(saved);
+    }
     sync.apply();
     deletion.apply();
-    return Outcome.getDefaultInstance();
+    return Outcomes.value(number);
+  }
+
+  private long unusedNumber(Inode source) {
+    long number = tree.nextInode;
+    while (new SnapshotDirectories(state).find(source, SAVED_PREFIX + number).isPresent()) {
+      number++;
+    }
+    return number;
+  }
+
+  private SnapshotCommands.Planned planSnapshot(
+      PromoteClone op, Inode workspace, long number, long heapBytesMax) {
+    if (tree.snapshotsOf(workspace).isEmpty()
+        && tree.dentries.get(new Keys.Dentry(workspace.id(), Tree.SNAPSHOTS)) != null) {
+      throw SnapshotDirectories.nameTaken();
+    }
+    try {
+      return snapshots.plan(
+          CreateSnapshot.newBuilder()
+              .setDirectory(op.getSource())
+              .setName(SAVED_PREFIX + number)
+              .setTtlMs(SAVED_TTL_MS)
+              .build(),
+          heapBytesMax);
+    } catch (Refused e) {
+      throw new Refused(
+          e.fault().getErrno(),
+          "cannot take the snapshot before a forced promotion: " + e.fault().getMessage());
+    }
   }
 
   private void requireVersion(Inode directory, ByteString version, String otherwise) {

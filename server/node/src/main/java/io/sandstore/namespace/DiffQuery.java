@@ -1,17 +1,22 @@
 package io.sandstore.namespace;
 
-import com.google.protobuf.ByteString;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DiffTrees;
 import io.sandstore.wire.PathDifference;
 import java.util.ArrayDeque;
-import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Computes one page of the differences between two trees. The last path visited is the cursor. */
 final class DiffQuery {
   static final int VISITS_MAX = 4096;
   private static final int BYTES_MAX = 256 << 10;
+
+  /** The path of the top directories, which come first. */
+  private static final String TOP = ".";
+
+  /** So many hard links count as one visit. A page must outlast a file with the most links. */
+  private static final int LINKS_PER_VISIT = 64;
 
   /** A directory that one or both trees have. */
   private static final class Level {
@@ -31,20 +36,34 @@ final class DiffQuery {
   private final Access caller;
   private final ArrayDeque<Level> levels = new ArrayDeque<>();
 
-  private DiffQuery(NamespaceState state, Access caller) {
+  private final AttributeDiff attributes;
+
+  private DiffQuery(NamespaceState state, Access caller, AttributeDiff attributes) {
+    this.attributes = attributes;
     this.state = state;
     this.caller = caller;
   }
 
   static Answer answer(NamespaceState state, DiffTrees op, Access caller) {
-    Tree.checkPath(op.getAfter());
-    DiffQuery diff = new DiffQuery(state, caller);
-    diff.descend(
-        "",
-        TreeWalk.directory(state, op.getBefore(), caller),
-        TreeWalk.directory(state, op.getNow(), caller));
-    diff.seek(op.getAfter());
-    return diff.page();
+    String after = op.getAfter().equals(TOP) ? "" : op.getAfter();
+    Tree.checkPath(after);
+    Inode before = TreeWalk.directory(state, op.getBefore(), caller);
+    Inode now = TreeWalk.directory(state, op.getNow(), caller);
+    DiffQuery diff = new DiffQuery(state, caller, new AttributeDiff(state, caller, before, now));
+    diff.descend("", before, now);
+    diff.seek(after);
+    Answer.Builder answer = Answer.newBuilder();
+    Set<String> ofTops = op.getAfter().isEmpty() ? diff.attributes.ofTops() : Set.of();
+    if (!ofTops.isEmpty()) {
+      answer
+          .addDifferencesBuilder()
+          .setPath(TOP)
+          .setKind(PathDifference.Kind.ATTRIBUTES)
+          .setBefore(before.attributes())
+          .setNow(now.attributes())
+          .addAllAttributes(ofTops);
+    }
+    return diff.page(answer);
   }
 
   private void seek(String path) {
@@ -70,8 +89,7 @@ final class DiffQuery {
     return inode;
   }
 
-  private Answer page() {
-    Answer.Builder answer = Answer.newBuilder();
+  private Answer page(Answer.Builder answer) {
     int visits = 0;
     int bytes = 0;
     while (!levels.isEmpty()) {
@@ -89,13 +107,13 @@ final class DiffQuery {
       }
       Inode before = child(level.before, name);
       Inode now = child(level.now, name);
-      PathDifference difference = compare(path, before, now);
+      PathDifference difference = compare(path, level.before, before, now);
       if (difference != null) {
         answer.addDifferences(difference);
         bytes += difference.getSerializedSize();
       }
       visits += 1 + repeatedWork(before) + repeatedWork(now);
-      if (visits >= VISITS_MAX || bytes > BYTES_MAX) {
+      if (visits + attributes.work() / LINKS_PER_VISIT >= VISITS_MAX || bytes > BYTES_MAX) {
         return answer.setMore(true).setTarget(path).build();
       }
       descend(path + "/", before, now);
@@ -130,36 +148,36 @@ final class DiffQuery {
   }
 
   private @Nullable PathDifference compare(
-      String path, @Nullable Inode before, @Nullable Inode now) {
+      String path, @Nullable Inode directory, @Nullable Inode before, @Nullable Inode now) {
     PathDifference.Builder difference = PathDifference.newBuilder().setPath(path);
-    if (before == null) {
+    if (directory == null || before == null) {
       return now == null
           ? null
-          : difference.setKind(PathDifference.Kind.ADDED).setNow(now.attributes()).build();
+          : difference
+              .setKind(PathDifference.Kind.ADDED)
+              .setNow(now.attributes())
+              .addAllAttributes(attributes.ofAdded(now))
+              .build();
     }
     if (now == null) {
       return difference.setKind(PathDifference.Kind.REMOVED).setBefore(before.attributes()).build();
     }
     if (!before.hasShapeOf(now)) {
-      difference.setKind(PathDifference.Kind.CHANGED);
+      difference
+          .setKind(PathDifference.Kind.CHANGED)
+          .addAllAttributes(attributes.of(directory, before, now, false));
     } else {
       TreeWalk.requireRead(caller, before, path);
       TreeWalk.requireRead(caller, now, path);
       difference.setCompareBytes(!state.extents.areEqual(before.id(), now.id()));
-      if (before.mode() != now.mode() || !userXattrs(before).equals(userXattrs(now))) {
+      difference.addAllAttributes(
+          attributes.of(directory, before, now, !difference.getCompareBytes()));
+      if (difference.getAttributesCount() > 0) {
         difference.setKind(PathDifference.Kind.ATTRIBUTES);
       } else if (!difference.getCompareBytes()) {
         return null;
       }
     }
     return difference.setBefore(before.attributes()).setNow(now.attributes()).build();
-  }
-
-  /** Returns those that a promotion would apply, without the gateway's bookkeeping. */
-  private Map<String, ByteString> userXattrs(Inode inode) {
-    Map<String, ByteString> xattrs = CopyRules.ADOPT.xattrs(state.xattrs, inode);
-    xattrs.remove(Xattrs.SUMS);
-    xattrs.remove(ObjectRules.IMPLICIT);
-    return xattrs;
   }
 }

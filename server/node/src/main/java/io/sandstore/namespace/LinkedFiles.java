@@ -24,7 +24,7 @@ final class LinkedFiles {
   /** How many names it has there. */
   final FrozenMap<In, Integer> names = new FrozenMap<>((in, count) -> Weights.linked());
 
-  private SortedMap<In, Integer> of(long file) {
+  SortedMap<In, Integer> of(long file) {
     return names.live.subMap(new In(file, 0), new In(file, Long.MAX_VALUE));
   }
 

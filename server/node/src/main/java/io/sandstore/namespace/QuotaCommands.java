@@ -53,7 +53,7 @@ final class QuotaCommands {
         move.apply();
       }
     } else if (limited) {
-      int project = unusedProject();
+      int project = quotas.unusedProject(0);
       if (!move.addTree(directory, project)) {
         throw new Refused(
             Errno.E2BIG,
@@ -67,21 +67,6 @@ final class QuotaCommands {
           (long) project, quota.setId(project).setParent(directory.project()).build());
       move.apply();
     }
-  }
-
-  private int unusedProject() {
-    int project = 1;
-    for (long used : quotas.records.live.keySet()) {
-      if (used != project) {
-        break;
-      }
-      project++;
-    }
-    if (project > QuotaTable.PROJECTS_MAX) {
-      throw new Refused(
-          Errno.ENOSPC, "too many directory quotas: the limit is " + QuotaTable.PROJECTS_MAX);
-    }
-    return project;
   }
 
   /** Returns the quotas that limit the caller at a file. */

@@ -1,5 +1,6 @@
 package io.sandstore.namespace;
 
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.QuotaRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -79,6 +80,21 @@ final class QuotaTable {
     return Stream.concat(projects(project).stream(), Stream.ofNullable(records.get(idOfUser(uid))))
         .filter(QuotaTable::isLimited)
         .toList();
+  }
+
+  /** Returns the lowest free project number above the given one. */
+  int unusedProject(long after) {
+    int project = (int) after + 1;
+    for (long used : records.live.tailMap(after, false).keySet()) {
+      if (used != project) {
+        break;
+      }
+      project++;
+    }
+    if (project > PROJECTS_MAX) {
+      throw new Refused(Errno.ENOSPC, "too many directory quotas: the limit is " + PROJECTS_MAX);
+    }
+    return project;
   }
 
   /** Returns the project whose top directory this is. */

@@ -31,7 +31,14 @@ final class SnapshotCommands {
     this.snapshots = new SnapshotDirectories(state);
   }
 
+  /** A snapshot that has passed all checks, and the hidden directory that will hold it. */
+  record Planned(TreeSync sync, TreeRecord snapshot, Inode hidden) {}
+
   Outcome create(CreateSnapshot op, long heapBytesMax) {
+    return apply(plan(op, heapBytesMax));
+  }
+
+  Planned plan(CreateSnapshot op, long heapBytesMax) {
     Inode directory = TreeCommands.directoryToChange(state, op.getDirectory(), state.caller);
     Optional<Inode> present = tree.snapshotsOf(directory);
     Keys.Dentry hiddenName = new Keys.Dentry(directory.id(), Tree.SNAPSHOTS);
@@ -69,12 +76,18 @@ final class SnapshotCommands {
           .forEach(quota -> requireAllowance(quota, snapshot));
     }
 
-    if (present.isEmpty()) {
+    return new Planned(sync, snapshot, hidden);
+  }
+
+  Outcome apply(Planned planned) {
+    Inode hidden = planned.hidden;
+    TreeRecord snapshot = planned.snapshot;
+    if (tree.inodes.get(hidden.id()) == null) {
       tree.inodes.put(hidden.id(), hidden);
-      tree.link(hiddenName, hidden.id());
+      tree.link(new Keys.Dentry(hidden.parent(), Tree.SNAPSHOTS), hidden.id());
       tree.directories++;
     }
-    sync.apply();
+    planned.sync.apply();
     state.copies.put(snapshot.getRoot(), snapshot);
     return Outcomes.attributes(tree.inode(snapshot.getRoot()));
   }
@@ -119,8 +132,16 @@ final class SnapshotCommands {
     TreeRecord snapshot =
         snapshots.find(directory, op.getName()).orElseThrow(() -> missing(op.getName()));
     TreeSync sync =
-        new TreeSync(state, names, CopyRules.of(state.caller), heapBytesMax, tree.nextInode);
-    sync.planOnto(tree.inode(snapshot.getRoot()), directory);
+        new TreeSync(
+            state,
+            names,
+            CopyRules.ofRestore(state.level, state.caller),
+            heapBytesMax,
+            tree.nextInode);
+    if (state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      sync.planTop(tree.inode(snapshot.getRoot()), directory);
+    }
+    sync.planOnto(snapshot, directory);
     sync.demand.require();
     sync.apply();
     return Outcome.getDefaultInstance();

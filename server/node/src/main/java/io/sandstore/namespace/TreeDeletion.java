@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Plans and applies the removal of files and trees. Open files survive as after an unlink. */
 final class TreeDeletion {
@@ -65,6 +66,13 @@ final class TreeDeletion {
       linked.put(inode.id(), inode.withLinks(inode.links() - 1, inode.ctimeMs()));
     }
     return entry;
+  }
+
+  /** Returns the directories that will be removed. */
+  List<TreeWalk.Entry> directories() {
+    return Stream.concat(tops.stream(), descendants.stream())
+        .filter(entry -> entry.inode().isDirectory())
+        .toList();
   }
 
   /** Watchers see only the top of each tree go, as in a rename. */

@@ -31,18 +31,28 @@ final class TreeQueries {
   private static Answer listSnapshots(NamespaceState state, ListSnapshots op, Access caller) {
     Inode directory = readable(state, op.getDirectory(), caller);
     List<TreeRecord> page =
-        new SnapshotDirectories(state).of(directory, op.getAfter()).limit(PAGE).toList();
+        new SnapshotDirectories(state)
+            .of(directory, op.getAfter())
+            .limit(PAGE)
+            .map(TreeQueries::forClients)
+            .toList();
     return Answer.newBuilder().addAllTrees(page).setMore(page.size() == PAGE).build();
   }
 
   private static Answer describe(NamespaceState state, DescribeTree op, Access caller) {
     Inode directory = readable(state, op.getDirectory(), caller);
     Answer.Builder answer = Answer.newBuilder();
-    Optional.ofNullable(state.copies.get(directory.id())).ifPresent(answer::addTrees);
+    Optional.ofNullable(state.copies.get(directory.id()))
+        .map(TreeQueries::forClients)
+        .ifPresent(answer::addTrees);
     if (op.getVersion()) {
       answer.setValue(TreeVersion.of(state, directory, caller));
     }
     return answer.build();
+  }
+
+  private static TreeRecord forClients(TreeRecord record) {
+    return record.toBuilder().clearBindings().build();
   }
 
   private static Inode readable(NamespaceState state, Location location, Access caller) {

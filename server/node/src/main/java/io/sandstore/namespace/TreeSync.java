@@ -1,5 +1,6 @@
 package io.sandstore.namespace;
 
+import io.sandstore.wire.Binding;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
@@ -25,8 +26,11 @@ final class TreeSync {
   /** A directory whose entries are yet to be planned. */
   private record Pending(String name, Inode source, Inode target) {}
 
-  /** A new inode, or the new attributes of a directory. */
+  /** A new inode. */
   private record Copy(Keys.Dentry name, Inode source, Inode result) {}
+
+  /** The new attributes of a directory. */
+  private record Update(CopyRules rules, Inode source, Inode result) {}
 
   private record HardLink(Keys.Dentry name, long inode) {}
 
@@ -47,10 +51,11 @@ final class TreeSync {
   private final TreeWalk sources;
   private final TreeWalk targets;
   private final TreeDeletion deletion;
+  private final Rebinding rebinding;
 
   private final ArrayDeque<Pending> pending = new ArrayDeque<>();
   private final List<Copy> copies = new ArrayList<>();
-  private final List<Copy> updates = new ArrayList<>();
+  private final List<Update> updates = new ArrayList<>();
   private final List<HardLink> hardLinks = new ArrayList<>();
 
   /** For each source file with hard links, its counterpart in the target. */
@@ -81,6 +86,7 @@ final class TreeSync {
     this.sources = new TreeWalk(tree, state.caller);
     this.targets = new TreeWalk(tree, state.caller);
     this.deletion = new TreeDeletion(state, names, demand, targets, false);
+    this.rebinding = new Rebinding(state);
   }
 
   /**
@@ -97,14 +103,43 @@ final class TreeSync {
         .setRoot(firstInode)
         .setCreatedMs(state.time.dateMs())
         .setCreator(Callers.ids(state.caller).uid())
+        .addAllBindings(bindings(source))
         .setBytes(fileBytes)
         .setFiles((long) copies.size() + hardLinks.size());
   }
 
-  /** Plans the changes to the contents of an existing directory. Its own attributes stay. */
-  void planOnto(Inode source, Inode target) {
-    pending.add(new Pending("the directory", source, target));
+  private List<Binding> bindings(Inode top) {
+    if (!state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      return List.of();
+    }
+    Map<Long, Inode> subdirectories = new LinkedHashMap<>();
+    copies.stream()
+        .skip(1)
+        .filter(copy -> copy.source.isDirectory())
+        .forEach(copy -> subdirectories.put(copy.result.id(), copy.source));
+    return new Bindings(state).ofCopy(top, subdirectories);
+  }
+
+  /** Plans the changes that give a directory the contents of a snapshot or clone. */
+  void planOnto(TreeRecord applied, Inode target) {
+    rebinding.load(applied);
+    pending.add(new Pending("the directory", tree.inode(applied.getRoot()), target));
     planPending(_ -> {});
+    if (state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      rebinding.finish(deletion.directories(), this::reserve);
+    }
+  }
+
+  /** Plans the changes to the top directory's own attributes. */
+  void planTop(Inode source, Inode target) {
+    planUpdate(rules.forTop(), source, target, "the directory");
+  }
+
+  /** Starts a plan that is applied after this one, and shares its heap limit. */
+  TreeSync next(Names names, CopyRules nextRules) {
+    TreeSync next = new TreeSync(state, names, nextRules, heapBytesMax, firstInode + copies.size());
+    next.reserve(heapBytes);
+    return next;
   }
 
   private void planPending(Consumer<TreeWalk.Entry> sourceEntries) {
@@ -128,11 +163,15 @@ final class TreeSync {
 
   private void plan(TreeWalk.Entry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
     Inode source = wanted.inode();
-    if (present != null && source.isDirectory() && present.inode().isDirectory()) {
-      planUpdate(source, present);
+    if (present != null
+        && source.isDirectory()
+        && present.inode().isDirectory()
+        && rebinding.matches(source, present.inode())) {
+      planUpdate(rules, source, present.inode(), present.name());
+      pending.add(new Pending(present.name(), source, present.inode()));
       return;
     }
-    if (present != null && keeps(source, present.inode())) {
+    if (present != null && !source.isDirectory() && keeps(source, present.inode())) {
       return;
     }
     if (present != null) {
@@ -147,7 +186,9 @@ final class TreeSync {
     } else {
       Keys.Dentry name = new Keys.Dentry(directory.id(), wanted.name());
       reserve(Weights.dentry(name, 0L) + 2 * Weights.linked());
-      demand.add(counterpart, counterpart.has(Inode.EXEMPT) ? Usage.NONE : Usage.ONE_NAME);
+      demand.add(
+          rebinding.charged(counterpart),
+          counterpart.has(Inode.EXEMPT) ? Usage.NONE : Usage.ONE_NAME);
       hardLinks.add(new HardLink(name, counterpart.id()));
     }
   }
@@ -161,17 +202,14 @@ final class TreeSync {
     }
   }
 
-  private void planUpdate(Inode source, TreeWalk.Entry present) {
-    Inode target = present.inode();
-    if (!rules.haveSameAttributes(state.xattrs, source, target)) {
-      state.caller.requireOwner(target, present.name());
-      Inode owner = rules.preserves() ? source : target;
-      Inode result = target.withOwner(source.mode(), owner.uid(), owner.gid(), state.time.dateMs());
+  private void planUpdate(CopyRules applied, Inode source, Inode target, String name) {
+    if (!applied.haveSameAttributes(state.xattrs, source, target)) {
+      state.caller.requireOwner(target, name);
+      Inode result = applied.updated(source, target, state.time.dateMs());
       reserve(TreeCopies.weight(state, source));
       demand.change(target, result);
-      updates.add(new Copy(present.key(), source, result));
+      updates.add(new Update(applied, source, result));
     }
-    pending.add(new Pending(present.name(), source, target));
   }
 
   /** Returns true if the present file can stand for the source, including its hard links. */
@@ -207,9 +245,12 @@ final class TreeSync {
                 source.isDirectory() ? source.links() : 1,
                 directory.id())
             .tagged(frozen ? Inode.SNAPSHOT : Inode.CLONED, directory.project());
+    if (source.isDirectory()) {
+      result = rebinding.bind(source, result, name);
+    }
     Keys.Dentry key = new Keys.Dentry(directory.id(), name);
     reserve(Weights.dentry(key, 0L) + TreeCopies.weight(state, source));
-    demand.change(null, result);
+    demand.change(null, rebinding.charged(result));
     fileBytes = Usage.saturate(fileBytes + (source.isRegular() ? source.size() : 0));
     copies.add(new Copy(key, source, result));
     if (source.isDirectory()) {
@@ -233,6 +274,7 @@ final class TreeSync {
 
   void apply() {
     tree.nextInode = firstInode + copies.size();
+    rebinding.apply();
     updates.forEach(this::update);
     copies.forEach(this::create);
     deletion.apply();
@@ -240,14 +282,15 @@ final class TreeSync {
     hardLinks.forEach(this::addHardLink);
   }
 
-  private void update(Copy update) {
+  private void update(Update update) {
     long id = update.result.id();
     tree.inodes.put(id, update.result);
-    rules
+    update
+        .rules
         .xattrs(state.xattrs, update.result)
         .keySet()
         .forEach(name -> state.xattrs.drop(new Keys.Xattr(id, name)));
-    copyXattrs(update);
+    copyXattrs(update.rules, update.source, id);
     state.changes.attributes(update.result);
   }
 
@@ -257,13 +300,13 @@ final class TreeSync {
     if (copy.result.isRegular() && state.extents.copyAll(copy.source, copy.result.id()) > 1) {
       tree.inodes.put(copy.source.id(), copy.source.with(Inode.CLONED, true));
     }
-    copyXattrs(copy);
+    copyXattrs(rules, copy.source, copy.result.id());
   }
 
-  private void copyXattrs(Copy copy) {
-    rules
-        .xattrs(state.xattrs, copy.source)
-        .forEach((name, value) -> state.xattrs.keep(new Keys.Xattr(copy.result.id(), name), value));
+  private void copyXattrs(CopyRules applied, Inode source, long target) {
+    applied
+        .xattrs(state.xattrs, source)
+        .forEach((name, value) -> state.xattrs.keep(new Keys.Xattr(target, name), value));
   }
 
   private void addHardLink(HardLink link) {
