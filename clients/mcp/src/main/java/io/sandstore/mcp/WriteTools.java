@@ -7,6 +7,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -59,7 +60,7 @@ final class WriteTools {
       return new Change.Additive(
           () -> {
             createDirectories(Cluster.parent(path));
-            publish(cluster.files(), path, bytes, WholeFiles.NOTHING);
+            publish(cluster.files(), path, bytes, Map.of(), WholeFiles.NOTHING);
           });
     }
     Observed file = writableFile(path);
@@ -131,17 +132,32 @@ final class WriteTools {
         file.state(cluster),
         () -> Change.summary(summary),
         AutoSnapshots.Scope.containing(file.path()),
-        () -> publish(files, file.path(), bytes, file.unchanged()));
+        () ->
+            publish(
+                files,
+                file.path(),
+                bytes,
+                KeptXattrs.of(cluster.client().xattrs(file.path())),
+                file.unchanged()));
   }
 
-  private void publish(WholeFiles files, String path, byte[] bytes, WholeFiles.Condition condition)
+  private void publish(
+      WholeFiles files,
+      String path,
+      byte[] bytes,
+      Map<String, byte[]> xattrs,
+      WholeFiles.Condition condition)
       throws IOException {
-    if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX) {
+    if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX && xattrs.isEmpty()) {
       files.publish(path, bytes, 0644, Map.of(), condition);
       return;
     }
-    try (SandFile file = cluster.client().createUnnamed(Cluster.parent(path), 0644)) {
+    int mode = condition.equals(WholeFiles.NOTHING) ? 0644 : 0600; // until it takes the old mode
+    try (SandFile file = cluster.client().createUnnamed(Cluster.parent(path), mode)) {
       file.write(ByteBuffer.wrap(bytes));
+      for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
+        cluster.client().inode(file.inode()).xattrs().set(xattr.getKey(), xattr.getValue());
+      }
       files.publish(file, path, Map.of(), condition);
     }
   }

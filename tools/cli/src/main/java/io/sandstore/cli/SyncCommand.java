@@ -101,7 +101,7 @@ final class SyncCommand extends CopyCommands.Copy {
 
     @Override
     public void setAttributes(TreeCopy.Item item) throws IOException {
-      client.setattr(TreeCopy.join(root, item.path()), copy.attributes(item));
+      Replacement.update(client, TreeCopy.join(root, item.path()), copy.attributes(item));
     }
   }
 

@@ -25,7 +25,9 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -50,6 +52,10 @@ public final class TreeCopy {
   private static final int COMPARE_BYTES = 1 << 20;
 
   private static final int MODE_BITS = 07777;
+
+  /** The permissions of a local file until it is complete. */
+  private static final FileAttribute<?> OWNER_ONLY =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
   /** Who may do what; and that in a sticky directory everybody removes only their own. */
   static final int PERMISSIONS = 01777;
@@ -209,7 +215,13 @@ public final class TreeCopy {
     Parallel.forEach(
         parallel,
         plan.directories, // whose times the files in them have changed
-        item -> client.setattr(join(target, item.path), attributes(item)));
+        item -> {
+          if (created.contains(item.path)) {
+            client.setattr(join(target, item.path), attributes(item));
+          } else {
+            Replacement.update(client, join(target, item.path), attributes(item));
+          }
+        });
   }
 
   /** Open to their owner until they are filled. Returns the relative paths of the new ones. */
@@ -286,7 +298,7 @@ public final class TreeCopy {
     if (old != null && old.size() == item.size) {
       try (SandFile there = client.open(target, EnumSet.of(OpenFlag.O_RDONLY), 0)) {
         if (common(in::read, there::read) == item.size) {
-          client.setattr(target, attributes(item));
+          Replacement.update(client, target, attributes(item));
           bar.addBytes(item.size);
           return;
         }
@@ -295,7 +307,7 @@ public final class TreeCopy {
     String beside = join(parent(target), ".sandstore-put-" + begun(item, target));
     Set<OpenFlag> itself =
         EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_NOFOLLOW); // others know its name
-    try (SandFile out = client.open(beside, itself, item.mode & 0777)) {
+    try (SandFile out = client.open(beside, itself, Replacement.PRIVATE)) {
       long same = common(in::read, out::read);
       out.truncate(same);
       out.seek(same);
@@ -303,23 +315,7 @@ public final class TreeCopy {
       bar.addBytes(same);
       copy(in, out, item, bar);
     }
-    if (old != null) {
-      keepOwner(client, beside, old);
-    }
-    client.setattr(beside, attributes(item));
-    client.rename(beside, target);
-  }
-
-  /** Who may replace a file and not give one away has it as its own, as with rsync. */
-  private static void keepOwner(SandstoreClient client, String path, FileStat old)
-      throws IOException {
-    try {
-      client.setattr(path, AttributeChange.NONE.withOwner(old.uid(), old.gid()));
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EPERM) {
-        throw e;
-      }
-    }
+    Replacement.commit(client, beside, target, old, attributes(item));
   }
 
   private @Nullable FileStat statOrNull(String path) throws IOException {
@@ -415,7 +411,11 @@ public final class TreeCopy {
       try (SandFile file = client.open(target, through, mode)) {
         content.writeTo(file);
       }
-      client.setattr(target, attributes);
+      if (old == null) {
+        client.setattr(target, attributes);
+      } else {
+        Replacement.update(client, target, attributes);
+      }
       return;
     }
     replaceAsAWhole(old, target, mode, attributes, content);
@@ -436,15 +436,11 @@ public final class TreeCopy {
       try (SandFile file =
           temporaries.create(
               beside,
-              () -> client.open(beside, create, old == null ? mode : old.mode()),
+              () -> client.open(beside, create, old == null ? mode : Replacement.PRIVATE),
               () -> unlinkIfExists(beside))) {
         content.writeTo(file);
       }
-      if (old != null) {
-        keepOwner(client, beside, old);
-      }
-      client.setattr(beside, attributes);
-      client.rename(beside, target);
+      Replacement.commit(client, beside, target, old, attributes);
     } catch (IOException e) {
       try {
         client.unlink(beside);
@@ -602,7 +598,9 @@ public final class TreeCopy {
               ".sandstore-get-%016x".formatted(ThreadLocalRandom.current().nextLong()));
       try {
         temporaries.create(
-            beside.toString(), () -> Files.createFile(beside), () -> Files.deleteIfExists(beside));
+            beside.toString(),
+            () -> Files.createFile(beside, OWNER_ONLY),
+            () -> Files.deleteIfExists(beside));
         read(item, source, beside, bar, StandardOpenOption.WRITE);
         Files.move(beside, target, StandardCopyOption.ATOMIC_MOVE);
       } finally {
@@ -636,10 +634,12 @@ public final class TreeCopy {
         FileChannel out =
             FileChannel.open(
                 beside,
-                StandardOpenOption.READ,
-                StandardOpenOption.WRITE,
-                StandardOpenOption.CREATE,
-                LinkOption.NOFOLLOW_LINKS)) {
+                Set.of(
+                    StandardOpenOption.READ,
+                    StandardOpenOption.WRITE,
+                    StandardOpenOption.CREATE,
+                    LinkOption.NOFOLLOW_LINKS),
+                OWNER_ONLY)) {
       long same = common(in::read, out::read);
       out.truncate(same);
       out.position(same);
@@ -656,7 +656,7 @@ public final class TreeCopy {
       throws IOException {
     boolean regular = !Files.exists(target) || Files.isRegularFile(target); // no device or pipe
     try (SandFile in = client.open(source, EnumSet.of(OpenFlag.O_RDONLY), 0);
-        FileChannel out = FileChannel.open(target, options)) {
+        FileChannel out = FileChannel.open(target, Set.of(options), OWNER_ONLY)) {
       SparseCopy.copy(SparseCopy.from(in), SparseCopy.to(out, regular), item.size, bar);
     }
     if (regular) {
@@ -687,7 +687,7 @@ public final class TreeCopy {
    */
   public void copy(Plan plan, String root, String target, boolean noReplace, ProgressBar bar)
       throws IOException, InterruptedException {
-    makeDirectories(plan, target);
+    Set<String> created = makeDirectories(plan, target);
     Parallel.forEach(
         parallel,
         plan.files,
@@ -699,7 +699,9 @@ public final class TreeCopy {
           bar.addFile();
         });
     for (Item directory : plan.directories.reversed()) {
-      client.setattr(join(target, directory.path), copied(directory));
+      if (keep || created.contains(directory.path)) {
+        client.setattr(join(target, directory.path), copied(directory));
+      }
     }
   }
 
@@ -718,6 +720,6 @@ public final class TreeCopy {
 
   /** A copy without more words has times of its own. */
   private AttributeChange copied(Item item) {
-    return keep ? attributes(item) : AttributeChange.NONE.withMode(item.mode & 0777);
+    return keep ? attributes(item) : AttributeChange.NONE.withMode(item.mode & PERMISSIONS);
   }
 }

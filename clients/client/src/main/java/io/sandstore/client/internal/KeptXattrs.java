@@ -1,0 +1,69 @@
+package io.sandstore.client.internal;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Selects the extended attributes that stay when a tool replaces the contents of a file. */
+public final class KeptXattrs {
+  private static final String CACHE_MARK = "user.sandstore.cache";
+
+  private KeptXattrs() {}
+
+  /**
+   * Returns a file's pin and its users' own attributes, if the caller may read them. Those of S3
+   * are left out: they describe the old contents, and could make the new ones public.
+   */
+  public static Map<String, byte[]> of(ExtendedAttributes old) throws IOException {
+    Map<String, byte[]> kept = new TreeMap<>();
+    for (String name : namesOf(old)) {
+      boolean mark = name.equals(CACHE_MARK);
+      if (mark || isOfUser(name)) {
+        try {
+          byte[] value = old.get(name);
+          if (!mark || isPin(new String(value, UTF_8))) {
+            kept.put(name, value);
+          }
+        } catch (PosixException e) {
+          requireUnavailable(e);
+        }
+      }
+    }
+    return kept;
+  }
+
+  private static List<String> namesOf(ExtendedAttributes old) throws IOException {
+    try {
+      return old.list();
+    } catch (PosixException e) {
+      requireUnavailable(e);
+      return List.of();
+    }
+  }
+
+  /** The file may be unreadable or gone, and the oldest nodes do not know the query. */
+  private static void requireUnavailable(PosixException e) throws PosixException {
+    if (!List.of(Errno.EACCES, Errno.ENODATA, Errno.ENOENT, Errno.EINVAL, Errno.EPROTO)
+        .contains(e.errno())) {
+      throw e;
+    }
+  }
+
+  private static boolean isOfUser(String name) {
+    return name.startsWith("user.")
+        && !name.startsWith("user.s3.")
+        && !name.startsWith("user.sandstore.");
+  }
+
+  private static boolean isPin(String mark) {
+    return !Arrays.stream(mark.split(",", -1))
+        .allMatch(word -> word.strip().matches("(ttl=[+]?0*[1-9][0-9]{0,11})?"));
+  }
+}
