@@ -64,8 +64,18 @@ def test_changed_source_needs_force(client, s3, bucket):
     with pytest.raises(PreconditionFailed):
         client.workspaces.promote(clone)
     client.workspaces.promote(clone, force=True)
+    saved = client.snapshots.list(source)[-1].name
+    assert client.get(bucket, f"src/.snapshots/{saved}/1000") == b""
     assert list(client.keys(bucket)) == ["src/a"]
     assert s3.list_objects_v2(Bucket=bucket, Delimiter="/")["CommonPrefixes"] == [{"Prefix": "src/"}]
+
+
+def test_diff_names_attributes_and_includes_the_top(cluster, client, bucket):
+    client.put(bucket, "-a", b"1")
+    client.snapshots.create(bucket, "s")
+    cluster.run("chmod", "-R", "700", f"/{bucket}")
+    found = client.workspaces.diff_with_attributes(bucket, base=f"{bucket}/.snapshots/s", page_size=1)
+    assert [(change.key, names) for change, names in found] == [("", ["mode"]), ("-a", ["mode"])]
 
 
 def test_user_acts_within_its_trees(cluster, client, bucket, agent_keys, home):

@@ -113,12 +113,19 @@ class Workspaces(_Routes):
 
     def diff(self, directory: str, *, base: str | None = None, page_size: int = 1000) -> Iterator[Change]:
         """Yields how a directory differs from `base`, which for a clone defaults to its source."""
+        for change, _ in self.diff_with_attributes(directory, base=base, page_size=page_size):
+            yield change
+
+    def diff_with_attributes(
+        self, directory: str, *, base: str | None = None, page_size: int = 1000
+    ) -> Iterator[tuple[Change, list[str]]]:
+        """Like `diff`, with the attributes that differ, such as ``mode`` or ``xattr:NAME``."""
         token = None
         while True:
             page = self._call(
                 "GET", "diff", directory=directory, base=base, max_entries=page_size, continuation_token=token
             )
-            yield from (_parse(Change, each) for each in page["changes"])
+            yield from ((_parse(Change, each), each.get("attributes", [])) for each in page["changes"])
             token = page["next"]
             if token is None:
                 return
@@ -131,6 +138,7 @@ class Workspaces(_Routes):
         Args:
             version: Raise `PreconditionFailed` unless the clone still has this version.
             force: Overwrite changes to the source, which otherwise raise `PreconditionFailed`.
+                A snapshot of the source, ``before-promote-NUMBER``, keeps them for seven days.
             source: The source's current name, if it was renamed.
         """
         self._call(

@@ -111,10 +111,11 @@ public final class Snapshots {
   }
 
   /**
-   * Makes the contents of a directory equal to a snapshot, which remains. Unchanged files and
-   * directories keep their inodes. The caller needs the permissions for each change.
+   * Makes a directory, with its own mode and owner, equal to a snapshot, which remains. Unchanged
+   * files and directories keep their inodes. The caller needs the permissions for each change.
    *
-   * @throws PosixException ENOTEMPTY if it would remove a subdirectory that has snapshots
+   * @throws PosixException ENOTEMPTY if it would remove a subdirectory that has snapshots; EPERM if
+   *     a subdirectory would lose a grant or quota
    */
   public void restore(String directory, String name) throws IOException {
     var op = RestoreSnapshot.newBuilder().setDirectory(location(directory)).setName(name);

@@ -9,13 +9,19 @@ import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /**
- * Lists the differences between two directories in pages, depth first and in name order. Owners and
- * timestamps are ignored, and symbolic links are not followed. Files are read only if they have the
- * same size and different blocks. Each page shows one point in time. Not thread-safe.
+ * Lists the differences between two directories in pages, depth first and in name order. Symbolic
+ * links are not followed. Files are read only if they have the same size and different blocks. Each
+ * page shows one point in time. Not thread-safe.
+ *
+ * <p>A clone's diff against its source shows what a promotion changes. A diff between a directory
+ * and its snapshots includes owners, and the top directory as ".". Any other diff ignores owners
+ * and timestamps.
  */
 public final class TreeDiff {
   private static final int CHUNK_BYTES = 1 << 20;
@@ -26,7 +32,7 @@ public final class TreeDiff {
     REMOVED,
     /** The contents, the link target or the file type. */
     CHANGED,
-    /** Only the permission bits or the user's extended attributes. */
+    /** Only the {@link TreeDiff#attributes}. */
     ATTRIBUTES
   }
 
@@ -40,6 +46,7 @@ public final class TreeDiff {
 
   private final SandstoreClient client;
   private final DiffTrees.Builder query;
+  private final Map<String, List<String>> attributes = new HashMap<>();
   private boolean more = true;
 
   /**
@@ -61,7 +68,9 @@ public final class TreeDiff {
   public List<Entry> nextPage() throws IOException {
     Answer page = client.metadata().query(Query.newBuilder().setDiffTrees(query));
     List<Entry> entries = new ArrayList<>();
+    attributes.clear();
     for (PathDifference found : page.getDifferencesList()) {
+      attributes.put(found.getPath(), List.copyOf(found.getAttributesList()));
       FileStat stat = FileStat.of(found.hasNow() ? found.getNow() : found.getBefore());
       if (found.getCompareBytes() && !hasEqualBytes(found)) {
         entries.add(new Entry(found.getPath(), Kind.CHANGED, stat));
@@ -72,6 +81,15 @@ public final class TreeDiff {
     more = page.getMore();
     query.setAfter(page.getTarget());
     return entries;
+  }
+
+  /**
+   * Returns the attributes that differ in an entry of the last page: {@code group}, {@code links},
+   * {@code mode}, {@code mtime}, {@code owner} and {@code xattr:NAME}. {@code xattr:*} stands for
+   * further extended attributes.
+   */
+  public List<String> attributes(Entry entry) {
+    return attributes.getOrDefault(entry.path(), List.of());
   }
 
   private boolean hasEqualBytes(PathDifference found) throws IOException {

@@ -10,6 +10,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.DescribeTree;
 import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Outcome;
 import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.TreeRecord;
@@ -136,7 +137,8 @@ public final class Workspaces {
    * Unchanged files and directories of the source keep their inodes, owners, quotas and grants. The
    * caller needs the permissions for each change.
    *
-   * @throws PosixException ESTALE if the source has changed since the clone was created
+   * @throws PosixException ESTALE if the source has changed since the clone was created; EPERM if a
+   *     directory with a grant or quota would be moved or removed
    */
   public void promote(String workspace) throws IOException {
     promote(workspace, source(workspace), false, Optional.empty());
@@ -146,12 +148,29 @@ public final class Workspaces {
    * Like {@link #promote(String)}, with options.
    *
    * @param source the current path of the source; EINVAL if that is another directory
-   * @param force overwrite the changes made to the source
+   * @param force overwrite the changes made to the source, as {@link #forcePromote} does
    * @param version fail with ESTALE unless the clone has this {@link #version}, such as a reviewed
    *     one
    */
   public void promote(String workspace, String source, boolean force, Optional<String> version)
       throws IOException {
+    var _ = sendPromotion(workspace, source, force, version);
+  }
+
+  /**
+   * Takes a snapshot of the source, which expires after seven days, and promotes the clone over any
+   * changes. Either both happen or neither.
+   *
+   * @return the name of the snapshot; empty below feature level 11, which takes none
+   */
+  public Optional<String> forcePromote(String workspace, String source, Optional<String> version)
+      throws IOException {
+    long number = sendPromotion(workspace, source, true, version).getValue();
+    return number == 0 ? Optional.empty() : Optional.of("before-promote-" + number);
+  }
+
+  private Outcome sendPromotion(
+      String workspace, String source, boolean force, Optional<String> version) throws IOException {
     var op =
         PromoteClone.newBuilder()
             .setWorkspace(location(workspace))
@@ -163,7 +182,7 @@ public final class Workspaces {
       }
       op.setVersion(ByteString.fromHex(version.get()));
     }
-    metadata.copyTree(Command.newBuilder().setPromoteClone(op));
+    return metadata.copyTree(Command.newBuilder().setPromoteClone(op));
   }
 
   /**

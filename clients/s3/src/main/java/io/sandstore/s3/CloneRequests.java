@@ -120,7 +120,7 @@ final class CloneRequests {
     }
     List<TreeDiff.Entry> page = found.subList(0, Math.min(most, found.size()));
     ArrayNode changes = result.putArray("changes");
-    page.forEach(entry -> describe(entry, changes));
+    page.forEach(entry -> describe(entry, diff.attributes(entry), changes));
     result.put(
         "next",
         diff.hasMore() || page.size() < found.size()
@@ -128,27 +128,36 @@ final class CloneRequests {
             : null);
   }
 
-  private static void describe(TreeDiff.Entry entry, ArrayNode changes) {
+  private static void describe(TreeDiff.Entry entry, List<String> attributes, ArrayNode changes) {
     FileStat stat = entry.stat();
-    String key = KeyNames.keyOf(BucketDirectory.split(entry.path()), stat.isDirectory());
-    if (stat.isDirectory() && !key.endsWith("/")) {
+    String key =
+        entry.path().equals(".")
+            ? ""
+            : KeyNames.keyOf(BucketDirectory.split(entry.path()), stat.isDirectory());
+    if (stat.isDirectory() && !key.endsWith("/") && attributes.isEmpty()) {
       return; // It only holds the rest of a long name.
     }
-    changes
-        .addObject()
-        .put("key", key)
-        .put("kind", entry.kind().name().toLowerCase(Locale.ROOT))
-        .put("type", stat.isFile() ? "file" : stat.type().name().toLowerCase(Locale.ROOT))
-        .put("size", stat.isFile() ? stat.size() : 0);
+    ObjectNode change =
+        changes
+            .addObject()
+            .put("key", key)
+            .put("kind", entry.kind().name().toLowerCase(Locale.ROOT))
+            .put("type", stat.isFile() ? "file" : stat.type().name().toLowerCase(Locale.ROOT))
+            .put("size", stat.isFile() ? stat.size() : 0);
+    attributes.forEach(change.putArray("attributes")::add);
   }
 
-  void promote() throws IOException {
+  void promote(ObjectNode result) throws IOException {
     String path = request.path();
-    workspaces.promote(
-        path,
-        source(path, "source"),
-        request.flag("force"),
-        Optional.ofNullable(exchange.parameters().get("version")));
+    String source = source(path, "source");
+    Optional<String> version = Optional.ofNullable(exchange.parameters().get("version"));
+    if (request.flag("force")) {
+      workspaces
+          .forcePromote(path, source, version)
+          .ifPresent(name -> result.put("snapshot", name));
+    } else {
+      workspaces.promote(path, source, false, version);
+    }
     pruneParents();
   }
 

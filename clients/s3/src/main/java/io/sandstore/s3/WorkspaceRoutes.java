@@ -131,7 +131,7 @@ final class WorkspaceRoutes {
       case ORIGIN -> new CloneRequests(request).origin(result);
       case VERSION -> new CloneRequests(request).version(result);
       case DIFF -> new CloneRequests(request).diff(result);
-      case PROMOTE -> new CloneRequests(request).promote();
+      case PROMOTE -> new CloneRequests(request).promote(result);
       case DISCARD -> new CloneRequests(request).discard();
       case GET_QUOTAS -> new QuotaRequests(request).get(result);
       case PUT_QUOTA -> new QuotaRequests(request).set();

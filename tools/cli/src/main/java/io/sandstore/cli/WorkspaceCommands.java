@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
@@ -75,9 +76,9 @@ final class WorkspaceCommands {
       name = "diff",
       mixinStandardHelpOptions = true,
       description = {
-        "Prints A (added), D (deleted), M (modified) or P (permissions or extended",
-        "attributes) and the path. Owners and timestamps are ignored. With one argument,",
-        "compares a clone with its source, and prints its version on standard error."
+        "Prints A (added), D (deleted), M (modified) or P (only attributes) and the path.",
+        "With one argument, shows what promoting a clone changes, and prints the clone's",
+        "version on standard error. See docs/guides/snapshots.md."
       })
   static final class Diff extends FileCommand {
     @Parameters(
@@ -88,6 +89,11 @@ final class WorkspaceCommands {
 
     @Option(names = "--json", description = "print a JSON array")
     boolean json;
+
+    @Option(
+        names = {"-v", "--verbose"},
+        description = "list the attributes that differ below each path")
+    boolean verbose;
 
     @Override
     void run(SandstoreClient client) throws IOException {
@@ -105,8 +111,17 @@ final class WorkspaceCommands {
         return;
       }
       while (diff.hasMore()) {
-        System.out.print(diff.nextPage().stream().map(Diff::line).collect(Collectors.joining()));
+        System.out.print(
+            diff.nextPage().stream()
+                .map(entry -> line(entry) + details(diff.attributes(entry)))
+                .collect(Collectors.joining()));
       }
+    }
+
+    private String details(List<String> attributes) {
+      return verbose && !attributes.isEmpty()
+          ? "    " + Escapes.value(String.join(", ", attributes)) + "\n"
+          : "";
     }
 
     private static String line(TreeDiff.Entry entry) {
@@ -129,6 +144,7 @@ final class WorkspaceCommands {
         for (TreeDiff.Entry entry : diff.nextPage()) {
           Map<String, Object> fields = json(entry.path(), entry.stat());
           fields.put("change", entry.kind().name().toLowerCase(Locale.ROOT));
+          fields.put("attributes", diff.attributes(entry));
           text.append(separator).append(mapper.writeValueAsString(fields));
           separator = ",";
         }
@@ -160,7 +176,9 @@ final class WorkspaceCommands {
         description = "its source (default: the path that was cloned)")
     @Nullable String source;
 
-    @Option(names = "--force", description = "overwrite the changes made to the source")
+    @Option(
+        names = "--force",
+        description = "overwrite the changes made to the source; a snapshot keeps them for 7 days")
     boolean force;
 
     @Option(
@@ -173,7 +191,14 @@ final class WorkspaceCommands {
     void run(SandstoreClient client) throws IOException {
       Workspaces workspaces = new Workspaces(client);
       String onto = source == null ? workspaces.source(absolute(clone)) : absolute(source);
-      workspaces.promote(absolute(clone), onto, force, Optional.ofNullable(version));
+      if (force) {
+        workspaces
+            .forcePromote(absolute(clone), onto, Optional.ofNullable(version))
+            .map(name -> "the previous state is in " + Snapshots.path(onto, name))
+            .ifPresent(note -> System.err.println(Escapes.value(note)));
+      } else {
+        workspaces.promote(absolute(clone), onto, false, Optional.ofNullable(version));
+      }
       System.out.println(Escapes.value("promoted " + absolute(clone) + " to " + onto));
     }
   }
