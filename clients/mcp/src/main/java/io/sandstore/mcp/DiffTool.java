@@ -52,11 +52,15 @@ final class DiffTool {
         return page.continuedAt(after);
       }
       for (TreeDiff.Entry entry : diff.nextPage()) {
-        if (!page.add(
+        ObjectNode change =
             Json.object()
                 .put("path", entry.path())
                 .put("change", Json.word(entry.kind()))
-                .put("type", Json.word(entry.stat().type())))) {
+                .put("type", Json.word(entry.stat().type()));
+        if (!diff.attributes(entry).isEmpty()) {
+          diff.attributes(entry).forEach(change.putArray("attributes")::add);
+        }
+        if (!page.add(change)) {
           return page.continuedAt(after);
         }
         after = entry.path();

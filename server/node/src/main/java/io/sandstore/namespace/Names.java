@@ -256,6 +256,9 @@ final class Names {
               unlink(place, replaced);
               drop(replaced);
             });
+    if (op.hasKeep() && file.links() == 0) {
+      objects.keepPin(file, place, op.getKeep());
+    }
     Inode named = published(op, file, place);
     follow(file);
     tree.inodes.put(id, named);

@@ -43,8 +43,7 @@ final class ObjectRules {
    */
   Inode withKeptPermissions(Inode file, Tree.Place place, KeepPermissions keep) {
     Access caller = state.caller;
-    Optional<Inode> replaced =
-        place.inode().or(() -> sibling(place, keep.getOtherName())).filter(Inode::isRegular);
+    Optional<Inode> replaced = replaced(place, keep);
     if (replaced.isEmpty() || !caller.owns(file)) {
       return file;
     }
@@ -56,8 +55,24 @@ final class ObjectRules {
     if (caller.isIn(old.gid())) {
       return file.withOwner(mode, file.uid(), old.gid(), file.ctimeMs());
     }
-    int everyone = mode >> 3 & mode & 7;
-    return file.withMode((mode & 0700) | everyone << 3 | everyone);
+    return file.withMode(CopyRules.forAnyGroup(mode));
+  }
+
+  /** Pins a file that has no cache mark if it replaces a pinned one, so that it is not evicted. */
+  void keepPin(Inode file, Tree.Place place, KeepPermissions keep) {
+    if (state.level.includes(FeatureLevel.RELEASE_0_4)
+        && !state.xattrs.marked.isEmpty()
+        && state.xattrs.cacheMark(file.id()).isEmpty()
+        && replaced(place, keep)
+            .flatMap(old -> state.xattrs.cacheMark(old.id()))
+            .filter(mark -> !mark.evictable())
+            .isPresent()) {
+      state.xattrs.keep(new Keys.Xattr(file.id(), Keys.CACHE_MARK), ByteString.copyFromUtf8("pin"));
+    }
+  }
+
+  private Optional<Inode> replaced(Tree.Place place, KeepPermissions keep) {
+    return place.inode().or(() -> sibling(place, keep.getOtherName())).filter(Inode::isRegular);
   }
 
   private Optional<Inode> sibling(Tree.Place place, String name) {
@@ -96,7 +111,15 @@ final class ObjectRules {
     var xattrs = state.xattrs.of(directory.id());
     return xattrs.size() == 1
         && state.quotas.projectAt(directory).isEmpty()
-        && mark(directory).equals(xattrs.get(new Keys.Xattr(directory.id(), IMPLICIT)));
+        && mark(directory).equals(xattrs.get(new Keys.Xattr(directory.id(), IMPLICIT)))
+        && !wouldLoseGrant(directory);
+  }
+
+  /** Only an empty directory can be removed, so the accounts are not searched for any other. */
+  private boolean wouldLoseGrant(Inode directory) {
+    return state.level.includes(FeatureLevel.RELEASE_0_4)
+        && state.tree.isEmpty(directory)
+        && new Bindings(state).isGranted(directory.id());
   }
 
   private static ByteString mark(Inode directory) {

@@ -245,6 +245,7 @@ final class TreeSync {
                 source.isDirectory() ? source.links() : 1,
                 directory.id())
             .tagged(frozen ? Inode.SNAPSHOT : Inode.CLONED, directory.project());
+    result = Arrivals.record(state, result);
     if (source.isDirectory()) {
       result = rebinding.bind(source, result, name);
     }
@@ -313,7 +314,9 @@ final class TreeSync {
     Inode file = tree.inode(link.inode);
     state.linked.follow(file);
     state.linked.count(file.id(), link.name.parent(), 1);
-    tree.inodes.put(file.id(), file.withLinks(file.links() + 1, file.ctimeMs()));
+    boolean dated = !isNew(file.id()) && state.level.includes(FeatureLevel.RELEASE_0_4);
+    Inode linked = file.withLinks(file.links() + 1, dated ? state.time.dateMs() : file.ctimeMs());
+    tree.inodes.put(file.id(), Arrivals.record(state, linked));
     link(link.name, file);
   }
 

@@ -227,7 +227,10 @@ class TreeAttributesTest {
             "ref/in [group, owner]",
             "z [xattr:user.a]");
     assertThat(
-            TreeQueries.answer(trees.state, query("diff_trees { before { path: '/t' } now { path: '/w' } }"), new Access.Checked(7, 7, List.of()))
+            TreeQueries.answer(
+                    trees.state,
+                    query("diff_trees { before { path: '/t' } now { path: '/w' } }"),
+                    new Access.Checked(7, 7, List.of()))
                 .toString())
         .contains("xattr:*")
         .doesNotContain("trusted");
@@ -263,8 +266,10 @@ class TreeAttributesTest {
     assertInForce(trees);
     trees.ok(restore("/t", "before-promote-" + number));
     assertThat(trees.inode("/t/g").size()).isEqualTo(5);
-    assertThat(SnapshotCommands.expired(trees.state, trees.namespace.ageMs() + 6 * 86_400_000L)).isEmpty();
-    assertThat(SnapshotCommands.expired(trees.state, trees.namespace.ageMs() + 8 * 86_400_000L)).hasSize(1);
+    assertThat(SnapshotCommands.expired(trees.state, trees.namespace.ageMs() + 6 * 86_400_000L))
+        .isEmpty();
+    assertThat(SnapshotCommands.expired(trees.state, trees.namespace.ageMs() + 8 * 86_400_000L))
+        .hasSize(1);
   }
 
   @Test

@@ -189,24 +189,33 @@ class TreeModelTest {
   /** Blocks are immutable, so extents stand for bytes. */
   private Map<String, String> contents(Inode top) {
     Map<String, String> all = new TreeMap<>();
-    walk(top, false)
-        .forEach(
-            (path, inode) ->
-                all.put(
-                    path,
-                    List.of(
-                            inode.type(),
-                            inode.mode(),
-                            inode.size(),
-                            inode.target(),
-                            trees.state.xattrs.of(inode.id()).values().stream()
-                                .map(ByteString::toStringUtf8)
-                                .toList(),
-                            trees.state.extents.of(inode.id()).entrySet().stream()
-                                .map(run -> run.getKey().offset() + "=" + run.getValue())
-                                .toList())
-                        .toString()));
+    walk(top, false).forEach((path, inode) -> all.put(path, describe(inode)));
     return all;
+  }
+
+  /** Returns what a diff against a snapshot compares. */
+  private Map<String, String> withOwnersAndTop(Inode top) {
+    Map<String, Inode> inodes = walk(top, false);
+    inodes.put("/.", top);
+    Map<String, String> all = new TreeMap<>();
+    inodes.forEach(
+        (path, inode) -> all.put(path, describe(inode) + inode.uid() + ":" + inode.gid()));
+    return all;
+  }
+
+  private String describe(Inode inode) {
+    return List.of(
+            inode.type(),
+            inode.mode(),
+            inode.size(),
+            inode.target(),
+            trees.state.xattrs.of(inode.id()).values().stream()
+                .map(ByteString::toStringUtf8)
+                .toList(),
+            trees.state.extents.of(inode.id()).entrySet().stream()
+                .map(run -> run.getKey().offset() + "=" + run.getValue())
+                .toList())
+        .toString();
   }
 
   private static Map<String, String> below(Map<String, String> all, Location top) {
@@ -248,6 +257,11 @@ class TreeModelTest {
       assertThat(trees.state.tree.inodes.all()).isEqualTo(inodes);
       assertThat(actual).isEqualTo(model);
     } else if (TreeCommands.includes(command)) {
+      if (command.getPromoteClone().getForce()) {
+        Location source = command.getPromoteClone().getSource();
+        String saved = source.getPath() + "/.snapshots/before-promote-" + outcome.getValue();
+        originals.put(trees.inode(saved).id(), below(model, source));
+      }
       predict(
           model,
           actual,
@@ -270,11 +284,9 @@ class TreeModelTest {
           originals.put(copy, below(model, command.getCreateSnapshot().getDirectory()));
       case RESTORE_SNAPSHOT -> {
         var op = command.getRestoreSnapshot();
-        replace(
-            model,
-            op.getDirectory(),
-            originals.get(
-                trees.inode(op.getDirectory().getPath() + "/.snapshots/" + op.getName()).id()));
+        Inode saved = trees.inode(op.getDirectory().getPath() + "/.snapshots/" + op.getName());
+        replace(model, op.getDirectory(), originals.get(saved.id()));
+        model.replace(op.getDirectory().getPath(), describe(saved));
       }
       case CLONE_TREE -> {
         var op = command.getCloneTree();
@@ -333,11 +345,11 @@ class TreeModelTest {
     walk(trees.inode("/"), true)
         .forEach(
             (path, inode) -> {
-              if (path.matches(".*/\\.snapshots/.")) {
-                Map<String, String> saved = originals.get(inode.id());
-                assertThat(contents(inode)).isEqualTo(saved);
+              if (path.matches(".*/\\.snapshots/[^/]+")) {
+                assertThat(contents(inode)).isEqualTo(originals.get(inode.id()));
+                Map<String, String> saved = withOwnersAndTop(inode);
                 String source = path.substring(0, path.lastIndexOf("/.snapshots"));
-                Map<String, String> now = contents(trees.inode(source));
+                Map<String, String> now = withOwnersAndTop(trees.inode(source));
                 assertThat(
                         trees.diff(path, source).stream()
                             .map(found -> "/" + found.getPath())
@@ -424,7 +436,7 @@ class TreeModelTest {
         .forEach(
             (path, inode) -> {
               String[] snapshot = path.split("/\\.snapshots/", -1);
-              if (snapshot.length == 2 && snapshot[1].length() == 1) {
+              if (snapshot.length == 2 && !snapshot[1].contains("/")) {
                 trees.ok(deleteSnapshot(snapshot[0], snapshot[1]));
               } else if (!inode.has(Inode.READ_ONLY)) {
                 trees.ok(inode.isDirectory() ? rmdir(path) : unlink(path));

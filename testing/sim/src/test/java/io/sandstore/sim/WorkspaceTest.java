@@ -151,6 +151,36 @@ class WorkspaceTest {
   }
 
   @Test
+  void forcedPromotionSavesUncommittedWriteBackInASnapshotThatTheMountSees() throws Exception {
+    run(
+        () -> {
+          workspaces.clone("/src", "/w");
+          KernelCalls mount = mount("mount", true);
+          assertFails(Errno.ENOENT, () -> mount.stat(".snapshots"));
+          mount.create("d/a", 0644, "a");
+          String saved = workspaces.forcePromote("/w", "/src", Optional.empty()).orElseThrow();
+          assertThat(mount.list("d")).containsExactly("f");
+          assertThat(mount.read(".snapshots/" + saved + "/d/a")).isEqualTo("a");
+        });
+  }
+
+  @Test
+  void cachingClientSeesARestoredTopDirectoryAndQuota() throws Exception {
+    run(
+        () -> {
+          quotas.setForDirectory("/src/d", 0, 2);
+          snapshots.create("/src", "s");
+          admin.setattr("/src", AttributeChange.NONE.withUid(7));
+          admin.rename("/src/d", "/src/e");
+          KernelCalls mount = mount("mount", true);
+          assertThat(mount.stat("").uid()).isEqualTo(7);
+          snapshots.restore("/src", "s");
+          assertThat(mount.stat("").uid()).isZero();
+          assertFails(Errno.EDQUOT, () -> mount.mkdir("d/a", 0755));
+        });
+  }
+
+  @Test
   void uncommittedWriteBackIsIncluded() throws Exception {
     run(
         () -> {
