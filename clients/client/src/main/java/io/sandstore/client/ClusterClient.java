@@ -215,10 +215,15 @@ final class ClusterClient implements Closeable {
    */
   WriteBlockReply store(ByteBuffer data, Deadline deadline)
       throws IOException, InterruptedException {
+    return store(WriteBlock.getDefaultInstance(), data, deadline);
+  }
+
+  WriteBlockReply store(WriteBlock options, ByteBuffer data, Deadline deadline)
+      throws IOException, InterruptedException {
     ChunkSums checksums = ChunkSums.of(data, host.telemetry());
     Header.Builder request =
         Header.newBuilder()
-            .setWriteBlock(WriteBlock.getDefaultInstance())
+            .setWriteBlock(options)
             .setChunkBytes(checksums.chunkBytes())
             .addAllChunkCrcs(checksums.crcs());
     return send(request, data, deadline).getWriteBlockReply();

@@ -5,6 +5,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.WriteBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -56,11 +57,17 @@ final class CompoundSender {
   }
 
   private final ClientContext context;
+  private final WriteBlock uploadOptions;
   private final Queue<ByteBuffer> buffers = new ArrayBlockingQueue<>(DIRECT_BUFFERS);
   private final Semaphore directBuffers = new Semaphore(DIRECT_BUFFERS);
 
   CompoundSender(ClientContext context) {
+    this(context, WriteBlock.getDefaultInstance());
+  }
+
+  CompoundSender(ClientContext context, WriteBlock uploadOptions) {
     this.context = context;
+    this.uploadOptions = uploadOptions;
   }
 
   /** Returns the longest prefix that fits into one command. */
@@ -131,7 +138,8 @@ final class CompoundSender {
     items.forEach(item -> item.data().copyTo(data));
     int length = data.flip().remaining();
     try {
-      WriteBlockReply stored = context.clusterClient().store(data, context.deadline());
+      WriteBlockReply stored =
+          context.clusterClient().store(uploadOptions, data, context.deadline());
       return NewExtent.newBuilder()
           .setLength(length)
           .setBlock(stored.getBlock())

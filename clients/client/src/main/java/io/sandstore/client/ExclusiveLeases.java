@@ -34,6 +34,12 @@ final class ExclusiveLeases {
   /** Identifies the cache epoch to which the leases belong; 0 if there are none. */
   private long grant;
 
+  /** Counts the calls of {@link #requireNewGrants}. */
+  private long generation;
+
+  /** The directories of this tenure that the primary still counts, but no writer does. */
+  private int forgotten;
+
   private boolean returning;
   private long usedNanos;
 
@@ -62,8 +68,31 @@ final class ExclusiveLeases {
   }
 
   boolean isFull() {
-    return writers.values().stream().mapToInt(writer -> writer.directories.size()).sum()
-        >= DIRECTORIES_MAX;
+    return directories() >= DIRECTORIES_MAX;
+  }
+
+  private int directories() {
+    return forgotten
+        + writers.values().stream().mapToInt(writer -> writer.directories.size()).sum();
+  }
+
+  long generation() {
+    return generation;
+  }
+
+  /** Has the primary check each directory again before the next local change in it. */
+  void requireNewGrants() {
+    generation++;
+    forgotten = directories();
+    writers.clear();
+  }
+
+  /** Discards a grant that was requested in an earlier {@link #generation}. */
+  void forget(Optional<Credentials> caller, long directory) {
+    Writer writer = writers.get(caller);
+    if (writer != null && writer.directories.remove(directory)) {
+      forgotten++;
+    }
   }
 
   /** Returns the time for a local change. It is never ahead of the primary's clock. */
@@ -110,6 +139,7 @@ final class ExclusiveLeases {
   /** Starts the next tenure, and returns its number. */
   long endReturn() {
     writers.clear();
+    forgotten = 0;
     grant = 0;
     returning = false;
     return ++tenure;

@@ -2,7 +2,9 @@ package io.sandstore.client;
 
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
+import io.sandstore.wire.FileType;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.SetAttributes;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
@@ -18,6 +20,12 @@ final class Footprint {
 
   /** False if a name or inode is not cached, so that the command cannot complete locally. */
   boolean complete = true;
+
+  /** True if a name is not cached, so that the command may change an inode that is not listed. */
+  boolean hasUnknownName;
+
+  /** True if the command may change the quotas or access rights under which leases were granted. */
+  final boolean outdatesLeases;
 
   private final CacheView view;
 
@@ -59,12 +67,32 @@ final class Footprint {
       }
       default -> complete = false;
     }
+    outdatesLeases =
+        switch (command.getOpCase()) {
+          case RENAME -> movesDirectory(command.getRename().getFrom(), command.getRename().getTo());
+          case SET_ATTRIBUTES -> changesDirectoryAccess(command.getSetAttributes());
+          case EXCHANGE, SET_QUOTA -> true;
+          default -> false;
+        };
+  }
+
+  private boolean movesDirectory(Location from, Location to) {
+    CachedNames.Target moved = view.find(from.getBase(), from.getPath());
+    boolean stays = from.getBase() == to.getBase() && CachedQueries.isOneName(to.getPath());
+    return moved == null || (moved.type() == FileType.DIRECTORY && !stays);
+  }
+
+  private boolean changesDirectoryAccess(SetAttributes op) {
+    CachedInode inode = view.inode(op.getInode());
+    return (op.hasMode() || op.hasUid() || op.hasGid())
+        && (inode == null || inode.attributes().getType() == FileType.DIRECTORY);
   }
 
   private void name(Location name) {
     inode(name.getBase());
     CachedNames.Target target = view.find(name.getBase(), name.getPath());
     if (target == null) {
+      hasUnknownName = true;
       complete = false;
     } else if (target.inode() != 0) {
       inode(target.inode());

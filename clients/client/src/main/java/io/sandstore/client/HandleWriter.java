@@ -549,9 +549,11 @@ final class HandleWriter {
     try {
       Outcome outcome =
           runBlocking(
-              () ->
-                  metadata.mutate(
-                      command, locks.session(), handoverRecord, bytes, context.deadline()));
+              () -> {
+                awaitWrittenBack();
+                return metadata.mutate(
+                    command, locks.session(), handoverRecord, bytes, context.deadline());
+              });
       if (outcome.hasAttributes()) {
         nameless = outcome.getAttributes().getLinks() == 0;
       }
@@ -559,6 +561,15 @@ final class HandleWriter {
     } catch (IOException e) {
       fail(e);
       throw e;
+    }
+  }
+
+  /** A write must not be committed if an earlier one of this handle is lost. */
+  private void awaitWrittenBack() throws IOException {
+    WriteBack writeBack = context.writeBack();
+    if (writeBack != null && lossesBefore >= 0) {
+      writeBack.journal().drain();
+      checkNotFailed("write");
     }
   }
 

@@ -3,6 +3,7 @@ package io.sandstore.client;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound.Precondition;
 import io.sandstore.wire.Compound.Step;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.FileType;
@@ -138,6 +139,9 @@ final class LocalCommands {
     if (parent == null || file == null || (step.hasRmdir() && !view.isEmpty(file.id()))) {
       return null;
     }
+    if (step.hasUnlink()) {
+      step.setPrecondition(sameContent(file));
+    }
     return new LocalChange(
         step.setInode(file.id()).build(),
         List.of(unlinked(file), touched(parent, step.hasRmdir() ? -1 : 0)),
@@ -160,7 +164,7 @@ final class LocalCommands {
       if (replaced == null || replaced.id() == moved.id() || op.getNoReplace()) {
         return null;
       }
-      step.setReplaced(replaced.id());
+      step.setReplaced(replaced.id()).setPrecondition(sameContent(replaced));
       changed.add(unlinked(replaced));
     }
     CachedNames.Target target = new CachedNames.Target(moved.id(), moved.attributes().getType());
@@ -247,7 +251,26 @@ final class LocalCommands {
     } else if (op.hasMtimeMs()) {
       now.setMtimeMs(op.getMtimeMs()).setMtimeNs(op.getMtimeNs());
     }
+    step.setPrecondition(sameAttributes(file, op));
     return new LocalChange(step.setSetAttributes(op).build(), List.of(file.with(now)), Map.of());
+  }
+
+  /** Every change of a file's bytes raises its size or its count of overwrites. */
+  private static Precondition.Builder sameContent(CachedInode file) {
+    Attributes seen = file.attributes();
+    return seen.getType() == FileType.REGULAR
+        ? Precondition.newBuilder().setSize(seen.getSize()).setOverwrites(seen.getOverwrites())
+        : Precondition.newBuilder();
+  }
+
+  private Precondition.Builder sameAttributes(CachedInode file, SetAttributes op) {
+    Attributes seen = file.attributes();
+    Precondition.Builder same =
+        sameContent(file).setMode(seen.getMode()).setUid(seen.getUid()).setGid(seen.getGid());
+    // New entries change a directory's ctime, but conflict only with setting its mtime.
+    boolean conflicts = seen.getType() != FileType.DIRECTORY || op.hasMtimeMs() || op.getNowMtime();
+    // A pending change that commits late gets another time than the predicted one.
+    return conflicts && view.isCommitted(file.id()) ? same.setCtimeMs(seen.getCtimeMs()) : same;
   }
 
   private boolean mayChange(Attributes file, SetAttributes op) {
@@ -282,12 +305,13 @@ final class LocalCommands {
     if (was.getType() != FileType.REGULAR
         || offset > was.getSize()
         || end > FILE_BYTES_MAX
-        || !(writer.owns(was) || writer.may(was, SandstoreClient.WRITE))) {
+        || was.getUid() != writer.uid()) { // Another owner may have a quota.
       return null;
     }
     long overwrites = was.getOverwrites() + (offset < was.getSize() ? 1 : 0);
     CachedInode written =
         file.with(modified(was).setSize(Math.max(was.getSize(), end)).setOverwrites(overwrites));
+    step.setPrecondition(sameContent(file));
     return new LocalChange(step.setWrite(op).build(), List.of(written), Map.of());
   }
 }

@@ -4,8 +4,11 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.LinkedHashSet;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -15,32 +18,35 @@ import java.util.Set;
  */
 final class LossRecord {
 
-  /** Each is told of a loss once. */
-  enum Audience {
-    NEXT_CHANGE,
-    NEXT_DIRECTORY_SYNC,
-    NEXT_ROOT_SYNC
-  }
+  /** A user whose change of an inode is uncommitted or lost. */
+  record Victim(long inode, int uid) {}
 
   /** The most uncommitted changes. */
   static final int CHANGES_MAX = 4096;
 
   static final int LOST_MAX = CHANGES_MAX * LocalChange.INODES_MAX;
 
-  // The layout, in longs: three counters, a flag per audience, and two rings of inodes.
+  // The layout, in longs: three counters, two rings of inodes, and a ring of uids for each.
   private static final int APPENDED = 0;
   private static final int SETTLED = 1;
   private static final int LOST_COUNT = 2;
-  private static final int UNTOLD = 3;
   private static final int PENDING = 8;
   private static final int LOST = PENDING + CHANGES_MAX * LocalChange.INODES_MAX;
+  private static final int PENDING_UIDS = LOST + LOST_MAX;
+  private static final int LOST_UIDS = PENDING_UIDS + CHANGES_MAX;
 
-  static final int BYTES = Long.BYTES * (LOST + LOST_MAX);
+  /** A flag next to a uid: the loss was reported, but to another user. */
+  private static final long SEEN = 1L << Integer.SIZE;
+
+  static final int BYTES = Long.BYTES * (LOST_UIDS + LOST_MAX);
 
   private static final VarHandle LONGS =
       MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
 
   private final ByteBuffer memory;
+
+  /** The slots of the unreported losses, by inode and uid. */
+  private final Map<Long, Map<Integer, Integer>> slots = new HashMap<>();
 
   LossRecord(ByteBuffer memory) {
     if (!memory.isDirect() || memory.capacity() < BYTES) {
@@ -48,6 +54,11 @@ final class LossRecord {
           "write-back needs a direct buffer of at least " + BYTES + " bytes");
     }
     this.memory = memory;
+    for (int slot = 0; slot < Math.min(load(LOST_COUNT), LOST_MAX); slot++) {
+      if (load(LOST + slot) != 0) {
+        index(slot);
+      }
+    }
   }
 
   private long load(long index) {
@@ -69,11 +80,13 @@ final class LossRecord {
   }
 
   /** Records a change and returns its number. */
-  long append(List<CachedInode> inodes) {
+  long append(Set<Long> inodes, int uid) {
+    Iterator<Long> each = inodes.iterator();
     long number = appended() + 1;
     for (int i = 0; i < LocalChange.INODES_MAX; i++) {
-      store(pending(number, i), i < inodes.size() ? inodes.get(i).id() : 0);
+      store(pending(number, i), each.hasNext() ? each.next() : 0);
     }
+    store(PENDING_UIDS + number % CHANGES_MAX, uid);
     store(APPENDED, number);
     return number;
   }
@@ -86,54 +99,67 @@ final class LossRecord {
     store(SETTLED, settled() + changes);
   }
 
-  /** Returns the inodes that the uncommitted changes are about. */
-  Set<Long> uncommittedInodes() {
-    Set<Long> inodes = new LinkedHashSet<>();
-    for (long number = settled() + 1; number <= appended(); number++) {
-      for (int i = 0; i < LocalChange.INODES_MAX; i++) {
-        inodes.add(load(pending(number, i)));
-      }
+  /** Returns who loses what if an uncommitted change is dropped. */
+  List<Victim> victims(long change) {
+    List<Victim> victims = new ArrayList<>();
+    for (int i = 0; i < LocalChange.INODES_MAX && load(pending(change, i)) != 0; i++) {
+      victims.add(
+          new Victim(load(pending(change, i)), (int) load(PENDING_UIDS + change % CHANGES_MAX)));
     }
-    inodes.remove(0L);
-    return inodes;
+    return victims;
   }
 
-  /** Marks all uncommitted changes as lost, and returns how many there were. */
-  long loseUncommitted() {
-    long changes = appended() - settled();
-    for (long inode : uncommittedInodes()) {
-      store(LOST + load(LOST_COUNT) % LOST_MAX, inode);
-      store(LOST_COUNT, load(LOST_COUNT) + 1);
-    }
-    if (changes > 0) {
-      for (Audience audience : Audience.values()) {
-        store(UNTOLD + audience.ordinal(), 1);
-      }
-    }
-    commit(changes);
-    return changes;
+  /** Records a loss. Beyond {@link #LOST_MAX}, it displaces the oldest. */
+  void lose(Victim victim) {
+    take(victim.inode, victim.uid);
+    int slot = (int) (load(LOST_COUNT) % LOST_MAX);
+    take(load(LOST + slot), (int) load(LOST_UIDS + slot));
+    store(LOST_UIDS + slot, Integer.toUnsignedLong(victim.uid));
+    store(LOST + slot, victim.inode);
+    store(LOST_COUNT, load(LOST_COUNT) + 1);
+    index(slot);
   }
 
-  void forgetLostInodes() {
-    store(LOST_COUNT, 0);
+  private void index(int slot) {
+    slots
+        .computeIfAbsent(load(LOST + slot), _ -> new HashMap<>())
+        .put((int) load(LOST_UIDS + slot), slot);
   }
 
-  /** Returns true once after a loss. */
-  boolean take(Audience audience) {
-    boolean untold = load(UNTOLD + audience.ordinal()) != 0;
-    store(UNTOLD + audience.ordinal(), 0);
-    return untold;
-  }
-
-  /** Returns true once after a change of this inode was lost. */
-  boolean take(long inode) {
-    boolean lost = false;
-    for (long i = Math.min(load(LOST_COUNT), LOST_MAX) - 1; i >= 0; i--) {
-      if (load(LOST + i) == inode) {
-        store(LOST + i, 0);
-        lost = true;
-      }
+  /** Returns true once after this user has lost a change of the inode. */
+  boolean take(long inode, int uid) {
+    Map<Integer, Integer> users = slots.get(inode);
+    if (users == null || !users.containsKey(uid)) {
+      return false;
     }
-    return lost;
+    store(LOST + users.remove(uid), 0);
+    if (users.isEmpty()) {
+      slots.remove(inode);
+    }
+    return true;
+  }
+
+  /** As {@link #take}, for all users. */
+  boolean takeAll(long inode) {
+    Map<Integer, Integer> users = slots.remove(inode);
+    if (users != null) {
+      users.values().forEach(slot -> store(LOST + slot, 0));
+    }
+    return users != null;
+  }
+
+  /** Returns true once after any user has lost a change of the inode. {@link #take} still does. */
+  boolean markSeen(long inode) {
+    boolean unseen = false;
+    for (int slot : slots.getOrDefault(inode, Map.of()).values()) {
+      unseen |= (load(LOST_UIDS + slot) & SEEN) == 0;
+      store(LOST_UIDS + slot, load(LOST_UIDS + slot) | SEEN);
+    }
+    return unseen;
+  }
+
+  /** Returns the inodes with unreported losses. */
+  List<Long> lostInodes() {
+    return List.copyOf(slots.keySet());
   }
 }

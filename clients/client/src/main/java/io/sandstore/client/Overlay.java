@@ -162,6 +162,10 @@ final class Overlay {
       return created.containsKey(directory) ? CachedNames.MISSING : store.find(directory, name);
     }
 
+    boolean isCommitted(long inode) {
+      return !has(inode);
+    }
+
     /** Returns false also if the directory's entries are not known. */
     boolean isEmpty(long directory) {
       Map<String, Entry<CachedNames.Target>> changed = names.getOrDefault(directory, Map.of());

@@ -8,6 +8,7 @@ import io.sandstore.wire.Ask;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Outcome;
@@ -31,12 +32,52 @@ import org.jspecify.annotations.Nullable;
  * inode or by one name in a directory. All others first wait for the pending ones. Do not run a
  * command by path concurrently with others on the same files.
  *
- * <p>If a change cannot be committed, it is lost together with all later ones. These then fail: the
- * next command other than a write, the handles that wrote to an affected file, a rename or link of
- * such a file within a minute, and the next {@link #sync} of each, of any directory and of the
- * root. Thread-safe.
+ * <p>If a change cannot be committed, it is lost together with those that depend on it. These then
+ * fail: each affected user's next command other than a write, the handles that wrote to an affected
+ * file, a rename or link of such a file within a minute, and {@link Descriptor#sync}. Thread-safe.
  */
 public final class WriteBack {
+
+  /** An open file or directory, which learns of each loss once. Needs no closing. Thread-safe. */
+  public final class Descriptor {
+    private final long inode;
+    private final boolean isDirectory;
+    private final @Nullable Credentials user;
+
+    /** Guarded by the journal. */
+    private long lossesSeen;
+
+    private Descriptor(@Nullable Credentials user, long inode, boolean isDirectory) {
+      this.user = user;
+      this.inode = inode;
+      this.isDirectory = isDirectory;
+      this.lossesSeen = journal.losses();
+    }
+
+    /** Marks it as opened by a predecessor process, and so before every loss. */
+    void inherit() {
+      synchronized (journal) {
+        lossesSeen = 0;
+      }
+    }
+
+    /**
+     * Makes all completed operations durable.
+     *
+     * @throws PosixException EIO, ENOSPC or EDQUOT if a change of this file or in this directory
+     *     was lost: once for each descriptor that was open then, for each user who lost one, and
+     *     for the first caller. Every loss affects the root, and its user's next sync of another
+     *     directory.
+     */
+    public void sync() throws IOException {
+      journal.drain();
+      synchronized (journal) {
+        long earlier = lossesSeen;
+        lossesSeen = journal.losses();
+        journal.reports.reportToSync(user, inode, isDirectory, earlier);
+      }
+    }
+  }
 
   /** A remote call. */
   interface Call<T> {
@@ -70,6 +111,9 @@ public final class WriteBack {
 
   /** The inodes that commands in flight change, with their count. The cache is stale for these. */
   private final Map<Long, Integer> changing = new HashMap<>();
+
+  /** The commands in flight that may affect any local change. */
+  private int barriers;
 
   private boolean closed;
 
@@ -124,14 +168,25 @@ public final class WriteBack {
   }
 
   /**
-   * Makes all completed operations durable.
+   * Makes all completed operations durable, and receives the reports of all users.
    *
    * @throws PosixException EIO or ENOSPC, once, if a change of this file was lost; for a directory,
    *     if any change was
    */
   public void sync(long inode, boolean isDirectory) throws IOException {
-    journal.drain();
-    journal.reportLoss(inode, isDirectory);
+    new Descriptor(null, inode, isDirectory).sync();
+  }
+
+  /** Returns the descriptor for a directory that a caller opens. A {@link SandFile} has its own. */
+  public Descriptor openDirectory(SandstoreClient caller, long inode) {
+    return new Descriptor(caller.metadata().credentials().orElse(null), inode, true);
+  }
+
+  Descriptor open(MetadataClient caller, FileStat file, boolean readable) {
+    if (readable) {
+      journal.recordRead(file.inode());
+    }
+    return new Descriptor(caller.credentials().orElse(null), file.inode(), file.isDirectory());
   }
 
   /**
@@ -144,8 +199,9 @@ public final class WriteBack {
       closed = true;
     }
     journal.drain();
-    journal.forgetLostInodes();
-    journal.reportLoss(LossRecord.Audience.NEXT_ROOT_SYNC);
+    synchronized (journal) {
+      journal.reports.reportToClose();
+    }
   }
 
   // --- Queries ---
@@ -207,23 +263,33 @@ public final class WriteBack {
   /** Sends a command to the cluster, after all pending changes. */
   Outcome send(MetadataClient caller, Command command, Call<Outcome> remote) throws IOException {
     Footprint footprint;
+    boolean isBarrier;
     synchronized (journal) {
       footprint =
           read(Duration.ZERO, view -> new Footprint(command, view))
               .orElseGet(() -> new Footprint(command, CacheView.EMPTY));
       footprint.inodes.forEach(inode -> changing.merge(inode, 1, Integer::sum));
+      isBarrier = footprint.outdatesLeases || footprint.hasUnknownName;
+      barriers += isBarrier ? 1 : 0;
     }
     try {
       journal.drain();
       if (!footprint.inodes.isEmpty() && !context.session().numbers().isRepeating()) {
-        reportLoss(command);
+        reportLoss(caller, command);
         if (journal.isPaused()) {
-          journal.requireIntact(source(caller, command)); // It must not replace a good file.
+          long source = source(caller, command);
+          synchronized (journal) {
+            journal.reports.requireIntact(source); // It must not replace a good file.
+          }
         }
       }
       return remote.run();
     } finally {
       synchronized (journal) {
+        barriers -= isBarrier ? 1 : 0;
+        if (footprint.outdatesLeases) {
+          leases.requireNewGrants();
+        }
         footprint.inodes.forEach(
             inode -> changing.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1));
       }
@@ -241,9 +307,11 @@ public final class WriteBack {
   }
 
   /** A write is spared, because failing it would lose the buffered data of an unrelated file. */
-  private void reportLoss(Command command) throws PosixException {
-    if (!command.hasWrite()) {
-      journal.reportLoss(LossRecord.Audience.NEXT_CHANGE);
+  private void reportLoss(MetadataClient caller, Command command) throws PosixException {
+    if (!command.hasWrite() && caller.credentials().isPresent()) {
+      synchronized (journal) {
+        journal.reports.reportToChange(caller.credentials().get());
+      }
     }
   }
 
@@ -258,7 +326,7 @@ public final class WriteBack {
       long tenure;
       Attempt attempt;
       synchronized (journal) {
-        reportLoss(command);
+        reportLoss(caller, command);
         tenure = leases.tenure();
         attempt = attempt(caller, command);
       }
@@ -279,7 +347,11 @@ public final class WriteBack {
   }
 
   private Attempt attempt(MetadataClient caller, Command command) {
-    if (closed || leases.isReturning() || journal.isPaused() || !cache.acceptsCompounds()) {
+    if (closed
+        || barriers > 0
+        || leases.isReturning()
+        || journal.isPaused()
+        || !cache.acceptsCompounds()) {
       return Obstacle.NEEDS_CLUSTER;
     }
     Function<CacheStore, @Nullable Attempt> attempt =
@@ -347,6 +419,10 @@ public final class WriteBack {
             .setQuery(Query.newBuilder().setAccess(access))
             .setCredentials(caller.credentials().orElseThrow())
             .setCache(CacheRequest.newBuilder().setExclusive(true));
+    long generation;
+    synchronized (journal) {
+      generation = leases.generation();
+    }
     Header response;
     try {
       response = cache.call(Header.newBuilder().setAsk(ask), context.deadline());
@@ -358,6 +434,9 @@ public final class WriteBack {
       if (leases.receive(tenure, caller.credentials(), directory, response.getCacheUpdate())
           && first) {
         context.host().threads().start("hold exclusive leases", () -> holdWhileUsed(tenure));
+      }
+      if (generation != leases.generation()) {
+        leases.forget(caller.credentials(), directory);
       }
     }
   }

@@ -130,7 +130,8 @@ final class CompoundCommands {
     Outcome.Builder outcome = Outcome.newBuilder();
     try {
       for (Compound.Step step : command.getCompound().getStepsList()) {
-        state.time = step.getTimeMs() == 0 ? now : backdated(now, step.getTimeMs());
+        boolean current = checkPrecondition(command, step);
+        state.time = step.getTimeMs() == 0 || !current ? now : backdated(now, step.getTimeMs());
         Outcome applied = apply(command, step, block);
         outcome.setValue(outcome.getValue() + 1).setAttributes(applied.getAttributes());
       }
@@ -140,6 +141,37 @@ final class CompoundCommands {
       state.time = now;
     }
     return outcome.build();
+  }
+
+  /**
+   * Keeps a client that has lost its lease from overwriting a newer change.
+   *
+   * @return false for an append that follows such a change
+   */
+  private boolean checkPrecondition(Command command, Compound.Step step) {
+    if (!step.hasPrecondition() || !state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      return true;
+    }
+    Inode file = state.tree.inodes.get(step.hasRename() ? step.getReplaced() : Steps.inode(step));
+    if (file == null) {
+      return true; // The step itself fails.
+    }
+    // The result must reveal nothing about a file that the caller cannot reach.
+    Callers.identify(state, command.hasCredentials(), command.getCredentials()).requireWayTo(file);
+    boolean current = matches(step.getPrecondition(), file);
+    if ((!current && !step.getWrite().getAppend()) || (step.hasWrite() && file.links() == 0)) {
+      throw new Refused(Errno.ESTALE, "inode " + file.id() + " was changed by another client");
+    }
+    return current;
+  }
+
+  private static boolean matches(Compound.Precondition seen, Inode file) {
+    return (!seen.hasSize() || seen.getSize() == file.size())
+        && (!seen.hasOverwrites() || seen.getOverwrites() == file.overwrites())
+        && (!seen.hasMode() || seen.getMode() == file.mode())
+        && (!seen.hasUid() || seen.getUid() == file.uid())
+        && (!seen.hasGid() || seen.getGid() == file.gid())
+        && (!seen.hasCtimeMs() || seen.getCtimeMs() == file.ctimeMs());
   }
 
   private static ClusterTime backdated(ClusterTime now, long timeMs) {
