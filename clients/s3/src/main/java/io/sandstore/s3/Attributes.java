@@ -3,6 +3,7 @@ package io.sandstore.s3;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.WholeFiles;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
@@ -21,12 +22,14 @@ import java.util.regex.Pattern;
  *     cluster removes them when the file is written.
  * @param tags by their keys
  * @param overwrites see {@link WholeFiles#overwrites}; only read, never stored
+ * @param arrived see {@link WholeFiles#arrived}; only read, never stored
  */
 record Attributes(
     Map<String, String> headers,
     Map<String, String> sums,
     Map<String, String> tags,
-    long overwrites) {
+    long overwrites,
+    Optional<Instant> arrived) {
 
   static final String META = "x-amz-meta-";
 
@@ -44,7 +47,9 @@ record Attributes(
 
   static final String HEADERS = "user.s3.headers";
   static final String TAGS = "user.s3.tags";
-  static final String[] ALL = {WholeFiles.SUMS, HEADERS, TAGS, WholeFiles.OVERWRITES};
+  static final String[] ALL = {
+    WholeFiles.SUMS, HEADERS, TAGS, WholeFiles.OVERWRITES, WholeFiles.ARRIVED
+  };
   private static final String MD5_OF_NOTHING = "d41d8cd98f00b204e9800998ecf8427e";
 
   /** The entry of {@link #sums} for an ETag that is not the MD5 of the bytes. */
@@ -52,11 +57,20 @@ record Attributes(
 
   private static final Pattern ETAG_FORMAT = Pattern.compile("[0-9a-f]{32,60}(-[0-9]{1,5})?");
 
+  /**
+   * Finds the names of user metadata in which tools record a checksum, size or modification time,
+   * such as rclone's mtime and md5chksum, or s3cmd-attrs.
+   */
+  private static final Pattern DESCRIBES_BYTES =
+      Pattern.compile(
+          "md5|sha-?[0-9]|crc[0-9]|blake[0-9]|xxh|checksum|digest|mtime|modtime"
+              + "|(hash|size|length)$|modified(?!.?by)|[-_](sha|crc|etag|attrs)$");
+
   static final Attributes NONE = new Attributes(Map.of(), Map.of(), Map.of());
 
   /** Creates the attributes of a new file. */
   Attributes(Map<String, String> headers, Map<String, String> sums, Map<String, String> tags) {
-    this(headers, sums, tags, 0);
+    this(headers, sums, tags, 0, Optional.empty());
   }
 
   static Attributes of(Map<String, byte[]> xattrs) {
@@ -65,7 +79,15 @@ record Attributes(
     // Whoever has the cluster mounted can write anything there: one file must not spoil a list.
     headers.keySet().removeIf(name -> !isKept(name));
     sums.entrySet().removeIf(sum -> !Sum.isPossible(sum.getKey(), sum.getValue()));
-    return new Attributes(headers, sums, lines(xattrs.get(TAGS)), WholeFiles.overwrites(xattrs));
+    if (sums.isEmpty()) { // The file was written since, or an editor copied the headers to it.
+      headers.keySet().removeIf(name -> DESCRIBES_BYTES.matcher(name).find());
+    }
+    return new Attributes(
+        headers,
+        sums,
+        lines(xattrs.get(TAGS)),
+        WholeFiles.overwrites(xattrs),
+        WholeFiles.arrived(xattrs));
   }
 
   /** True of a header, in lower case, that is given back as it came. */

@@ -82,23 +82,43 @@ final class BucketDocuments {
   }
 
   void putTags(Exchange exchange, String user) throws IOException {
-    StringBuilder lines = new StringBuilder();
-    parseTags(exchange.body().readAll(REQUEST_BYTES_MAX))
-        .forEach((key, value) -> lines.append(key).append('\n').append(value).append('\n'));
-    if (lines.isEmpty()) {
+    byte[] tags = storedForm(parseTags(exchange.body().readAll(REQUEST_BYTES_MAX)));
+    if (tags.length == 0) {
       settings.delete(exchange.bucket(), Kind.TAGS, user);
     } else {
-      settings.put(exchange.bucket(), Kind.TAGS, user, lines.toString().getBytes(UTF_8));
+      settings.put(exchange.bucket(), Kind.TAGS, user, tags);
     }
     exchange.answer(204);
   }
 
+  /**
+   * Reads the body of CreateBucket and returns its tags as they are stored, or nothing. Its other
+   * settings have no effect, so a body without tags is not parsed.
+   */
+  static byte[] initialTags(Exchange exchange) throws IOException {
+    byte[] body = exchange.body().readAll(REQUEST_BYTES_MAX);
+    boolean tagged = new String(body, UTF_8).contains("Tags");
+    return storedForm(tagged ? parseTags(body, "CreateBucketConfiguration") : Map.of());
+  }
+
+  private static byte[] storedForm(Map<String, String> tags) throws S3Exception {
+    StringBuilder lines = new StringBuilder();
+    tags.forEach((key, value) -> lines.append(key).append('\n').append(value).append('\n'));
+    byte[] stored = lines.toString().getBytes(UTF_8);
+    Kind.TAGS.requireFits(stored);
+    return stored;
+  }
+
   /** Parses a Tagging document of up to {@link #TAGS_MAX} tags. */
   static Map<String, String> parseTags(byte[] document) throws S3Exception {
+    return parseTags(document, "Tagging");
+  }
+
+  private static Map<String, String> parseTags(byte[] document, String root) throws S3Exception {
     Map<String, String> tags = new TreeMap<>();
     Xml.parse(
         document,
-        "Tagging",
+        root,
         4 * TAGS_MAX,
         child -> {
           for (Xml.Element tag : child.all("Tag")) {

@@ -58,6 +58,14 @@ final class BucketSettings {
       this.bytesMax = bytesMax;
     }
 
+    void requireFits(byte[] document) throws S3Exception {
+      if (document.length > bytesMax) {
+        throw S3Error.ENTITY_TOO_LARGE.with(
+            "the bucket's %s configuration has %d bytes: the limit is %d"
+                .formatted(label, document.length, bytesMax));
+      }
+    }
+
     String attribute() {
       return "trusted.s3." + label;
     }
@@ -124,11 +132,7 @@ final class BucketSettings {
   void put(String bucket, Kind kind, String user, byte[] document) throws IOException {
     FileStat directory = requireDirectory(bucket);
     int uid = requireOwner(directory, user);
-    if (document.length > kind.bytesMax) {
-      throw S3Error.ENTITY_TOO_LARGE.with(
-          "the bucket's %s configuration has %d bytes: the limit is %d"
-              .formatted(kind.label, document.length, kind.bytesMax));
-    }
+    kind.requireFits(document);
     byte[] header = ("1 " + Integer.toUnsignedString(uid) + " " + user + "\n").getBytes(UTF_8);
     byte[] value = Arrays.copyOf(header, header.length + document.length);
     System.arraycopy(document, 0, value, header.length, document.length);

@@ -53,7 +53,7 @@ final class Dispatcher {
 
   void answerAnonymous(Operation operation, Exchange exchange) throws IOException {
     UnsupportedFeatures.reject(exchange);
-    verifyUnusedBody(operation, exchange);
+    verifyUnusedBody(exchange);
     if (!publicReads.answer(operation, exchange)) {
       throw anonymousRejection(exchange.bucket());
     }
@@ -71,7 +71,7 @@ final class Dispatcher {
   void answer(Operation operation, Exchange exchange, String user) throws IOException {
     UnsupportedFeatures.reject(exchange);
     acls.requireSupported(operation, exchange);
-    verifyUnusedBody(operation, exchange);
+    verifyUnusedBody(exchange);
     try {
       ObjectStore view = view(user, operation);
       attached.answer(operation, exchange, view, () -> run(operation, exchange, user, view));
@@ -92,10 +92,10 @@ final class Dispatcher {
     return own.of(view(user, Operation.PUT_OBJECT)).write(exchange);
   }
 
-  /** The handlers of all other PUT and POST requests verify the body themselves. */
-  private static void verifyUnusedBody(Operation operation, Exchange exchange) throws IOException {
+  /** The handlers of PUT and POST requests verify the body themselves. */
+  private static void verifyUnusedBody(Exchange exchange) throws IOException {
     String method = exchange.message().method();
-    if (operation == Operation.CREATE_BUCKET || !(method.equals("PUT") || method.equals("POST"))) {
+    if (!(method.equals("PUT") || method.equals("POST"))) {
       exchange.body().discard();
     }
   }
@@ -140,9 +140,13 @@ final class Dispatcher {
     switch (operation) {
       case LIST_BUCKETS -> buckets.list(exchange, !user.isEmpty() && createsPrivateBuckets());
       case CREATE_BUCKET -> {
+        byte[] tags = BucketDocuments.initialTags(exchange);
         boolean created = buckets.create(exchange, bucketMode);
         settings.invalidate();
         acls.applyToCreateBucket(exchange, created, user);
+        if (tags.length > 0) {
+          settings.put(exchange.bucket(), Kind.TAGS, user, tags);
+        }
         exchange.answer(200);
       }
       case DELETE_BUCKET -> {

@@ -56,7 +56,7 @@ final class ExpirationHeader {
     Optional<String> value = Optional.empty();
     Instant earliest = Instant.MAX;
     for (LifecycleRule rule : rules(bucket)) {
-      Instant time = rule.expiry(key, object.file(), object.attributes().tags()).orElse(earliest);
+      Instant time = rule.expiry(key, object).orElse(earliest);
       if (time.isBefore(earliest)) {
         earliest = time;
         value =

@@ -4,6 +4,7 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
+import io.sandstore.client.WholeFiles;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.BucketSettings.Document;
 import io.sandstore.s3.BucketSettings.Kind;
@@ -123,25 +124,25 @@ final class Expiry {
       try {
         Listing.Query query =
             new Listing.Query(rule.filter().prefix(), next.get(), "", PAGE, false);
-        page = Listing.of(author, bucket, query, Attributes.TAGS);
+        page = Listing.of(author, bucket, query, Attributes.TAGS, WholeFiles.ARRIVED);
       } catch (PosixException e) {
         countIfDenied(e);
         return;
       }
       for (KeyStream.Found found : page.objects()) {
-        FileStat file = found.file().stat();
-        if (isDue(rule.expiry(found.from(), file, Attributes.of(found.file().xattrs()).tags()))) {
+        StoredObject object = StoredObject.of(found.path(), found.file());
+        if (isDue(rule.expiry(found.from(), object))) {
           if (!rulesAreUnchanged()) {
             return;
           }
-          delete(found.from(), file);
+          delete(rule, found.from(), object.file());
         }
       }
       next = page.next();
     }
   }
 
-  private void delete(String key, FileStat expired) throws IOException {
+  private void delete(LifecycleRule rule, String key, FileStat expired) throws IOException {
     try {
       author.deleteIf(
           bucket,
@@ -149,6 +150,7 @@ final class Expiry {
           object -> {
             if (object.isEmpty()
                 || !object.get().file().equals(expired)
+                || !isDue(rule.expiry(key, object.get()))
                 || !lstatInBucket(object.get().path()).equals(expired)) {
               throw S3Error.PRECONDITION_FAILED.with("the object has changed");
             }

@@ -4,6 +4,8 @@ import io.sandstore.client.FileStat;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -17,17 +19,9 @@ import java.util.OptionalLong;
 record LifecycleRule(
     String id, boolean enabled, Filter filter, int days, Optional<Instant> date, int abortDays) {
 
-  /**
-   * Selects the objects that meet all of these conditions. Both size bounds are exclusive.
-   *
-   * @param legacy the client sent the prefix without a Filter element
-   */
+  /** Selects the objects that meet all of these conditions. Both size bounds are exclusive. */
   record Filter(
-      String prefix,
-      Map<String, String> tags,
-      OptionalLong largerThan,
-      OptionalLong smallerThan,
-      boolean legacy) {
+      String prefix, Map<String, String> tags, OptionalLong largerThan, OptionalLong smallerThan) {
 
     boolean matches(String key, long size, Map<String, String> objectTags) {
       return key.startsWith(prefix)
@@ -43,13 +37,16 @@ record LifecycleRule(
 
   /**
    * Returns when this rule deletes an object, if it does. The age counts from the file's last
-   * change, so a file that was just copied in with an old modification time is not old.
+   * change or its arrival under the key, so a file that was just moved or copied in is not old.
    */
-  Optional<Instant> expiry(String key, FileStat file, Map<String, String> tags) {
-    if (!expiresObjects() || !file.isFile() || !filter.matches(key, file.size(), tags)) {
+  Optional<Instant> expiry(String key, StoredObject object) {
+    FileStat file = object.file();
+    if (!expiresObjects()
+        || !file.isFile()
+        || !filter.matches(key, file.size(), object.attributes().tags())) {
       return Optional.empty();
     }
-    Instant changed = file.mtime().isAfter(file.ctime()) ? file.mtime() : file.ctime();
+    Instant changed = Collections.max(List.of(file.mtime(), file.ctime(), object.arrived()));
     return date.or(() -> Optional.of(midnightAfter(changed, days)));
   }
 

@@ -6,6 +6,7 @@ import java.time.OffsetDateTime;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -110,7 +111,7 @@ final class LifecycleXml {
     if (has(rule, "Prefix")) {
       requireOnly(rule.all("Prefix").getFirst());
       return new LifecycleRule.Filter(
-          rule.child("Prefix"), Map.of(), OptionalLong.empty(), OptionalLong.empty(), true);
+          rule.child("Prefix"), Map.of(), OptionalLong.empty(), OptionalLong.empty());
     }
     Xml.Element conditions = rule.all("Filter").getFirst();
     if (has(conditions, "And")) {
@@ -133,7 +134,7 @@ final class LifecycleXml {
     if (larger.orElse(-1) >= smaller.orElse(Long.MAX_VALUE)) {
       throw S3Error.INVALID_REQUEST.with(LARGER + " must be less than " + SMALLER);
     }
-    return new LifecycleRule.Filter(conditions.child("Prefix"), tags, larger, smaller, false);
+    return new LifecycleRule.Filter(conditions.child("Prefix"), tags, larger, smaller);
   }
 
   /** Only Tag may be repeated. An element that may have children must have no text. */
@@ -195,51 +196,39 @@ final class LifecycleXml {
         action + " is not supported: there is one storage class and no versioning");
   }
 
-  static Xml write(List<LifecycleRule> rules) {
+  /**
+   * Validates a configuration and returns it without indentation and with an ID in each rule. All
+   * elements keep their order, also empty ones: Terraform waits until it reads back what it sent.
+   */
+  static byte[] normalize(byte[] document) throws S3Exception {
+    Iterator<LifecycleRule> rules = parse(document).iterator();
     Xml xml = Xml.document(ROOT);
-    for (LifecycleRule rule : rules) {
-      xml.open("Rule").element("ID", rule.id());
-      write(xml, rule.filter());
-      xml.element("Status", rule.enabled() ? "Enabled" : "Disabled");
-      if (rule.days() > 0) {
-        xml.open("Expiration").element("Days", rule.days()).close();
-      }
-      rule.date().ifPresent(d -> xml.open("Expiration").element("Date", Buckets.iso(d)).close());
-      if (rule.abortDays() > 0) {
-        xml.open(ABORT).element("DaysAfterInitiation", rule.abortDays()).close();
-      }
-      xml.close();
-    }
-    return xml;
+    Xml.parse(
+        document,
+        ROOT,
+        rule -> {
+          xml.open("Rule").element("ID", rules.next().id());
+          copyChildren(rule, xml);
+          xml.close();
+        });
+    byte[] normalized = xml.bytes();
+    parse(normalized); // XML 1.1 allows characters that the stored form cannot hold.
+    return normalized;
   }
 
-  private static void write(Xml xml, LifecycleRule.Filter filter) {
-    if (filter.legacy()) {
-      xml.element("Prefix", filter.prefix());
-      return;
+  private static void copyChildren(Xml.Element parent, Xml xml) throws S3Exception {
+    for (Xml.Element child : parent.children()) {
+      String text = child.text().toString();
+      switch (child.name()) {
+        case "ID" -> {}
+        case "Filter", "And", "Tag", "Expiration", ABORT -> {
+          copyChildren(child, xml.open(child.name()));
+          xml.close();
+        }
+        case "Prefix", "Key", "Value" -> xml.element(child.name(), text);
+        case "Date" -> xml.element("Date", Buckets.iso(date(text)));
+        default -> xml.element(child.name(), text.strip());
+      }
     }
-    int others =
-        filter.tags().size()
-            + (filter.largerThan().isPresent() ? 1 : 0)
-            + (filter.smallerThan().isPresent() ? 1 : 0);
-    boolean prefixed = !filter.prefix().isEmpty() || others == 0;
-    boolean several = others + (prefixed ? 1 : 0) > 1;
-    xml.open("Filter");
-    if (several) {
-      xml.open("And");
-    }
-    if (prefixed) {
-      xml.element("Prefix", filter.prefix());
-    }
-    filter
-        .tags()
-        .forEach(
-            (key, value) -> xml.open("Tag").element("Key", key).element("Value", value).close());
-    filter.largerThan().ifPresent(size -> xml.element(LARGER, size));
-    filter.smallerThan().ifPresent(size -> xml.element(SMALLER, size));
-    if (several) {
-      xml.close();
-    }
-    xml.close();
   }
 }

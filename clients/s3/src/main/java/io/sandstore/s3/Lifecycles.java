@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sandstore.s3.BucketSettings.Document;
 import io.sandstore.s3.BucketSettings.Kind;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -24,6 +23,15 @@ final class Lifecycles {
 
   /** Any further buckets wait for the periodic sweep. */
   private static final int CHANGED_MAX = 1024;
+
+  /** Applies only to transitions, so it has no effect here. Terraform waits to read it back. */
+  private static final String MINIMUM_SIZE = "x-amz-transition-default-minimum-object-size";
+
+  private static final String FIXED_SIZE = "all_storage_classes_128K";
+  private static final String VARYING_SIZE = "varies_by_storage_class";
+
+  /** Ends the stored XML for {@link #VARYING_SIZE}. Older gateways skip a comment. */
+  private static final String VARYING_COMMENT = "<!--" + VARYING_SIZE + "-->";
 
   private final BucketSettings settings;
   private final ExpirationHeader header;
@@ -44,34 +52,45 @@ final class Lifecycles {
 
   /** Returns the rules that a stored document has for a bucket. */
   static List<LifecycleRule> rules(String bucket, Optional<Document> stored) throws S3Exception {
+    String xml = xml(bucket, stored);
+    return xml.isEmpty() ? List.of() : LifecycleXml.parse(xml.getBytes(UTF_8));
+  }
+
+  private static String xml(String bucket, Optional<Document> stored) {
     String text = stored.map(document -> new String(document.bytes(), UTF_8)).orElse("");
-    return text.startsWith(bucket + "\n")
-        ? LifecycleXml.parse(text.substring(bucket.length() + 1).getBytes(UTF_8))
-        : List.of();
+    return text.startsWith(bucket + "\n") ? text.substring(bucket.length() + 1) : "";
   }
 
   void get(Exchange exchange, String user) throws IOException {
     String bucket = exchange.bucket();
-    List<LifecycleRule> rules = rules(bucket, settings.get(bucket, Kind.LIFECYCLE, user));
-    if (rules.isEmpty()) {
+    String xml = xml(bucket, settings.get(bucket, Kind.LIFECYCLE, user));
+    if (xml.isEmpty()) {
       throw S3Error.NO_SUCH_LIFECYCLE.with("bucket " + bucket + " has no lifecycle configuration");
     }
-    exchange.answer(200, LifecycleXml.write(rules));
+    exchange.set(MINIMUM_SIZE, xml.endsWith(VARYING_COMMENT) ? VARYING_SIZE : FIXED_SIZE);
+    exchange.answer(200, "application/xml", LifecycleXml.normalize(xml.getBytes(UTF_8)));
   }
 
   void put(Exchange exchange, String user) throws IOException {
-    put(exchange.bucket(), user, exchange.body().readAll(REQUEST_BYTES_MAX));
+    String size = exchange.header(MINIMUM_SIZE);
+    if (!List.of("", FIXED_SIZE, VARYING_SIZE).contains(size)) {
+      throw S3Error.INVALID_ARGUMENT.with(
+          "%s must be %s or %s, not '%s'".formatted(MINIMUM_SIZE, FIXED_SIZE, VARYING_SIZE, size));
+    }
+    put(exchange.bucket(), user, exchange.body().readAll(REQUEST_BYTES_MAX), size);
+    exchange.set(MINIMUM_SIZE, size.isEmpty() ? FIXED_SIZE : size);
     exchange.answer(200);
   }
 
   void put(String bucket, String user, byte[] configuration) throws IOException {
-    List<LifecycleRule> rules = LifecycleXml.parse(configuration);
-    byte[] name = (bucket + "\n").getBytes(UTF_8);
-    byte[] xml = LifecycleXml.write(rules).bytes();
-    LifecycleXml.parse(xml); // XML 1.1 allows characters that the stored form cannot hold
-    byte[] document = Arrays.copyOf(name, name.length + xml.length);
-    System.arraycopy(xml, 0, document, name.length, xml.length);
-    settings.put(bucket, Kind.LIFECYCLE, user, document);
+    put(bucket, user, configuration, FIXED_SIZE);
+  }
+
+  private void put(String bucket, String user, byte[] configuration, String minimumSize)
+      throws IOException {
+    String xml = new String(LifecycleXml.normalize(configuration), UTF_8);
+    String comment = minimumSize.equals(VARYING_SIZE) ? VARYING_COMMENT : "";
+    settings.put(bucket, Kind.LIFECYCLE, user, (bucket + "\n" + xml + comment).getBytes(UTF_8));
     header.forget(bucket);
     if (changed.size() < CHANGED_MAX) {
       changed.add(bucket);

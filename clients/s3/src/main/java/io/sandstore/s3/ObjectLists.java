@@ -30,7 +30,8 @@ final class ObjectLists {
           Listing.Query rest =
               next.map(query::from).orElse(marker.isEmpty() ? query : query.behind(marker));
           return ObjectPage.of(
-              Listing.of(store, bucket, rest, WholeFiles.SUMS, WholeFiles.OVERWRITES));
+              Listing.of(
+                  store, bucket, rest, WholeFiles.SUMS, WholeFiles.OVERWRITES, WholeFiles.ARRIVED));
         };
   }
 

@@ -1,6 +1,5 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.FileStat;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -23,9 +22,8 @@ record ObjectPage(List<Entry> objects, List<String> prefixes, Optional<String> n
         listing.last());
   }
 
-  private static Entry entry(KeyStream.Found object) {
-    FileStat file = object.file().stat();
-    return new Entry(
-        object.from(), file.mtime(), Attributes.of(object.file().xattrs()).etag(file), file.size());
+  private static Entry entry(KeyStream.Found found) {
+    StoredObject object = StoredObject.of(found.path(), found.file());
+    return new Entry(found.from(), object.listedTime(), object.etag(), object.file().size());
   }
 }

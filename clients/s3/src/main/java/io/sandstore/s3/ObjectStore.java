@@ -130,7 +130,7 @@ final class ObjectStore {
     ObjectName name = ObjectName.of(key);
     for (List<String> names : name.candidates()) {
       String path = path(bucket, names);
-      Optional<StoredObject> found = findFile(path).map(file -> object(path, file));
+      Optional<StoredObject> found = findFile(path).map(file -> StoredObject.of(path, file));
       if (found.isPresent()) {
         return visible(found);
       }
@@ -140,7 +140,9 @@ final class ObjectStore {
     }
     String directory = path(bucket, name.directories());
     return visible(
-        directories.findEmpty(directory, Attributes.ALL).map(empty -> object(directory, empty)));
+        directories
+            .findEmpty(directory, Attributes.ALL)
+            .map(empty -> StoredObject.of(directory, empty)));
   }
 
   private Optional<StoredObject> visible(Optional<StoredObject> found) throws IOException {
@@ -162,10 +164,6 @@ final class ObjectStore {
       }
       throw e;
     }
-  }
-
-  private static StoredObject object(String path, Described file) {
-    return new StoredObject(path, file.stat(), Attributes.of(file.xattrs()));
   }
 
   StoredObject require(String bucket, String key) throws IOException {
@@ -312,16 +310,21 @@ final class ObjectStore {
     WholeFiles target =
         files
             .keepingPermissions(keptBits, name.besideInSameDirectory())
+            .publishingWithCurrentTime()
             .publishingWhileLinked(conditions.linked());
-    String path = path(bucket, name.path());
+    String plain = path(bucket, name.path());
+    String beside = path(bucket, name.beside());
+    String path = plain;
     Optional<FileStat> link = Optional.empty();
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       Condition condition = WholeFiles.ANYTHING;
       long overwrites = 0;
+      boolean creates = false;
       if (!conditions.isEmptyForWrites()) {
         Optional<StoredObject> now = find(bucket, key);
         conditions.requireToWrite(now);
         Optional<StoredObject> file = now.filter(object -> object.file().isFile());
+        creates = file.isEmpty();
         path = file.map(StoredObject::path).orElse(path);
         condition =
             link.or(() -> file.map(StoredObject::file))
@@ -330,20 +333,28 @@ final class ObjectStore {
         overwrites = link.isEmpty() && file.isPresent() ? file.get().attributes().overwrites() : 0;
         link = Optional.empty();
       }
+      // The directory that has the plain name can come and go, so writers may choose different
+      // names. The command itself checks that the other one does not hold the object.
+      WholeFiles checked = target.expectingOverwrites(overwrites);
+      if (!path.equals(plain)) {
+        checked = checked.publishingUnlessFileAt(plain);
+      } else if (creates && !plain.equals(beside)) {
+        checked = checked.publishingUnlessFileAt(beside);
+      }
       try {
-        return new StoredObject(
-            path,
-            draft.publish(target.expectingOverwrites(overwrites), path, condition),
-            attributes);
+        return new StoredObject(path, draft.publish(checked, path, condition), attributes);
       } catch (PosixException e) {
         switch (e.errno()) {
-          case EISDIR -> path = path(bucket, name.beside());
+          case EISDIR -> path = beside;
           case ENOENT, ENOTDIR -> {
             requireBucket(bucket);
             createDirectories(bucket, parents(path, bucket));
           }
           // Another file has the name by now, or a link, which is then replaced itself.
-          case EEXIST -> link = directories.lstat(path).filter(FileStat::isSymlink);
+          case EEXIST -> {
+            link = directories.lstat(path).filter(FileStat::isSymlink);
+            path = link.isPresent() && !conditions.isEmptyForWrites() ? path : plain;
+          }
           case EDQUOT -> {
             directories.prune(path(bucket), parents(path, bucket));
             throw e;

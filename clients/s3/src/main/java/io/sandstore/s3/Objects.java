@@ -172,8 +172,11 @@ final class Objects {
         return Optional.empty();
       }
       if (start >= size || (suffix && second == 0)) {
-        throw S3Error.INVALID_RANGE.with(
-            "the range is outside the object, which has %d bytes".formatted(size));
+        // AWS's CRT clients always request a range, and recognize an empty object by this size.
+        throw S3Error.INVALID_RANGE
+            .with("the range is outside the object, which has %d bytes".formatted(size))
+            .detail("RangeRequested", matcher.group())
+            .detail("ActualObjectSize", Long.toString(size));
       }
       return Optional.of(new Range(start, suffix ? size : Math.min(size, second + 1)));
     }
@@ -292,7 +295,12 @@ final class Objects {
     }
     String ifRange = exchange.header("if-range").replace("\"", "");
     boolean ranged = ifRange.isEmpty() || ifRange.equals(object.etag());
-    return ranged ? Range.of(range, size) : Optional.empty();
+    try {
+      return ranged ? Range.of(range, size) : Optional.empty();
+    } catch (S3Exception unsatisfiable) {
+      exchange.set("Content-Range", "bytes */" + size);
+      throw unsatisfiable;
+    }
   }
 
   private void send(Exchange exchange, SandFile file, Range range) throws IOException {

@@ -1,6 +1,7 @@
 package io.sandstore.s3;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.client.WholeFiles.Described;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 
@@ -11,12 +12,26 @@ import java.time.temporal.ChronoUnit;
  */
 record StoredObject(String path, FileStat file, Attributes attributes) {
 
+  static StoredObject of(String path, Described file) {
+    return new StoredObject(path, file.stat(), Attributes.of(file.xattrs()));
+  }
+
   String etag() {
     return OriginVersion.etagOf(this).orElseGet(() -> attributes.etag(file));
   }
 
+  /** Returns the time since which the key has had these contents. */
+  Instant arrived() {
+    return attributes.arrived().orElseGet(file::mtime);
+  }
+
+  /** Returns the time that listings report. */
+  Instant listedTime() {
+    return OriginVersion.modifiedOf(this).orElseGet(this::arrived);
+  }
+
   /** To the second, as headers say it. */
   Instant modified() {
-    return OriginVersion.modifiedOf(this).orElse(file.mtime()).truncatedTo(ChronoUnit.SECONDS);
+    return listedTime().truncatedTo(ChronoUnit.SECONDS);
   }
 }

@@ -27,9 +27,16 @@ class LifecycleRulesTest {
   private static final Instant NOON = Instant.parse("2030-01-15T12:00:00Z");
 
   private static List<LifecycleRule> parse(String... rules) throws S3Exception {
+    return LifecycleXml.parse(document(rules));
+  }
+
+  private static StoredObject object(long size, Instant modified, Map<String, String> tags) {
+    return new StoredObject("/b/k", file(size, modified), new Attributes(Map.of(), Map.of(), tags));
+  }
+
+  private static byte[] document(String... rules) {
     String xml = "<Rule>" + String.join("</Rule><Rule>", rules) + "</Rule>";
-    return LifecycleXml.parse(
-        ("<LifecycleConfiguration>" + xml + "</LifecycleConfiguration>").getBytes(UTF_8));
+    return ("<LifecycleConfiguration>" + xml + "</LifecycleConfiguration>").getBytes(UTF_8);
   }
 
   private static FileStat file(long size, Instant modified) {
@@ -52,8 +59,8 @@ class LifecycleRulesTest {
 
   @Test
   void writtenRulesParseToTheSameRules() throws Exception {
-    List<LifecycleRule> rules =
-        parse(
+    byte[] sent =
+        document(
             ON + "<Prefix>a&amp;b/</Prefix>" + DAY + ABORT,
             "<Status>Disabled</Status><Filter/>" + ABORT,
             ON
@@ -68,8 +75,14 @@ class LifecycleRulesTest {
                 + "<Filter><And><Prefix>p</Prefix>"
                 + TAG
                 + "<ObjectSizeGreaterThan>0</ObjectSizeGreaterThan></And></Filter>");
+    byte[] stored = LifecycleXml.normalize(sent);
+    List<LifecycleRule> rules = LifecycleXml.parse(stored);
     assertThat(rules).hasSize(4).noneMatch(rule -> rule.id().isEmpty());
-    assertThat(LifecycleXml.parse(LifecycleXml.write(rules).bytes())).isEqualTo(rules);
+    assertThat(LifecycleXml.parse(stored)).isEqualTo(rules);
+    assertThat(rules)
+        .usingRecursiveComparison()
+        .ignoringFields("id")
+        .isEqualTo(LifecycleXml.parse(sent));
   }
 
   @ParameterizedTest
@@ -117,12 +130,12 @@ class LifecycleRulesTest {
             .getFirst();
     Map<String, String> tags = Map.of("k", "v", "other", "x");
     Instant due = Instant.parse("2030-01-17T00:00:00Z");
-    assertThat(rule.expiry("p/x", file(2, NOON), tags)).contains(due);
-    assertThat(rule.expiry("p/x", file(2, Instant.EPOCH), tags)).contains(due);
-    assertThat(rule.expiry("q/x", file(2, NOON), tags)).isEmpty();
-    assertThat(rule.expiry("p/x", file(1, NOON), tags)).isEmpty();
-    assertThat(rule.expiry("p/x", file(3, NOON), tags)).isEmpty();
-    assertThat(rule.expiry("p/x", file(2, NOON), Map.of("k", "w"))).isEmpty();
+    assertThat(rule.expiry("p/x", object(2, NOON, tags))).contains(due);
+    assertThat(rule.expiry("p/x", object(2, Instant.EPOCH, tags))).contains(due);
+    assertThat(rule.expiry("q/x", object(2, NOON, tags))).isEmpty();
+    assertThat(rule.expiry("p/x", object(1, NOON, tags))).isEmpty();
+    assertThat(rule.expiry("p/x", object(3, NOON, tags))).isEmpty();
+    assertThat(rule.expiry("p/x", object(2, NOON, Map.of("k", "w")))).isEmpty();
   }
 
   @Test

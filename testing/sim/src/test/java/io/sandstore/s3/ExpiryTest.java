@@ -9,6 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Workspaces;
+import io.sandstore.sim.Simulated;
 import io.sandstore.wire.Account;
 import java.io.IOException;
 import java.time.Duration;
@@ -68,6 +70,40 @@ class ExpiryTest {
           sweep(bucket);
           assertThat(bucket.keys(""))
               .containsExactly("off/x", "old/empty/", "old/link", "older", "untagged", "young/x");
+        });
+  }
+
+  @Test
+  void ageCountsFromTheArrivalUnderTheKeyAndNotFromChangesOfNeighbors() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdir(path(""), 0755);
+          new TestBucket(host, client, new ObjectStore(client, "/"))
+              .put(
+                  "moved/deep/f",
+                  "swapped/f",
+                  "cloned/f",
+                  "trash/slot/x",
+                  "trash/old/f",
+                  "trash/f");
+        },
+        Duration.ofDays(30),
+        (host, client) -> {
+          TestBucket bucket = new TestBucket(host, client, new ObjectStore(client, "/"));
+          client.rename(path("moved"), path("trash/moved"));
+          client.exchange(path("swapped"), path("trash/slot"));
+          new Workspaces(client).clone(path("cloned"), path("trash/cloned"));
+          bucket.put("trash/old/new", "trash/moved/new");
+          setRules(
+              bucket, "", ON + "<Prefix>trash/</Prefix><Expiration><Days>7</Days></Expiration>");
+          sweep(bucket);
+          assertThat(bucket.keys("trash/"))
+              .containsExactly(
+                  "trash/cloned/f",
+                  "trash/moved/deep/f",
+                  "trash/moved/new",
+                  "trash/old/new",
+                  "trash/slot/f");
         });
   }
 

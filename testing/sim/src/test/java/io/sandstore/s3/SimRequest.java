@@ -18,7 +18,7 @@ import org.eclipse.jetty.http.HttpFields;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
 
-/** A request for an object or an upload that reaches its handler without HTTP or a signature. */
+/** A request that reaches its handler without HTTP or a signature. */
 final class SimRequest implements Signatures.Headers {
 
   static final String BUCKET = "bucket";
@@ -136,7 +136,8 @@ final class SimRequest implements Signatures.Headers {
     Uploads uploads = new Uploads(store, new Random());
     Parts parts = new Parts(store, objects, uploads, new Documents(4 << 20, Duration.ZERO));
     boolean copies = headers.containsKey("x-amz-copy-source");
-    switch (Operation.of(method, true, !key.isEmpty(), exchange.parameters(), copies)) {
+    Operation operation = Operation.of(method, true, !key.isEmpty(), exchange.parameters(), copies);
+    switch (operation) {
       case GET_OBJECT -> objects.get(exchange);
       case PUT_OBJECT -> objects.put(exchange);
       case COPY_OBJECT -> new ObjectCopies(store).copy(exchange);
@@ -146,7 +147,13 @@ final class SimRequest implements Signatures.Headers {
       case COMPLETE_MULTIPART_UPLOAD -> parts.complete(exchange);
       case LIST_PARTS -> parts.listParts(exchange);
       case LIST_MULTIPART_UPLOADS -> new UploadListing(uploads).list(exchange);
-      default -> throw new UnsupportedOperationException(method + " " + query);
+      default ->
+          new Dispatcher(
+                  store,
+                  new BucketSettings(store),
+                  0755,
+                  new AttachedBuckets(store, List.of(), 0755))
+              .answer(operation, exchange, "");
     }
   }
 }

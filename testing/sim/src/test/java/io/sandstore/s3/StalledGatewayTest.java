@@ -9,11 +9,14 @@ import io.sandstore.host.Host;
 import io.sandstore.sim.Simulated;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A gateway stalls after each of its requests in turn, while another one replaces the object. */
 class StalledGatewayTest {
@@ -23,6 +26,7 @@ class StalledGatewayTest {
     private final Clock clock;
     private int waitsLeft;
     private Callable<?> meanwhile;
+    private Object otherResult;
 
     StallingClock(Clock clock) {
       this.clock = clock;
@@ -49,7 +53,7 @@ class StalledGatewayTest {
       T result = clock.await(future, limit);
       if (--waitsLeft == 0) {
         try {
-          meanwhile.call();
+          otherResult = meanwhile.call();
         } catch (Exception e) {
           throw new AssertionError(e);
         }
@@ -65,7 +69,23 @@ class StalledGatewayTest {
 
   private record Race(SimRequest stalled, Callable<?> meanwhile) {}
 
+  private interface Check {
+    void verify(String stalledOutcome, Object otherResult, String contents);
+  }
+
   private static void assertNewerObjectSurvives(Setup setup) throws Exception {
+    stallAtEachStep(
+        "",
+        4,
+        setup,
+        (outcome, _, contents) -> {
+          assertThat(outcome).isIn("OK", "NoSuchUpload");
+          assertThat(contents).isEqualTo("newer");
+        });
+  }
+
+  private static void stallAtEachStep(String suffix, int stepsMin, Setup setup, Check check)
+      throws Exception {
     Simulated.cluster(
         (host, client) -> {
           client.mkdir("/" + BUCKET, 0755);
@@ -84,17 +104,19 @@ class StalledGatewayTest {
           try (SandstoreClient second = Simulated.client(slow)) {
             second.mkdir("/session", 0755);
             for (int waits = 1; ; waits++) {
-              String key = "key-" + waits;
+              String key = "key-" + waits + suffix;
               Race race = setup.prepare(new ObjectStore(second, "/"), other, key);
               clock.meanwhile = race.meanwhile;
               clock.waitsLeft = waits;
-              assertThat(race.stalled.outcome()).isIn("OK", "NoSuchUpload");
+              String outcome = race.stalled.outcome();
               if (clock.waitsLeft > 0) {
                 clock.waitsLeft = 0;
-                assertThat(waits).isGreaterThan(4);
+                assertThat(waits).isGreaterThan(stepsMin);
+                assertThat(outcome).isEqualTo("OK");
                 return;
               }
-              assertThat(new SimRequest(other, "GET", key).ok().body()).as(key).isEqualTo("newer");
+              check.verify(
+                  outcome, clock.otherResult, new SimRequest(other, "GET", key).ok().body());
             }
           }
         });
@@ -118,6 +140,42 @@ class StalledGatewayTest {
                 new SimRequest(other, "POST", upload).body(xml).ok();
                 return new SimRequest(other, "PUT", key).body("newer").ok();
               });
+        });
+  }
+
+  /** The other name of a key of 251 to 255 bytes is in another directory. */
+  @ParameterizedTest
+  @CsvSource({"true, 0", "false, 0", "true, 248", "false, 248"})
+  void exactlyOneExclusiveWriterWinsWhileADirectoryOfThatNameDisappears(
+      boolean directoryFirst, int padding) throws Exception {
+    stallAtEachStep(
+        "x".repeat(padding),
+        2,
+        (stalling, other, key) -> {
+          SimRequest addDirectory = new SimRequest(other, "PUT", key + "/child").body("x");
+          SimRequest removeDirectory = new SimRequest(other, "DELETE", key + "/child");
+          if (directoryFirst) {
+            addDirectory.ok();
+          }
+          return new Race(
+              new SimRequest(stalling, "PUT", key).with("if-none-match", "*").body("stalled"),
+              () -> {
+                removeDirectory.ok();
+                String outcome =
+                    new SimRequest(other, "PUT", key)
+                        .with("if-none-match", "*")
+                        .body("other")
+                        .outcome();
+                if (!directoryFirst) {
+                  addDirectory.ok();
+                  removeDirectory.ok();
+                }
+                return outcome;
+              });
+        },
+        (stalled, other, contents) -> {
+          assertThat(List.of(stalled, other)).containsExactlyInAnyOrder("OK", "PreconditionFailed");
+          assertThat(contents).isEqualTo(stalled.equals("OK") ? "stalled" : "other");
         });
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
@@ -67,7 +68,25 @@ public final class Simulated {
     cluster(Build.THIS, use);
   }
 
-  /** Likewise, with nodes that know a limited feature level. */
+  /** Runs two tasks, and advances the wall clocks of all nodes between them. */
+  public static void cluster(Use before, Duration jump, Use after) throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of());
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          try (SandstoreClient client = CalmCluster.client(host)) {
+            before.run(host, client);
+            long dateMs = host.clock().millis() + jump.toMillis();
+            cluster.names().forEach(name -> cluster.setWallOffset(name, jump));
+            while (client.setattr("/", AttributeChange.NONE).ctimeMs() < dateMs) {
+              host.clock().sleep(Duration.ofSeconds(1));
+            }
+            after.run(host, client);
+          }
+        });
+  }
+
+  /** Runs one task, with nodes that know a limited feature level. */
   public static void cluster(Build build, Use use) throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of(), build);
     cluster.run(
