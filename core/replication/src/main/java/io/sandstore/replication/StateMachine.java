@@ -68,6 +68,11 @@ public interface StateMachine {
     return 0;
   }
 
+  /** Returns the memory in bytes that a snapshot would release. */
+  default long unwrittenBytes() {
+    return 0;
+  }
+
   /** Returns true if applying a command may take longer than a heartbeat, however small it is. */
   default boolean isSlow(Command command) {
     return false;

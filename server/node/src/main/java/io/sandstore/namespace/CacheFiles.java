@@ -1,7 +1,9 @@
 package io.sandstore.namespace;
 
 import io.sandstore.wire.Evict;
+import io.sandstore.wire.Location;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Rmdir;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -66,8 +68,13 @@ public final class CacheFiles {
   /** Some files, and where to go on; empty: those were the last. */
   public record Page(List<CacheFile> files, Optional<Position> next) {}
 
-  /** Looks at up to {@code look} names. A directory that cannot hold cache files counts as one. */
-  Page page(Position after, int look) {
+  /**
+   * Looks at up to {@code look} names. A directory that cannot hold cache files counts as one.
+   *
+   * @param emptyBeforeMs removable directories that were last changed before this date are included
+   */
+  Page page(Position after, int look, long emptyBeforeMs) {
+    CacheDirectories directories = new CacheDirectories(namespace);
     List<CacheFile> files = new ArrayList<>();
     Keys.Dentry from = new Keys.Dentry(after.directory(), after.name());
     CacheRules rules = new CacheRules(namespace);
@@ -90,7 +97,11 @@ public final class CacheFiles {
       }
       if (rules.inDirectory(directory).evictable()
           || namespace.xattrs.marked.contains(entry.getValue())) {
-        cacheFile(rules, from, namespace.tree.inode(entry.getValue())).ifPresent(files::add);
+        Inode inode = namespace.tree.inode(entry.getValue());
+        cacheFile(rules, from, inode).ifPresent(files::add);
+        if (inode.ctimeMs() < emptyBeforeMs && directories.mayRemove(inode)) {
+          files.add(describe(from, inode, 0));
+        }
       }
     }
     return new Page(files, Optional.empty());
@@ -121,14 +132,12 @@ public final class CacheFiles {
       return Optional.empty();
     }
     long skippedMs = mark.ttlMs() == 0 ? 0 : namespace.dateJumps.skippedSince(inode.ctimeMs());
-    return Optional.of(
-        new CacheFile(
-            name.parent(),
-            name.name(),
-            inode.id(),
-            inode.size(),
-            inode.ctimeMs(),
-            mark.ttlMs() + skippedMs));
+    return Optional.of(describe(name, inode, mark.ttlMs() + skippedMs));
+  }
+
+  static CacheFile describe(Keys.Dentry name, Inode inode, long ttlMs) {
+    return new CacheFile(
+        name.parent(), name.name(), inode.id(), inode.size(), inode.ctimeMs(), ttlMs);
   }
 
   /** A file with more names than one is somebody's beside the cache. */
@@ -145,10 +154,19 @@ public final class CacheFiles {
     long files = 0;
     long bytes = 0;
     CacheRules rules = new CacheRules(namespace);
+    CacheDirectories directories = new CacheDirectories(namespace);
     for (Evict.Entry entry : op.getEntriesList()) {
       Keys.Dentry name = new Keys.Dentry(entry.getDirectory(), entry.getName());
       @Nullable Inode inode = chosen(name, entry);
-      if (inode != null && may(rules, inode, entry.getDirectory(), op.getExpired())) {
+      if (inode != null && directories.mayRemove(inode)) {
+        names.rmdir(
+            Rmdir.newBuilder()
+                .setLocation(Location.newBuilder().setBase(name.parent()).setPath(name.name()))
+                .build());
+        files++;
+      } else if (inode != null
+          && isCandidate(inode)
+          && may(rules, inode, entry.getDirectory(), op.getExpired())) {
         names.evict(name, namespace.tree.inode(entry.getDirectory()), inode, entry.getOpen());
         files++;
         bytes += inode.size();
@@ -164,7 +182,7 @@ public final class CacheFiles {
         named == null || named != entry.getInode() ? null : namespace.tree.inodes.get(named);
     boolean same =
         inode != null
-            && isCandidate(inode)
+            && (isCandidate(inode) || inode.isDirectory())
             && inode.size() == entry.getSize()
             && inode.ctimeMs() == entry.getCtimeMs();
     return same ? inode : null;

@@ -11,7 +11,7 @@ import io.sandstore.wire.LockFile;
  * <p>A new command does not compile until {@link #of} lists it, and with assertions enabled a
  * command that takes more than its cost fails when it is applied. A command whose effect depends on
  * the state must carry its own limit and check it before it changes anything, as {@code CopyTree}
- * does.
+ * does. {@link AffectedRows} adds the existing rows that a command changes.
  *
  * @param heapBytes growth of the state, plus temporary memory while the command is applied
  * @param diskBytes the log entry, the block made of its inline data and the growth of a snapshot
@@ -89,6 +89,25 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
           OP_NOT_SET ->
           frees(command);
     };
+  }
+
+  /**
+   * Returns the cost with metadata on disk. There a copy also brings the rows that it reads, and
+   * those of the blocks that it shares, onto the heap.
+   */
+  static Cost onDisk(Command command) {
+    Cost cost = of(command);
+    boolean loadsRows =
+        command.hasCopyTree()
+            || command.hasCopyRange()
+            || command.hasMerge()
+            || TreeCommands.hasHeapLimit(command);
+    return loadsRows ? cost.plusHeap(cost.heapBytes) : cost;
+  }
+
+  /** Returns this cost with more bytes of heap. */
+  public Cost plusHeap(long bytes) {
+    return bytes == 0 ? this : new Cost(kind, heapBytes + bytes, diskBytes);
   }
 
   private static Cost ofCompound(Command command) {

@@ -20,6 +20,13 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
 
   private static final int OPTIONAL_BYTES = 16;
 
+  /** No budget counts the row caches, so they halve with the heap, from 32,768 rows at 256 MiB. */
+  private static final int LOADED_SET_BITS =
+      Math.clamp(
+          Long.numberOfTrailingZeros(Long.highestOneBit(Runtime.getRuntime().maxMemory() >> 15)),
+          10,
+          13);
+
   private final SortedStore store;
   private final RowFormat<K, V> format;
   private final Weight<K, V> weight;
@@ -51,7 +58,7 @@ final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> {
     this.weight = weight;
     this.order = order;
     this.lastUsed = new RowCache<>(weight, 10, 1);
-    this.loaded = new RowCache<>(weight, 13, 4);
+    this.loaded = new RowCache<>(weight, LOADED_SET_BITS, 4);
     this.recent = newLayer();
     this.frozen = newLayer();
     this.oldKeysEnd = format.lowest();

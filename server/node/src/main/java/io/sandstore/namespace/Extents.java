@@ -14,6 +14,8 @@ final class Extents {
   /** The most extents that one request scans for holes. */
   private static final int HOLE_SCAN_MAX = 16_384;
 
+  private static final int COPY_PAGE = 1024;
+
   final Table<Keys.Offset, Keys.Run> runs;
   final FragmentedFiles fragmented = new FragmentedFiles();
   private final Blocks blocks;
@@ -114,12 +116,23 @@ final class Extents {
 
   /** Shares all extents of a file with an empty one, and returns their number. */
   int copyAll(Inode source, long target) {
-    List<Map.Entry<Keys.Offset, Keys.Run>> all = new ArrayList<>(extentsOf(source).entrySet());
-    for (Map.Entry<Keys.Offset, Keys.Run> entry : all) {
-      blocks.reference(entry.getValue().block());
-      runs.put(new Keys.Offset(target, entry.getKey().offset()), entry.getValue());
+    int copied = 0;
+    Map<Keys.Offset, Keys.Run> rest = extentsOf(source);
+    while (true) {
+      List<Map.Entry<Keys.Offset, Keys.Run>> page = Table.head(rest, COPY_PAGE);
+      for (Map.Entry<Keys.Offset, Keys.Run> entry : page) {
+        blocks.reference(entry.getValue().block());
+        runs.put(new Keys.Offset(target, entry.getKey().offset()), entry.getValue());
+      }
+      copied += page.size();
+      if (page.size() < COPY_PAGE) {
+        return copied;
+      }
+      rest =
+          runs.range(
+              new Keys.Offset(source.id(), page.getLast().getKey().offset() + 1),
+              new Keys.Offset(source.id() + 1, 0));
     }
-    return all.size();
   }
 
   /** Removes up to this many extents of a file; the number removed. */

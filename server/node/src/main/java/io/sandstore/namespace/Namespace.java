@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Catalog;
@@ -73,6 +74,7 @@ public final class Namespace implements StateMachine, Catalog {
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
   private final Contents contents;
   private final CacheFiles cache;
+  private final CacheAccounting cacheSpace;
   private final TreeCopies treeCopies;
   private final CommandExecutor commands;
   private final Queries queries;
@@ -136,6 +138,7 @@ public final class Namespace implements StateMachine, Catalog {
     Names names = new Names(state, contents);
     LockCommands lockCommands = new LockCommands(state);
     this.cache = new CacheFiles(state, names, treeCopies);
+    this.cacheSpace = new CacheAccounting(state, lock.readLock());
     this.commands = new CommandExecutor(state, contents, names, cache, treeCopies, lockCommands);
     this.queries = new Queries(state, lockCommands);
   }
@@ -191,6 +194,7 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   private void measure() {
+    cacheSpace.refresh();
     heapBytes =
         state.heapBytes() + (disk.isPresent() ? Weights.MARK * state.xattrs.marked.size() : 0);
     sessionBytes = state.sessions.sessions.bytes() + state.sessions.outcomes.bytes();
@@ -252,7 +256,24 @@ public final class Namespace implements StateMachine, Catalog {
 
   @Override
   public long growth(Command command) {
-    return Cost.of(command).heapBytes();
+    return cost(command).heapBytes() + (isOnDisk() ? affectedBytes(command) : 0);
+  }
+
+  /** Returns a command's cost with this namespace's engine, without {@link #affectedBytes}. */
+  public Cost cost(Command command) {
+    return isOnDisk() ? Cost.onDisk(command) : Cost.of(command);
+  }
+
+  /** Returns the heap that a command takes for the existing rows it changes. May walk a tree. */
+  public long affectedBytes(Command command) {
+    return AffectedRows.mayHaveAny(command, isOnDisk())
+        ? reading(n -> AffectedRows.heapBytes(n, isOnDisk(), command))
+        : 0;
+  }
+
+  @Override
+  public long unwrittenBytes() {
+    return reading(n -> n.heapBytes() - n.liveBytes());
   }
 
   @Override
@@ -492,7 +513,17 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Scans up to {@code look} directory entries after a position for cache files. */
   public CacheFiles.Page cacheFiles(CacheFiles.Position after, int look) {
-    return reading(n -> cache.page(after, look));
+    return cacheFiles(after, look, 0);
+  }
+
+  /** Also returns the empty directories that may be evicted and were last changed before a date. */
+  public CacheFiles.Page cacheFiles(CacheFiles.Position after, int look, long emptyBeforeMs) {
+    return reading(n -> cache.page(after, look, emptyBeforeMs));
+  }
+
+  /** Returns the evictor's view of this namespace. Not a stable API. */
+  public CacheSpace cacheSpace() {
+    return cacheSpace;
   }
 
   /** Returns one of a file's blocks that no member holds, if it has any. */

@@ -7,7 +7,7 @@ import java.util.Map;
 /** Deletes files and tree copies that have no directory entry and are no longer in use. */
 final class OrphanReaper {
 
-  /** Bounds the work of one command, counted in orphans, extents and directory entries. */
+  /** Bounds the work of one command, counted in orphans, extents, names and attributes. */
   private static final int WORK_MAX = 4096;
 
   private final NamespaceState state;
@@ -57,6 +57,7 @@ final class OrphanReaper {
     long reaped = 0;
     for (long inode : due) {
       Inode found = tree.inodes.get(inode);
+      int attributes = attributeWork(inode);
       if (found != null && found.isDirectory()) {
         budget -= removeEntries(found, budget) + 1;
       } else {
@@ -72,8 +73,16 @@ final class OrphanReaper {
       state.orphans.remove(inode);
       state.remove(inode);
       reaped++;
+      budget -= attributes;
+      if (budget <= 0) {
+        break;
+      }
     }
     return reaped;
+  }
+
+  private int attributeWork(long inode) {
+    return state.level.includes(FeatureLevel.RELEASE_0_4) ? state.xattrs.of(inode).size() : 0;
   }
 
   /**

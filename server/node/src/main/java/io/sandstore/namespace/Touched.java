@@ -231,6 +231,10 @@ public record Touched(boolean everything, Set<Long> inodes, Set<Name> looked, Se
       inode(entry.getDirectory());
       inode(entry.getInode());
       changed.add(new Name(entry.getDirectory(), entry.getName()));
+      Inode evicted = tree.inodes.get(entry.getInode());
+      if (evicted != null && evicted.isDirectory()) {
+        changed.add(new Name(evicted.id(), ".."));
+      }
     }
 
     /** What an id names, or else what a path leads to, over a link at its end or not. */

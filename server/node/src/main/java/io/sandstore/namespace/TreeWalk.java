@@ -4,9 +4,13 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Spliterator;
+import java.util.Spliterators;
 import java.util.function.BiConsumer;
+import java.util.stream.StreamSupport;
 
 /** Lists the directories of one tree for one request, and bounds the work that this takes. */
 final class TreeWalk {
@@ -15,6 +19,9 @@ final class TreeWalk {
 
   /** A member of a chain sends no heartbeats meanwhile, and loses its data if it is removed. */
   static final int IN_MEMORY_ENTRIES_MAX = 10_000;
+
+  /** A longer listing is read twice instead of being kept, because its rows may be on disk. */
+  private static final int KEPT_MAX = 1024;
 
   record Entry(Keys.Dentry key, Inode inode) {
     String name() {
@@ -53,8 +60,11 @@ final class TreeWalk {
     }
   }
 
-  /** Returns the entries of a directory in name order, without its snapshots. */
-  List<Entry> list(Inode directory, String name) {
+  /**
+   * Returns the entries of a directory in name order, without its snapshots. Valid until the tree
+   * changes.
+   */
+  Iterable<Entry> list(Inode directory, String name) {
     requireRead(caller, directory, name);
     List<Entry> found = new ArrayList<>();
     for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(directory.id()).entrySet()) {
@@ -69,9 +79,20 @@ final class TreeWalk {
                 + tree.walkLimit
                 + " entries: work on its subdirectories separately");
       }
-      found.add(new Entry(entry.getKey(), inode));
+      if (found.size() < KEPT_MAX) {
+        found.add(new Entry(entry.getKey(), inode));
+      }
     }
-    return found;
+    return found.size() < KEPT_MAX ? found : () -> reread(directory);
+  }
+
+  private Iterator<Entry> reread(Inode directory) {
+    var rows = tree.entries(directory.id()).entrySet().iterator();
+    return StreamSupport.stream(
+            Spliterators.spliteratorUnknownSize(rows, Spliterator.ORDERED), false)
+        .map(row -> new Entry(row.getKey(), tree.inode(row.getValue())))
+        .filter(entry -> !entry.inode.isHiddenIn(directory))
+        .iterator();
   }
 
   /** Passes each entry below the top to the visitor, with its directory. Parents come first. */

@@ -18,6 +18,7 @@ final class Weights {
   private static final int STRING = 24;
 
   static final int EXTENT = ENTRY + 24 + 24;
+  static final int BLOCK = ENTRY + LONG + 24;
 
   /** An entry of the set of inodes that have a cache mark. */
   static final long MARK = ENTRY + LONG;
@@ -43,7 +44,7 @@ final class Weights {
   }
 
   static long block(Long id, Keys.Block block) {
-    return ENTRY + LONG + 24;
+    return BLOCK;
   }
 
   static long session(Long id, Keys.Session session) {

@@ -56,14 +56,40 @@ final class Admission {
    */
   Outcome propose(Command command, Deadline deadline, Proposer proposer)
       throws IOException, InterruptedException {
-    Cost cost = Cost.of(command);
-    if (cost.heapBytes() == 0) {
+    Cost own = namespace.cost(command);
+    if (own.heapBytes() == 0 && namespace.affectedBytes(command) == 0) {
       return proposer.propose(command);
     }
     awaitEarlierPrimaries(deadline);
-    return command.hasCopyTree() || TreeCommands.hasHeapLimit(command)
-        ? proposeTreeCopy(command, deadline, proposer)
-        : proposeReserved(command, cost, deadline, proposer);
+    long affected = namespace.affectedBytes(command);
+    boolean copies = command.hasCopyTree() || TreeCommands.hasHeapLimit(command);
+    if (affected > 0) {
+      Cost least = copies ? cost(withLimit(command, 1), 0) : own;
+      Optional<String> shortage = budget.shortage(least.plusHeap(affected));
+      if (shortage.isPresent()
+          && budget.shortage(least).isEmpty()
+          && !namespace.hasAnswered(command)) {
+        // EXDEV makes programs such as mv move the files one by one.
+        return tooLarge(
+            command.hasRename() ? Errno.EXDEV : Errno.ENOSPC,
+            "changing this much at once needs %d bytes of heap, so do it in smaller parts; %s"
+                .formatted(affected, shortage.get()));
+      }
+    }
+    return copies
+        ? proposeTreeCopy(command, affected, deadline, proposer)
+        : proposeReserved(command, own.plusHeap(affected), deadline, proposer);
+  }
+
+  private Cost cost(Command command, long affectedBytes) {
+    return namespace.cost(command).plusHeap(affectedBytes);
+  }
+
+  /** An outcome, not an exception: caches are not emptied for the sake of one large command. */
+  private static Outcome tooLarge(Errno errno, String why) {
+    return Outcome.newBuilder()
+        .setFault(Fault.newBuilder().setErrno(errno).setMessage(why))
+        .build();
   }
 
   /** Inherited entries have no reservation here, so they must be applied first. */
@@ -134,18 +160,19 @@ final class Admission {
    * Lowers the copy's own limit to the free space, so that a small tree is copied even if the limit
    * that the client allows would not fit. Every node checks the limit before it copies.
    */
-  private Outcome proposeTreeCopy(Command command, Deadline deadline, Proposer proposer)
+  private Outcome proposeTreeCopy(
+      Command command, long affected, Deadline deadline, Proposer proposer)
       throws IOException, InterruptedException {
-    Optional<String> shortage = budget.shortage(Cost.of(command));
+    Optional<String> shortage = budget.shortage(cost(command, affected));
     if (shortage.isEmpty()) {
-      return proposeReserved(command, Cost.of(command), deadline, proposer);
+      return proposeReserved(command, cost(command, affected), deadline, proposer);
     }
     long fits = 1;
     long tooLarge =
         command.hasCopyTree() ? command.getCopyTree().getBytesMax() : command.getHeapBytesMax();
     while (tooLarge - fits > 1) {
       long middle = (fits + tooLarge) / 2;
-      Optional<String> missing = budget.shortage(Cost.of(withLimit(command, middle)));
+      Optional<String> missing = budget.shortage(cost(withLimit(command, middle), affected));
       if (missing.isEmpty()) {
         fits = middle;
       } else {
@@ -155,17 +182,14 @@ final class Admission {
     }
     long limit = fits - fits / SPARED_DIVISOR;
     Command limited = withLimit(command, limit);
-    Outcome outcome = proposeReserved(limited, Cost.of(limited), deadline, proposer);
+    Outcome outcome = proposeReserved(limited, cost(limited, affected), deadline, proposer);
     if (outcome.getFault().getErrno() != Errno.E2BIG) {
       return outcome;
     }
-    // An outcome, not an exception: cache files are not evicted for the sake of a backup.
-    String why =
+    return tooLarge(
+        Errno.ENOSPC,
         "the tree copy needs more than the %d bytes available for it; %s"
-            .formatted(limit, shortage.get());
-    return Outcome.newBuilder()
-        .setFault(Fault.newBuilder().setErrno(Errno.ENOSPC).setMessage(why))
-        .build();
+            .formatted(limit, shortage.get()));
   }
 
   private static Command withLimit(Command command, long bytes) {

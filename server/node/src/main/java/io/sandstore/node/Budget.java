@@ -60,6 +60,15 @@ final class Budget {
     return namespace.bytes() + Math.min(index, memory.stateBytesMax());
   }
 
+  /** Returns the size of the state at which growth stops, which the smallest heap decides. */
+  long heapLimit() {
+    long fits = 0;
+    for (long step = 1L << 50; step > 0; step /= 2) {
+      fits += heapShortage(fits + step).isEmpty() ? step : 0;
+    }
+    return fits;
+  }
+
   /** Returns the limit that holds {@code bytes} together with this many reserves. */
   private static long withoutReserves(long bytes, int reserves) {
     return bytes - bytes * reserves / (RESERVE_DIVISOR + reserves);

@@ -9,6 +9,9 @@ import io.sandstore.namespace.CacheFiles.CacheFile;
 import io.sandstore.namespace.CommandCheck;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.namespace.internal.CacheSpace.Fill;
+import io.sandstore.namespace.internal.CacheSpace.Kind;
+import io.sandstore.namespace.internal.CacheSpace.Resource;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
@@ -21,15 +24,18 @@ import io.sandstore.wire.Evict;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.MakeRoom;
 import io.sandstore.wire.Member;
+import io.sandstore.wire.MutateOrBuilder;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.ReapOrphans;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
@@ -42,8 +48,8 @@ import org.slf4j.LoggerFactory;
  * goes by a command that says what was chosen, and that the state machine checks.
  *
  * <p>What was used when is known approximately ({@link CacheUses}); nodes tell each other of it, so
- * that the next primary knows, too. Files that are open go last. Usage is summed over the members
- * that take blocks.
+ * that the next primary knows, too. Files that are open go last. {@link CachePressure} decides how
+ * much must go.
  *
  * <p>A round runs once in {@link #EVERY} and for a writer that finds no room. It continues the walk
  * over the names where the last one stopped, so in a large namespace it evicts the least recently
@@ -57,8 +63,8 @@ final class Evictor {
   private static final Duration LIMIT = Duration.ofSeconds(10);
   private static final Duration TELL_LIMIT = Duration.ofSeconds(1);
 
-  /** Bytes of what went are free after so long: readers have their time. */
-  private static final Duration ON_THE_WAY = Duration.ofSeconds(8);
+  /** When metadata is scarce, any directory that has been empty for this long may go. */
+  private static final Duration ABANDONED = Duration.ofMinutes(1);
 
   /** So long it takes until all members have deleted it where there is no room. */
   private static final Duration DELETION = Duration.ofMillis(250);
@@ -69,7 +75,10 @@ final class Evictor {
   /** For a writer that finds no room, before it tries again. */
   private static final Duration ROOM_PAUSE = Duration.ofMillis(20);
 
-  private static final int STEP_PERCENT_MAX = 5;
+  /** Rounds that follow each other without a pause while each evicts as much as it may. */
+  private static final int ROUNDS_MAX = 16;
+
+  private static final int IN_USE_MS = 1000;
   private static final int PAGE = 2048;
   private static final int CHOSEN_MAX = 4096;
 
@@ -87,8 +96,12 @@ final class Evictor {
             .thenComparingLong(candidate -> candidate.file.inode());
   }
 
-  /** What was evicted, and whose blocks may be there still. */
-  private record Gone(long atNanos, long bytes) {}
+  /** A search that failed above the mark is repeated once the limit itself is in the way. */
+  private record Search(Resource quota, boolean overLimit) {
+    Search(Fill fill) {
+      this(fill.resource(), fill.used() > fill.limit());
+    }
+  }
 
   private final Host host;
   private final Clock clock;
@@ -99,8 +112,13 @@ final class Evictor {
   private final BlockPlane blocks;
   private final CacheUses uses;
   private final NodeConfig.Cache config;
-  private final Semaphore turn = new Semaphore(1);
-  private final ArrayDeque<Gone> gone = new ArrayDeque<>();
+  private final Semaphore turn = new Semaphore(1, true);
+  private final CachePressure pressure;
+  private final EmptiedDirectories emptied;
+
+  /** Quotas with nothing to evict. Their writers do not search again until the next period. */
+  private final Set<Search> exhausted = ConcurrentHashMap.newKeySet();
+
   private final AtomicLong expired = new AtomicLong();
   private final AtomicLong evicted = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
@@ -115,6 +133,7 @@ final class Evictor {
       CommandLog commands,
       Namespace namespace,
       BlockPlane blocks,
+      Budget budget,
       CacheUses uses,
       NodeConfig.Cache config,
       boolean inMemory) {
@@ -128,6 +147,9 @@ final class Evictor {
     this.blocks = blocks;
     this.uses = uses;
     this.config = config;
+    this.pressure =
+        new CachePressure(clock, namespace, blocks, budget, config.highPercent(), inMemory);
+    this.emptied = new EmptiedDirectories(clock, namespace);
     this.date = new ExpiryClock(clock, namespace::dateMs);
   }
 
@@ -164,7 +186,7 @@ final class Evictor {
           uses.begin();
           tell();
           if (commands.coordinates()) {
-            inTurn(false);
+            evictPeriodically();
           }
           if (inMemory
               && config.evict()
@@ -274,9 +296,8 @@ final class Evictor {
     Duration deletion = inMemory ? DELETION_IN_MEMORY : DELETION;
     turn.acquire();
     try {
-      boolean evictedMeanwhile =
-          !gone.isEmpty() && begin - gone.getLast().atNanos < deletion.toNanos();
-      if (!evictedMeanwhile && round(true) == 0) {
+      if (!pressure.evictedAfter(begin - deletion.toNanos())
+          && (!namespace.hasCache() || round(pressure.needs(true), true, 0) == 0)) {
         throw new PosixException(Errno.ENOSPC, "no space left, and no cache file to evict");
       }
     } finally {
@@ -284,12 +305,58 @@ final class Evictor {
     }
   }
 
-  private void inTurn(boolean full) throws IOException, InterruptedException {
+  /**
+   * Evicts before a command takes a quota above the high mark. Afterwards would be too late: EDQUOT
+   * is an outcome, which a retry only repeats. Does nothing except on the primary.
+   */
+  void makeRoomInQuotas(MutateOrBuilder request) throws InterruptedException {
+    if (scarceQuotas(request).isEmpty() || !commands.coordinates()) {
+      return;
+    }
     turn.acquire();
     try {
-      round(full);
+      List<Fill> scarce = scarceQuotas(request);
+      if (!scarce.isEmpty()
+          && round(pressure.excess(scarce), false, resized(request.getCommand())) == 0) {
+        scarce.stream().map(Search::new).forEach(exhausted::add);
+      }
+    } catch (IOException e) {
+      log.debug("eviction failed: {}", e.toString()); // The command may still fit.
     } finally {
       turn.release();
+    }
+  }
+
+  private List<Fill> scarceQuotas(MutateOrBuilder request) {
+    List<Fill> fills = namespace.cacheSpace().quotasAfter(request);
+    return fills.isEmpty()
+        ? fills
+        : fills.stream()
+            .filter(fill -> pressure.isScarce(fill) && !exhausted.contains(new Search(fill)))
+            .toList();
+  }
+
+  /** Returns the open file that a command may extend, or 0. */
+  private static long resized(Command command) {
+    return switch (command.getOpCase()) {
+      case WRITE -> command.getWrite().getInode();
+      case ALLOCATE -> command.getAllocate().getInode();
+      case SET_ATTRIBUTES -> command.getSetAttributes().getInode();
+      default -> 0;
+    };
+  }
+
+  private void evictPeriodically() throws IOException, InterruptedException {
+    exhausted.clear();
+    boolean more = true;
+    for (int rounds = 0; more && rounds < ROUNDS_MAX; rounds++) {
+      turn.acquire();
+      try {
+        more = round(pressure.needs(false), false, 0) >= CHOSEN_MAX;
+        emptied.removeDue(directories -> propose(directories, false));
+      } finally {
+        turn.release();
+      }
     }
   }
 
@@ -299,47 +366,26 @@ final class Evictor {
    * Evicts what is due.
    *
    * @param full a writer found no room
+   * @param spared the inode for whose sake room is made, or 0
    * @return how many files went
    */
-  private long round(boolean full) throws IOException, InterruptedException {
+  private long round(Map<Resource, Long> needs, boolean full, long spared)
+      throws IOException, InterruptedException {
     if (!namespace.level().includes(FeatureLevel.CACHE) || !namespace.hasCache()) {
       return 0;
     }
-    long wanted = wanted(full);
     List<CacheFile> over = new ArrayList<>();
     List<Evict.Entry> lost = new ArrayList<>();
     boolean mayBeLost = !full && inMemory && namespace.underReplicatedCount() > 0;
-    List<Candidate> chosen = walk(over, lost, mayBeLost, wanted > 0, full);
+    List<Candidate> chosen = walk(over, lost, mayBeLost, needs, full);
+    chosen.removeIf(candidate -> candidate.file.inode() == spared);
+    over.forEach(file -> pressure.subtract(file, needs));
     long files = evict(over.stream().map(file -> file.entry(isOpen(file))).toList(), true);
     expired.addAndGet(files);
     // Lost files free space too. If that is too little, the next round takes more.
-    long room = evict(lost.isEmpty() ? enough(chosen, wanted) : lost, false);
+    long room = evict(lost.isEmpty() ? enough(chosen, needs) : lost, false);
     evicted.addAndGet(room);
     return files + room;
-  }
-
-  /** Returns the total size of the files to evict. */
-  private long wanted(boolean full) throws IOException, InterruptedException {
-    int members = Math.max(1, namespace.configuration().getMembersCount());
-    BlockPlane.Capacity capacity = blocks.pooledCapacity(members);
-    int replicas = blocks.replicas(members);
-    long total = capacity.totalBytes() / replicas;
-    long used = total - capacity.freeBytes() / replicas;
-    long high = total / 100 * config.highPercent();
-    long step = total / 100 * Math.min(STEP_PERCENT_MAX, 100 - config.highPercent());
-    if (full) {
-      return Math.max(used - high + step, step);
-    }
-    long left = used - onTheWay();
-    return left > high ? left - high + step : 0;
-  }
-
-  private long onTheWay() {
-    long now = clock.nanos();
-    while (!gone.isEmpty() && now - gone.getFirst().atNanos > ON_THE_WAY.toNanos()) {
-      gone.removeFirst();
-    }
-    return gone.stream().mapToLong(Gone::bytes).sum();
   }
 
   private boolean isLost(CacheFile file) {
@@ -355,17 +401,24 @@ final class Evictor {
       List<CacheFile> over,
       List<Evict.Entry> lost,
       boolean mayBeLost,
-      boolean wanted,
+      Map<Resource, Long> needs,
       boolean full) {
     PriorityQueue<Candidate> first = new PriorityQueue<>(Candidate.ORDER.reversed());
     date.observe();
     long now = date.nowMs();
     long certain = date.certainMs();
-    int pagesMax = wanted || mayBeLost ? SAMPLE_PAGES : EXPIRY_PAGES;
+    boolean metadata =
+        needs.keySet().stream()
+            .anyMatch(need -> need.kind() == Kind.HEAP || need.kind() == Kind.QUOTA_FILES);
+    long emptyBefore = metadata ? certain - ABANDONED.toMillis() : 0;
+    // A quota is free as soon as the name is gone, so files that were just used can stay open.
+    long inUseMs =
+        needs.containsKey(Resource.BLOCKS) || needs.containsKey(Resource.HEAP) ? 0 : IN_USE_MS;
+    int pagesMax = !needs.isEmpty() || mayBeLost ? SAMPLE_PAGES : EXPIRY_PAGES;
     boolean fromStart = cursor.equals(CacheFiles.Position.BEGIN);
     long firstSeen = 0;
     for (int pages = 0; running && (pages < pagesMax || (full && firstSeen == 0)); pages++) {
-      CacheFiles.Page page = namespace.cacheFiles(cursor, PAGE);
+      CacheFiles.Page page = namespace.cacheFiles(cursor, PAGE, emptyBefore);
       for (CacheFile file : page.files()) {
         if (firstSeen == file.inode()) {
           return new ArrayList<>(first); // once around
@@ -377,9 +430,9 @@ final class Evictor {
           }
         } else if (mayBeLost && lost.size() < CHOSEN_MAX && isLost(file)) {
           lost.add(file.entry(false));
-        } else if (wanted) {
-          long idle = Math.min(now - file.changedMs(), uses.idleMs(file.inode()));
-          first.add(new Candidate(file, isOpen(file), idle));
+        } else if (pressure.helps(file, needs)) {
+          long idle = Math.clamp(now - file.changedMs(), 0, uses.idleMs(file.inode()));
+          first.add(new Candidate(file, isOpen(file) || idle < inUseMs, idle));
           if (first.size() > CHOSEN_MAX) {
             first.remove();
           }
@@ -396,41 +449,46 @@ final class Evictor {
     return new ArrayList<>(first);
   }
 
-  private static List<Evict.Entry> enough(List<Candidate> chosen, long wanted) {
+  private List<Evict.Entry> enough(List<Candidate> chosen, Map<Resource, Long> needs) {
     chosen.sort(Candidate.ORDER);
     List<Evict.Entry> entries = new ArrayList<>();
-    long sum = 0;
     for (Candidate candidate : chosen) {
-      if (sum >= wanted) {
-        break;
+      if (pressure.helps(candidate.file, needs)) {
+        pressure.subtract(candidate.file, needs);
+        entries.add(candidate.file.entry(candidate.open));
       }
-      sum += candidate.file.size();
-      entries.add(candidate.file.entry(candidate.open));
     }
     return entries;
   }
 
   private long evict(List<Evict.Entry> entries, boolean over)
       throws IOException, InterruptedException {
-    long files = 0;
-    long freed = 0;
+    long bytesBefore = bytes.get();
+    long files = propose(entries, over);
+    if (files > 0) {
+      log.debug("evicted {} files from the cache", files);
+      entries.stream().map(Evict.Entry::getDirectory).distinct().forEach(emptied::add);
+      while (namespace.anyOrphanUnusedSince(1)) { // those that nobody has open
+        propose(Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(1)));
+      }
+      pressure.evicted(files, bytes.get() - bytesBefore);
+    }
+    return files;
+  }
+
+  /** Returns how many of the entries were removed. */
+  private long propose(List<Evict.Entry> entries, boolean over)
+      throws IOException, InterruptedException {
+    long removed = 0;
     for (int from = 0; from < entries.size(); from += CommandCheck.EVICTED_MAX) {
       int to = Math.min(entries.size(), from + CommandCheck.EVICTED_MAX);
       Evict.Builder op =
           Evict.newBuilder().addAllEntries(entries.subList(from, to)).setExpired(over);
       Outcome outcome = propose(Command.newBuilder().setEvict(op));
-      files += outcome.getValue();
+      removed += outcome.getValue();
       bytes.addAndGet(outcome.getEvictedBytes());
-      freed += outcome.getEvictedBytes();
     }
-    if (files > 0) {
-      log.debug("evicted {} files from the cache", files);
-      while (namespace.anyOrphanUnusedSince(1)) { // those that nobody has open
-        propose(Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(1)));
-      }
-      gone.addLast(new Gone(clock.nanos(), freed));
-    }
-    return files;
+    return removed;
   }
 
   private Outcome propose(Command.Builder command) throws IOException, InterruptedException {

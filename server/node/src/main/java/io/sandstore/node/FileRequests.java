@@ -87,6 +87,7 @@ final class FileRequests {
           .check(effective.getCommandBuilder().getCompoundBuilder().getBlockBuilder());
     }
     Router router = node.serving().router();
+    node.serving().evictor().makeRoomInQuotas(effective);
     return node.serving()
         .evictor()
         .whereRoomIsMade(

@@ -225,6 +225,7 @@ public final class Node implements Closeable {
             commands,
             namespace,
             blocks,
+            budget,
             uses,
             config.cache(),
             !profile.survivesRestart());

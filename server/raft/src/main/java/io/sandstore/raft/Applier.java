@@ -10,6 +10,7 @@ import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.rpc.LostException;
 import io.sandstore.wire.Batch;
+import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SnapshotMeta;
@@ -59,6 +60,12 @@ final class Applier {
 
   /** Such a snapshot needs one in this many of the usual bytes. */
   private static final int IDLE_DIVISOR = 16;
+
+  /** Unwritten changes and the next entry may take one in this many bytes of the state's limit. */
+  private static final int UNWRITTEN_DIVISOR = 4;
+
+  /** Unwritten changes below one in this many bytes of the state's limit delay no entry. */
+  private static final int NEGLIGIBLE_DIVISOR = 12;
 
   /** Is told, after each durable snapshot, up to which index the log may be discarded. */
   @FunctionalInterface
@@ -336,7 +343,7 @@ final class Applier {
    */
   private void applyWithinMemory(List<Entry> entries) throws InterruptedException {
     for (Entry entry : entries) {
-      while (running && mustAwaitSnapshot()) {
+      while (running && (mustAwaitSnapshot() || releaseMemoryFor(entry))) {
         host.clock().sleep(TURN_PAUSE);
         snapshotIfDue();
       }
@@ -352,6 +359,28 @@ final class Applier {
     return postponed
         ? !host.memory().hasRoom(machine.bytes() / 8 * 7)
         : replayed.get() / 2 >= snapshotBytes;
+  }
+
+  /**
+   * Requests a snapshot and returns true if an entry must wait for one. The leader admitted the
+   * entry by its own memory, but this member may still hold changes that the leader had written.
+   */
+  private boolean releaseMemoryFor(Entry entry) {
+    long limit = host.memory().stateBytesMax();
+    long unwritten = machine.unwrittenBytes();
+    if (postponed
+        || entry.kind() != Entry.Kind.COMMANDS
+        || unwritten < limit / NEGLIGIBLE_DIVISOR) {
+      return false;
+    }
+    List<Command> commands = parse(entry).getCommandsList();
+    if (commands.stream().noneMatch(machine::isSlow)
+        && unwritten + commands.stream().mapToLong(machine::growth).sum()
+            < limit / UNWRITTEN_DIVISOR) {
+      return false;
+    }
+    snapshotWanted = true;
+    return true;
   }
 
   private void applyAll(List<Entry> entries) {

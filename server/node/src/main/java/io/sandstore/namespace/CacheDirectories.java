@@ -1,0 +1,73 @@
+package io.sandstore.namespace;
+
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether eviction may remove a directory: it must be empty, inside a cache, and carry
+ * nothing that was attached to it. An instance serves one scan or one command. Not thread-safe.
+ */
+final class CacheDirectories {
+
+  /**
+   * A marked directory keeps this many subdirectories. Programs are typically given one each, and
+   * create it only when they start.
+   */
+  static final int KEPT_BELOW_MARK = 16;
+
+  private final NamespaceState state;
+  private final CacheRules rules;
+  private @Nullable Set<Long> referenced;
+
+  CacheDirectories(NamespaceState state) {
+    this.state = state;
+    this.rules = new CacheRules(state);
+  }
+
+  boolean mayRemove(Inode directory) {
+    return state.level.includes(FeatureLevel.RELEASE_0_4)
+        && directory.isDirectory()
+        && !directory.has(Inode.EXEMPT)
+        && state.tree.isEmpty(directory)
+        && rules.inDirectory(directory.id()).evictable()
+        && rules.inDirectory(directory.parent()).evictable()
+        && (new ObjectRules(state).isImplicit(directory) || isPlain(directory))
+        && state.locks.files.get(directory.id()) == null
+        && !referenced().contains(directory.id());
+  }
+
+  private boolean isPlain(Inode directory) {
+    Inode parent = state.tree.inode(directory.parent());
+    return !state.xattrs.hasAny(directory.id())
+        && state.quotas.projectAt(directory).isEmpty()
+        && isReproducible(directory, parent)
+        && (!state.xattrs.marked.contains(parent.id()) || parent.links() - 2 > KEPT_BELOW_MARK);
+  }
+
+  /** An admin's directory for a user stays if that user could not create it again. */
+  private static boolean isReproducible(Inode directory, Inode parent) {
+    return directory.uid() == 0
+        || new Access.Checked(directory.uid(), directory.gid(), List.of())
+            .may(parent, Access.WRITE);
+  }
+
+  /** Returns the directories that are granted to a user, are clones, or have been cloned. */
+  private Set<Long> referenced() {
+    if (referenced == null) {
+      Set<Long> ids = new HashSet<>(state.copies.live.keySet());
+      state.copies.live.values().forEach(copy -> ids.add(copy.getSource()));
+      state
+          .accounts
+          .all
+          .live
+          .values()
+          .forEach(
+              account ->
+                  account.getUser().getTreesList().forEach(grant -> ids.add(grant.getDirectory())));
+      referenced = ids;
+    }
+    return referenced;
+  }
+}

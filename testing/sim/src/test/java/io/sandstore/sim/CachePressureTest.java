@@ -1,0 +1,153 @@
+package io.sandstore.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.Quotas;
+import io.sandstore.client.SandFile;
+import io.sandstore.namespace.CacheFiles;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A cache yields every resource that it shares with other files, with the default settings. */
+class CachePressureTest {
+
+  private final SimCluster cluster = new SimCluster(1);
+
+  private void withCache(String mark, SimCluster.Step test) {
+    cluster.awaitWhole();
+    cluster.inClient(
+        () -> {
+          cluster.client.mkdirs("/q/cache");
+          mark("/q/cache", mark);
+          write("/q/plain", 10);
+          test.run();
+          assertThat(exists("/q/plain")).isTrue();
+        });
+  }
+
+  private void mark(String path, String value) throws IOException {
+    cluster.client.xattrs(path).set(CacheFiles.MARK, value.getBytes(StandardCharsets.UTF_8));
+  }
+
+  private void write(String path, int bytes) throws IOException {
+    try (SandFile file =
+        cluster.client.open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+      file.write(ByteBuffer.allocate(bytes));
+    }
+  }
+
+  private boolean exists(String path) throws IOException {
+    try {
+      var _ = cluster.client.stat(path);
+      return true;
+    } catch (PosixException e) {
+      assertThat(e.errno()).isEqualTo(Errno.ENOENT);
+      return false;
+    }
+  }
+
+  @Test
+  void smallFilesAreEvictedBeforeTheyFillTheHeap() {
+    cluster.limitStates(64 << 10);
+    withCache(
+        "",
+        () -> {
+          for (int i = 0; i < 200; i++) {
+            write("/q/cache/" + i, 1);
+            cluster.sleep(Duration.ofMillis(i < 130 ? 1 : 600));
+          }
+          assertThat(exists("/q/cache/0")).isFalse();
+          assertThat(exists("/q/cache/100")).isTrue();
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void fullQuotaEvictsOnlyItsOwnCacheAndRejectsNoWriter(boolean bytes) {
+    withCache(
+        "",
+        () -> {
+          write("/elsewhere", 10);
+          mark("/elsewhere", "");
+          new Quotas(cluster.client).setForDirectory("/q", bytes ? 100_000 : 0, bytes ? 0 : 10);
+          for (int i = 0; i < 20; i++) {
+            write("/q/cache/" + i, 28_000);
+          }
+          write("/q/report", 28_000);
+          assertThat(exists("/q/cache/0")).isFalse();
+          assertThat(exists("/q/cache/19")).isTrue();
+          assertThat(exists("/elsewhere")).isTrue();
+        });
+  }
+
+  @Test
+  void fileThatNearlyFillsItsQuotaIsNotEvictedWhileItIsWritten() {
+    withCache(
+        "",
+        () -> {
+          new Quotas(cluster.client).setForDirectory("/q", 100_000, 0);
+          write("/q/cache/large", 50_000);
+          write("/q/cache/large", 95_000);
+          assertThat(cluster.client.stat("/q/cache/large").size()).isEqualTo(95_000);
+        });
+  }
+
+  @Test
+  void directoriesThatEvictionEmptiedAreRemovedAndOthersStay() {
+    withCache(
+        "ttl=1",
+        () -> {
+          List<String> kept = List.of("program", "a/marked", "a/quota", "a/reused");
+          for (String directory : Stream.concat(kept.stream(), Stream.of("a/b/c")).toList()) {
+            cluster.client.mkdirs("/q/cache/" + directory);
+            write("/q/cache/" + directory + "/value", 1);
+          }
+          cluster.client.mkdirs("/q/cache/a/new");
+          mark("/q/cache/a/marked", "ttl=1");
+          new Quotas(cluster.client).setForDirectory("/q/cache/a/quota", 0, 100);
+          while (exists("/q/cache/a/reused/value")) {
+            cluster.sleep(Duration.ofSeconds(1));
+          }
+          cluster.sleep(Duration.ofSeconds(5));
+          write("/q/cache/a/reused/temporary", 1);
+          cluster.client.unlink("/q/cache/a/reused/temporary");
+          cluster.sleep(Duration.ofSeconds(20));
+
+          assertThat(exists("/q/cache/a/b")).isFalse();
+          assertThat(exists("/q/cache/a/new")).isTrue();
+          for (String directory : kept) {
+            assertThat(exists("/q/cache/" + directory)).as(directory).isTrue();
+            assertThat(exists("/q/cache/" + directory + "/value")).isFalse();
+          }
+        });
+  }
+
+  @Test
+  void scarceHeapEvictsEmptyDirectoriesOnlyWhenTheyAreOld() {
+    withCache(
+        "",
+        () -> {
+          for (int i = 0; i < 100; i++) {
+            cluster.client.mkdirs("/q/cache/" + i);
+          }
+          cluster.limitStates(cluster.inspections().getFirst().namespace().bytes());
+          cluster.sleep(Duration.ofSeconds(30));
+          assertThat(exists("/q/cache/0")).isTrue();
+          cluster.sleep(Duration.ofSeconds(45));
+          assertThat(exists("/q/cache/0")).isFalse();
+          assertThat(exists("/q/cache/99")).isTrue();
+          write("/other", 1);
+        });
+  }
+}
