@@ -40,7 +40,7 @@ public record BatchItem(String path, String member, long offset, long length) {
    * @param start where the file's or member's bytes start
    * @throws PosixException ERANGE if the item does not lie within their size
    */
-  BatchItem within(long start, long size) throws PosixException {
+  public BatchItem within(long start, long size) throws PosixException {
     if ((offset > 0 && offset >= size) || length > size - offset) {
       throw new PosixException(
           Errno.ERANGE,

@@ -41,6 +41,17 @@ public final class ShardIndex {
     }
   }
 
+  /**
+   * Returns the index of a tar file outside the cluster, from the same cache.
+   *
+   * @param version identifies the file and its contents, such as a URL with an ETag
+   */
+  public static ShardIndex of(
+      SandstoreClient client, String version, TarReader.Source shard, long size)
+      throws IOException {
+    return client.context().shardIndexes().get(version, () -> ShardScanner.scan(shard, size));
+  }
+
   static ShardIndex of(SandstoreClient client, PinnedFile shard) throws IOException {
     return client
         .context()
@@ -53,8 +64,12 @@ public final class ShardIndex {
     return members;
   }
 
-  /** Returns the exact range of the shard that an item stands for. */
-  BatchItem locate(BatchItem item) throws PosixException {
+  /**
+   * Returns the exact range of the shard that an item stands for.
+   *
+   * @throws PosixException ENOENT for a missing member, or ERANGE for a range beyond its end
+   */
+  public BatchItem locate(BatchItem item) throws PosixException {
     int index =
         Collections.binarySearch(
             members,

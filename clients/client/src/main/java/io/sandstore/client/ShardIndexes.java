@@ -12,7 +12,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 
-/** Caches the most recently used shard indexes. Callers check permissions first. Thread-safe. */
+/**
+ * Caches the most recently used shard indexes by any value that identifies a version. Callers check
+ * permissions first. Thread-safe.
+ */
 final class ShardIndexes {
 
   static final long BYTES_MAX = Runtime.getRuntime().maxMemory() / 4;
@@ -24,12 +27,11 @@ final class ShardIndexes {
   }
 
   private final long bytesMax;
-  private final LinkedHashMap<PinnedFile.Version, ShardIndex> indexes =
-      new LinkedHashMap<>(16, 0.75f, true);
+  private final LinkedHashMap<Object, ShardIndex> indexes = new LinkedHashMap<>(16, 0.75f, true);
   private long bytes;
 
   /** Why shards cannot be indexed, so that each of their items does not scan them again. */
-  private final Map<PinnedFile.Version, Fault> invalid = new ConcurrentHashMap<>();
+  private final Map<Object, Fault> invalid = new ConcurrentHashMap<>();
 
   /** Bounds the concurrent scans, and lets the readers of one shard share a scan. */
   private final List<ReentrantLock> scanLocks =
@@ -39,16 +41,16 @@ final class ShardIndexes {
     this.bytesMax = bytesMax;
   }
 
-  synchronized Optional<ShardIndex> find(PinnedFile.Version version) {
+  synchronized Optional<ShardIndex> find(Object version) {
     return Optional.ofNullable(indexes.get(version));
   }
 
-  ShardIndex get(PinnedFile.Version version, Scan scan) throws IOException {
+  ShardIndex get(Object version, Scan scan) throws IOException {
     Optional<ShardIndex> cached = find(version);
     if (cached.isPresent()) {
       return cached.get();
     }
-    ReentrantLock lock = scanLocks.get(Math.floorMod(version.inode(), scanLocks.size()));
+    ReentrantLock lock = scanLocks.get(Math.floorMod(version.hashCode(), scanLocks.size()));
     lock.lock();
     try {
       cached = find(version);
@@ -58,7 +60,7 @@ final class ShardIndexes {
     }
   }
 
-  private ShardIndex unlessInvalid(PinnedFile.Version version, Scan scan) throws IOException {
+  private ShardIndex unlessInvalid(Object version, Scan scan) throws IOException {
     Fault known = invalid.get(version);
     if (known != null) {
       throw PosixException.of(known);
@@ -76,7 +78,7 @@ final class ShardIndexes {
     }
   }
 
-  private synchronized ShardIndex add(PinnedFile.Version version, ShardIndex index) {
+  private synchronized ShardIndex add(Object version, ShardIndex index) {
     indexes.put(version, index);
     bytes += index.heapBytes();
     while (bytes > bytesMax && indexes.size() > 1) {

@@ -3,13 +3,11 @@ package io.sandstore.s3;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.eclipse.jetty.io.Content;
-import software.amazon.awssdk.http.SdkHttpResponse;
 
 /** Answers requests for attached buckets. A cache hit costs no extra request. Thread-safe. */
 final class AttachedBuckets {
@@ -61,7 +59,7 @@ final class AttachedBuckets {
     } else if (contains(exchange.bucket()) && operation == Operation.LIST_OBJECTS) {
       new ObjectLists(open(caller, exchange.bucket()).origin()).list(exchange);
     } else if (contains(exchange.bucket()) && !exchange.key().isEmpty()) {
-      readThrough(exchange, caller, local);
+      read(operation == Operation.GET_OBJECT, exchange, caller, local);
     } else {
       local.answer();
     }
@@ -76,50 +74,61 @@ final class AttachedBuckets {
     }
   }
 
-  private void readThrough(Exchange exchange, ObjectStore caller, Local local) throws IOException {
+  /**
+   * @param relayable whether the origin can answer the request if the object cannot be cached
+   */
+  private void read(boolean relayable, Exchange exchange, ObjectStore caller, Local local)
+      throws IOException {
+    try {
+      if (readThrough(exchange, caller, local)) {
+        return;
+      }
+    } catch (PosixException e) {
+      if (!relayable || !OriginCache.isFull(e) || exchange.response().isCommitted()) {
+        throw e;
+      }
+    }
+    if (!relayable) {
+      throw S3Error.SLOW_DOWN.with(
+          exchange.key() + " was evicted before it could be sent: retry later");
+    }
+    open(caller, exchange.bucket()).relay().get(exchange);
+  }
+
+  /** Returns false if the copy was evicted before it could be sent. */
+  private boolean readThrough(Exchange exchange, ObjectStore caller, Local local)
+      throws IOException {
     try {
       local.answer();
-      return;
+      return true;
     } catch (S3Exception e) {
       if (e.error() != S3Error.NO_SUCH_KEY && e.error() != S3Error.PRECONDITION_FAILED) {
         throw e;
       }
       OriginCache cache = open(caller, exchange.bucket());
-      if (e.error() == S3Error.PRECONDITION_FAILED) {
-        cache.dropIfChanged(exchange.key()); // The caller may have a newer ETag from a listing.
-      } else if (isPlainHead(exchange)) {
-        forwardHead(exchange, cache.origin());
-        return;
+      // The caller may have a newer ETag from a listing.
+      if (e.error() == S3Error.PRECONDITION_FAILED && !cache.dropIfChanged(exchange.key())) {
+        return answerIfCached(local);
+      }
+      if (exchange.message().method().equals("HEAD") && cache.relay().head(exchange)) {
+        return true;
       }
       if (cache.load(exchange.key()).isEmpty()) {
         throw e;
       }
     }
+    return answerIfCached(local);
+  }
+
+  private static boolean answerIfCached(Local local) throws IOException {
     try {
       local.answer();
+      return true;
     } catch (S3Exception e) {
-      throw e.error() == S3Error.NO_SUCH_KEY ? evicted(exchange.key()) : e;
+      if (e.error() != S3Error.NO_SUCH_KEY) {
+        throw e;
+      }
+      return false;
     }
-  }
-
-  static S3Exception evicted(String key) {
-    return S3Error.SLOW_DOWN.with(key + " was evicted before it could be sent: retry later");
-  }
-
-  private static boolean isPlainHead(Exchange exchange) {
-    return exchange.message().method().equals("HEAD")
-        && !exchange.has("partNumber")
-        && exchange.message().headers().names().stream()
-            .noneMatch(name -> name.startsWith("if-") || name.equals("range"));
-  }
-
-  private static void forwardHead(Exchange exchange, Origin origin) throws IOException {
-    SdkHttpResponse head = origin.head(exchange.key());
-    Origin.headers(head).forEach(exchange::set);
-    for (String name : List.of("ETag", "Last-Modified", "Content-Length", "Accept-Ranges")) {
-      head.firstMatchingHeader(name).ifPresent(value -> exchange.set(name, value));
-    }
-    exchange.response().setStatus(200);
-    Content.Sink.write(exchange.response(), true, ByteBuffer.allocate(0));
   }
 }

@@ -2,7 +2,6 @@ package io.sandstore.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.rpc.PosixException;
@@ -43,10 +42,11 @@ public record Attachment(String bucket, Origin origin, Optional<Duration> ttl) {
   static void requireEndpoint(SandstoreClient client, String directory, Origin origin)
       throws IOException {
     String recorded = attribute(client, directory, ENDPOINT).orElse(origin.endpoint());
-    if (!recorded.equals(origin.endpoint())) {
+    if (!BucketRegions.isSameStore(recorded, origin.endpoint())) {
       throw new PosixException(
           Errno.EINVAL,
-          "%s caches the store at %s, not %s: check AWS_ENDPOINT_URL"
+          ("%s caches the store at %s, not %s: check AWS_ENDPOINT_URL,"
+                  + " or empty the directory and attach it again")
               .formatted(directory, recorded, origin.endpoint()));
     }
   }
@@ -64,13 +64,17 @@ public record Attachment(String bucket, Origin origin, Optional<Duration> ttl) {
    */
   void prepare(ObjectStore store, int mode) throws IOException {
     String directory = store.path(bucket);
-    store.mkdirIfMissing(directory, mode);
+    if (store.files().find(directory).isEmpty()) {
+      store.mkdirIfMissing(directory, mode);
+    }
     if (store.client().lstat(directory).uid() != 0) { // Another owner could forge its contents.
       throw new PosixException(
           Errno.EPERM, "cannot attach " + directory + ": it must belong to root");
     }
-    requireEndpoint(store.client(), directory, origin);
     boolean empty = store.client().readdir(directory, "", 1).entries().isEmpty();
+    if (!empty) {
+      requireEndpoint(store.client(), directory, origin);
+    }
     Optional<String> earlier = originOf(store.client(), directory);
     if (!earlier.map(origin.url()::equals).orElse(empty)) {
       throw new PosixException(
@@ -81,18 +85,22 @@ public record Attachment(String bucket, Origin origin, Optional<Duration> ttl) {
                   directory,
                   earlier.map(url -> "caches " + url).orElse("is not empty")));
     }
-    ExtendedAttributes xattrs = store.client().xattrs(directory);
     if (earlier.isEmpty() || ttl.isPresent()) {
-      xattrs.set(
+      mark(
+          store,
           CACHE_MARK,
-          ttl.filter(Duration::isPositive)
-              .map(time -> "ttl=" + time.toSeconds())
-              .orElse("")
-              .getBytes(UTF_8));
+          ttl.filter(Duration::isPositive).map(time -> "ttl=" + time.toSeconds()).orElse(""));
     }
-    if (earlier.isEmpty()) {
-      xattrs.set(ENDPOINT, origin.endpoint().getBytes(UTF_8));
-      xattrs.set(ORIGIN, origin.url().getBytes(UTF_8));
+    if (empty) {
+      mark(store, ENDPOINT, origin.endpoint());
+      mark(store, ORIGIN, origin.url());
+    }
+  }
+
+  /** Writes only a changed value, so that a gateway can restart while the cluster is full. */
+  private void mark(ObjectStore store, String name, String value) throws IOException {
+    if (!attribute(store.client(), store.path(bucket), name).equals(Optional.of(value))) {
+      store.client().xattrs(store.path(bucket)).set(name, value.getBytes(UTF_8));
     }
   }
 }

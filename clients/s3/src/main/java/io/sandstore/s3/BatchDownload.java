@@ -59,7 +59,10 @@ final class BatchDownload {
       TarResponse tar = new TarResponse(exchange.response(), buffer.buffer());
       for (int i = 0; i < files.size(); i++) {
         BatchEntry entry = batch.next();
-        if (isMissing(entry)) {
+        if (attached.contains(request.items().get(i).bucket())
+            && entry.error().filter(OriginCache::isFull).isPresent()) {
+          relay(tar, request, request.items().get(i));
+        } else if (isMissing(entry)) {
           addMissing(tar, request, i);
         } else {
           add(tar, request, request.items().get(i), entry);
@@ -79,12 +82,15 @@ final class BatchDownload {
         OriginCache cache = attached.open(store, item.bucket());
         prefetch(cache, request.items(), index);
         loaded = cache.load(item.key(), FETCH_WAIT);
-      } catch (S3Exception | PosixException e) {
-        addError(
-            tar,
-            request,
-            item,
-            e instanceof PosixException posix ? S3Exception.of(posix) : (S3Exception) e);
+      } catch (S3Exception e) {
+        addError(tar, request, item, e);
+        return;
+      } catch (PosixException e) {
+        if (OriginCache.isFull(e)) {
+          relay(tar, request, item);
+        } else {
+          addError(tar, request, item, S3Exception.of(e));
+        }
         return;
       }
     }
@@ -102,9 +108,26 @@ final class BatchDownload {
       if (loaded.isPresent()
           && isMissing(entry)
           && (item.member().isEmpty() || store.find(item.bucket(), item.key()).isEmpty())) {
-        throw AttachedBuckets.evicted(item.key());
+        relay(tar, request, item); // The copy has been evicted already.
+      } else {
+        add(tar, request, item, entry);
       }
-      add(tar, request, item, entry);
+    }
+  }
+
+  private void relay(TarResponse tar, BatchRequest request, Item item) throws IOException {
+    OriginRelay.OpenItem open;
+    try {
+      open = attached.open(store, item.bucket()).relay().open(item.at(item.key()));
+    } catch (S3Exception e) {
+      addError(tar, request, item, e);
+      return;
+    } catch (PosixException e) {
+      addError(tar, request, item, error(request.name(item), e));
+      return;
+    }
+    try (open) {
+      tar.add(request.name(item), open.size(), open::read);
     }
   }
 
@@ -131,7 +154,7 @@ final class BatchDownload {
       throws IOException {
     String name = request.name(item);
     if (entry.error().isEmpty()) {
-      tar.add(name, entry);
+      tar.add(name, entry.size(), (into, _) -> entry.read(into));
       return;
     }
     addError(tar, request, item, error(name, entry.error().get()));
@@ -158,16 +181,31 @@ final class BatchDownload {
     return error.with("cannot read " + name + ": " + e.getMessage());
   }
 
+  private ShardIndex index(String bucket, String key) throws IOException {
+    if (!attached.contains(bucket)) {
+      return ShardIndex.of(store.client(), store.require(bucket, key).path());
+    }
+    OriginCache cache = attached.open(store, bucket);
+    try {
+      StoredObject copy =
+          cache
+              .load(key, FETCH_WAIT)
+              .orElseThrow(() -> S3Error.NO_SUCH_KEY.with(key + " does not exist"));
+      return ShardIndex.of(store.client(), copy.path());
+    } catch (PosixException e) {
+      if (!OriginCache.isFull(e) && !isMissing(e)) {
+        throw e;
+      }
+      return cache.relay().index(key);
+    }
+  }
+
   /** Sends the name, offset and size of each member of a shard. */
   void listMembers(Exchange exchange) throws IOException {
     exchange.body().discard();
-    if (attached.contains(exchange.bucket())) {
-      attached.open(store, exchange.bucket()).load(exchange.key(), FETCH_WAIT);
-    }
     ShardIndex index;
     try {
-      index =
-          ShardIndex.of(store.client(), store.require(exchange.bucket(), exchange.key()).path());
+      index = index(exchange.bucket(), exchange.key());
     } catch (PosixException e) {
       throw error(exchange.key(), e);
     }

@@ -9,12 +9,13 @@ import java.io.InterruptedIOException;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.TrustManager;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
@@ -46,6 +47,7 @@ import software.amazon.awssdk.retries.api.BackoffStrategy;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.GetObjectRequest;
 import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.utils.Md5Utils;
 
 /**
@@ -62,6 +64,10 @@ final class BucketClient {
   private final URI endpoint;
   private final String bucket;
   private final S3Client s3;
+  private final String configuredRegion;
+
+  /** The region that the store last named for the bucket; empty until it names one. */
+  private volatile Optional<String> namedRegion = Optional.empty();
 
   /**
    * @param timeout for one attempt, including the response body
@@ -70,16 +76,12 @@ final class BucketClient {
   BucketClient(BackupBucket.Access access, String bucket, Duration timeout, String caBundle) {
     this.endpoint = access.endpoint();
     this.bucket = bucket;
+    this.configuredRegion = access.region().isBlank() ? "us-east-1" : access.region();
     if (endpoint.getHost() == null || !String.valueOf(endpoint.getScheme()).matches("(?i)https?")) {
       throw new IllegalArgumentException(
           "AWS_ENDPOINT_URL must be http://HOST[:PORT] or https://HOST[:PORT], not " + endpoint);
     }
     URI server = URI.create(endpoint.getScheme() + "://" + endpoint.getRawAuthority());
-    // Always path style, and without AWS's rules for the names of buckets and regions.
-    Endpoint bucketUrl =
-        Endpoint.builder()
-            .endpointUrl(EndpointUrl.fromString(server + "/" + Uris.encode(bucket, false)))
-            .build();
     SdkHttpClient http =
         httpClient(endpoint, caBundle)
             .connectionTimeout(CONNECT_TIMEOUT)
@@ -88,15 +90,16 @@ final class BucketClient {
             .build();
     this.s3 =
         S3Client.builder()
-            .httpClient(new BehindProxyPath(http, endpoint.getRawPath()))
+            .httpClient(new BehindProxyPath(new StoredEncoding(http), endpoint.getRawPath()))
             .endpointOverride(server)
-            .endpointProvider(parameters -> CompletableFuture.completedFuture(bucketUrl))
+            .endpointProvider(
+                parameters -> CompletableFuture.completedFuture(bucketUrl(server.toString())))
             .forcePathStyle(true)
             .dualstackEnabled(false)
             .fipsEnabled(false)
             .disableS3ExpressSessionAuth(true)
-            .authSchemeProvider(parameters -> List.of(signing(access)))
-            .region(Region.of(region(access)))
+            .authSchemeProvider(parameters -> List.of(signing()))
+            .region(Region.of(configuredRegion))
             .credentialsProvider(StaticCredentialsProvider.create(credentials(access)))
             .defaultsMode(DefaultsMode.STANDARD) // AUTO would query instance metadata
             // Many S3-compatible stores reject chunked uploads and checksum trailers.
@@ -129,16 +132,20 @@ final class BucketClient {
     }
   }
 
-  private static String region(BackupBucket.Access access) {
-    return access.region().isBlank() ? "us-east-1" : access.region();
+  /** Always path style, and without AWS's rules for the names of buckets and regions. */
+  private Endpoint bucketUrl(String server) {
+    String regional = namedRegion.map(name -> BucketRegions.endpoint(server, name)).orElse(server);
+    return Endpoint.builder()
+        .endpointUrl(EndpointUrl.fromString(regional + "/" + Uris.encode(bucket, false)))
+        .build();
   }
 
   /** Signature version 4 over the headers and the body, also with TLS. */
-  private static AuthSchemeOption signing(BackupBucket.Access access) {
+  private AuthSchemeOption signing() {
     return AuthSchemeOption.builder()
         .schemeId(AwsV4AuthScheme.SCHEME_ID)
         .putSignerProperty(AwsV4HttpSigner.SERVICE_SIGNING_NAME, "s3")
-        .putSignerProperty(AwsV4HttpSigner.REGION_NAME, region(access))
+        .putSignerProperty(AwsV4HttpSigner.REGION_NAME, namedRegion.orElse(configuredRegion))
         .putSignerProperty(AwsV4HttpSigner.DOUBLE_URL_ENCODE, false)
         .putSignerProperty(AwsV4HttpSigner.NORMALIZE_PATH, false)
         .putSignerProperty(AwsV4HttpSigner.PAYLOAD_SIGNING_ENABLED, true)
@@ -177,28 +184,61 @@ final class BucketClient {
     return s3;
   }
 
+  /** Runs a request, and once more if the store places the bucket in another region. */
+  <T> T call(Supplier<T> request) {
+    Optional<String> before = namedRegion;
+    try {
+      return request.get();
+    } catch (AwsServiceException e) {
+      Optional<String> named = BucketRegions.namedBy(e);
+      if (named.isEmpty() || named.equals(before) || !isMisdirected(e, named.get())) {
+        throw e;
+      }
+      namedRegion = named;
+      return request.get();
+    }
+  }
+
+  private boolean isMisdirected(AwsServiceException e, String region) {
+    return e.statusCode() < 400 || !region.equals(configuredRegion);
+  }
+
+  /** Returns the remedy for a region that could not be followed, or an empty string. */
+  String regionHint(AwsServiceException e) {
+    return BucketRegions.namedBy(e)
+        .filter(region -> isMisdirected(e, region))
+        .map(
+            region ->
+                "; the bucket is in region " + region + ": check AWS_REGION and AWS_ENDPOINT_URL")
+        .orElse("");
+  }
+
   /** Returns the size of each object whose key starts with a prefix. */
   Map<String, Long> list(String prefix) throws IOException {
-    Map<String, Long> sizes = new HashMap<>();
     try {
-      s3.listObjectsV2Paginator(request -> request.bucket(bucket).prefix(prefix))
-          .contents()
-          .forEach(object -> sizes.put(object.key(), object.size()));
+      return call(
+          () ->
+              s3
+                  .listObjectsV2Paginator(request -> request.bucket(bucket).prefix(prefix))
+                  .contents()
+                  .stream()
+                  .collect(Collectors.toMap(S3Object::key, S3Object::size, (_, later) -> later)));
     } catch (SdkException e) {
       throw failure("bucket " + bucket, e);
     }
-    return sizes;
   }
 
   void put(String key, byte[] bytes, int length) throws IOException {
     String md5 = Md5Utils.md5AsBase64(new ByteArrayInputStream(bytes, 0, length));
     try {
-      s3.putObject(
-          request -> request.bucket(bucket).key(key).contentMD5(md5),
-          RequestBody.fromContentProvider(
-              () -> new ByteArrayInputStream(bytes, 0, length),
-              length,
-              "application/octet-stream"));
+      call(
+          () ->
+              s3.putObject(
+                  request -> request.bucket(bucket).key(key).contentMD5(md5),
+                  RequestBody.fromContentProvider(
+                      () -> new ByteArrayInputStream(bytes, 0, length),
+                      length,
+                      "application/octet-stream")));
     } catch (SdkException e) {
       throw failure(key, e);
     }
@@ -209,9 +249,11 @@ final class BucketClient {
     String range = "bytes=" + offset + "-" + (offset + length - 1);
     try {
       return Optional.of(
-          s3.getObject(
-              GetObjectRequest.builder().bucket(bucket).key(key).range(range).build(),
-              (response, body) -> readRange(response, body, offset, length)));
+          call(
+              () ->
+                  s3.getObject(
+                      GetObjectRequest.builder().bucket(bucket).key(key).range(range).build(),
+                      (response, body) -> readRange(response, body, offset, length))));
     } catch (SdkException e) {
       return switch (e instanceof SdkServiceException service ? service.statusCode() : 0) {
         case 404 -> Optional.empty();
@@ -247,7 +289,8 @@ final class BucketClient {
     if (e instanceof AwsServiceException service && service.awsErrorDetails() != null) {
       String code = Objects.requireNonNullElse(service.awsErrorDetails().errorCode(), "");
       return new IOException(
-          "%s: the backup store returned HTTP %d %s".formatted(what, service.statusCode(), code),
+          "%s: the backup store returned HTTP %d %s%s"
+              .formatted(what, service.statusCode(), code, regionHint(service)),
           e);
     }
     return new IOException(describe(e), e);

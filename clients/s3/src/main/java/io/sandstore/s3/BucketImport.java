@@ -74,30 +74,34 @@ public final class BucketImport {
     if (sizes.getCount() == 0) {
       throw new PosixException(Errno.ENOENT, "no key starts with " + origin.url() + prefix);
     }
-    begin(sizes.getSum(), sizes.getCount());
+    OriginDownload download = begin(sizes.getSum(), sizes.getCount());
     forEachPage(
         prefix,
         objects ->
             Parallel.forEach(
-                parallel, objects, object -> copy(object.key(), Optional.of(object.etag()))));
+                parallel,
+                objects,
+                object -> copy(download, object.key(), Optional.of(object.etag()))));
     return report();
   }
 
   public Report copyKeys(List<String> keys) throws IOException, InterruptedException {
-    begin(0, keys.size());
+    OriginDownload download = begin(0, keys.size());
     for (int from = 0; from < keys.size(); from += PAGE_KEYS) {
       Parallel.forEach(
           parallel,
           keys.subList(from, Math.min(from + PAGE_KEYS, keys.size())),
-          key -> copy(key, Optional.empty()));
+          key -> copy(download, key, Optional.empty()));
     }
     return report();
   }
 
-  private void begin(long totalBytes, long objects) throws IOException {
+  private OriginDownload begin(long totalBytes, long objects) throws IOException {
     Attachment.requireEndpoint(store.client(), store.path(bucket), origin);
     store.client().mkdirs(store.path(bucket));
     progress.begins(totalBytes, objects);
+    boolean attached = Attachment.originOf(store.client(), store.path(bucket)).isPresent();
+    return new OriginDownload(origin, store, bucket, attached);
   }
 
   private Report report() {
@@ -121,7 +125,8 @@ public final class BucketImport {
         : "";
   }
 
-  private void copy(String key, Optional<String> listedEtag) throws IOException {
+  private void copy(OriginDownload download, String key, Optional<String> listedEtag)
+      throws IOException {
     if (failedInARow.get() >= FAILURES_MAX) {
       throw new IOException(
           "stopped after %d failures in a row; to resume, run the same command again"
@@ -130,13 +135,12 @@ public final class BucketImport {
     try {
       Optional<StoredObject> old = store.find(bucket, key);
       if (old.isPresent()
-          && OriginDownload.isCopy(
-              old.get(),
-              listedEtag.isPresent() ? listedEtag.get() : Origin.etag(origin.head(key)))) {
+          && OriginVersion.isCopy(
+              old.get(), listedEtag.isPresent() ? listedEtag.get() : origin.head(key).etag())) {
         progress.bytes(old.get().file().size());
         current.increment();
       } else {
-        bytes.add(OriginDownload.copy(origin, key, store, bucket, progress::bytes).file().size());
+        bytes.add(download.copy(key, progress::bytes).file().size());
         copied.increment();
       }
       progress.file();

@@ -6,10 +6,8 @@ import java.net.URL;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -18,11 +16,11 @@ import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
 import software.amazon.awssdk.core.ResponseInputStream;
 import software.amazon.awssdk.core.exception.SdkException;
-import software.amazon.awssdk.http.SdkHttpResponse;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.EncodingType;
 import software.amazon.awssdk.services.s3.model.GetObjectRequest;
 import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.services.s3.model.HeadObjectRequest;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.S3Object;
@@ -112,7 +110,7 @@ public final class Origin {
             new ObjectPage.Entry(
                 relative(object.key()),
                 object.lastModified(),
-                unquote(requireNonNullElse(object.eTag(), "")),
+                OriginVersion.unquote(requireNonNullElse(object.eTag(), "")),
                 object.size()));
       }
     }
@@ -137,26 +135,42 @@ public final class Origin {
     return key.substring(prefix.length());
   }
 
-  SdkHttpResponse head(String key) throws S3Exception {
-    String full = absolute(key);
-    return call(
-            key,
-            () ->
-                s3.headObject(
-                    request -> request.bucket(bucket).key(full).overrideConfiguration(DEADLINE)))
-        .sdkHttpResponse();
+  OriginVersion head(String key) throws S3Exception {
+    HeadObjectRequest request =
+        HeadObjectRequest.builder()
+            .bucket(bucket)
+            .key(absolute(key))
+            .overrideConfiguration(DEADLINE)
+            .build();
+    return new OriginVersion(call(key, () -> s3.headObject(request)).sdkHttpResponse());
   }
 
-  /** Opens an object from an offset on. The caller must close or abort the stream. */
-  ResponseInputStream<GetObjectResponse> open(String key, long offset) throws S3Exception {
-    GetObjectRequest request =
+  /**
+   * Opens a range, or the whole object if it has no such range. The caller must close or abort the
+   * stream.
+   *
+   * @param range the value of a Range header, or empty
+   */
+  ResponseInputStream<GetObjectResponse> open(String key, String range) throws S3Exception {
+    GetObjectRequest whole =
         GetObjectRequest.builder()
             .bucket(bucket)
             .key(absolute(key))
-            .range(offset == 0 ? null : "bytes=" + offset + "-")
             .overrideConfiguration(DEADLINE)
             .build();
-    return call(key, () -> s3.getObject(request));
+    return call(key, () -> range.isEmpty() ? s3.getObject(whole) : rangeOrWhole(whole, range));
+  }
+
+  private ResponseInputStream<GetObjectResponse> rangeOrWhole(
+      GetObjectRequest whole, String range) {
+    try {
+      return s3.getObject(whole.toBuilder().range(range).build());
+    } catch (AwsServiceException e) {
+      if (e.statusCode() != 416) {
+        throw e;
+      }
+      return s3.getObject(whole);
+    }
   }
 
   /** A proxy or a store that normalizes paths would serve such a key from outside the prefix. */
@@ -168,30 +182,13 @@ public final class Origin {
     return prefix + key;
   }
 
-  static String etag(SdkHttpResponse response) {
-    return unquote(response.firstMatchingHeader("ETag").orElse(""));
-  }
-
-  private static String unquote(String etag) {
-    return etag.replace("\"", "");
-  }
-
-  /** Returns the content headers and the user metadata of an object, by lower-case name. */
-  static Map<String, String> headers(SdkHttpResponse response) {
-    Map<String, String> headers = new TreeMap<>();
-    response.forEachHeader(
-        (name, values) -> headers.put(name.toLowerCase(Locale.ROOT), String.join(",", values)));
-    headers.keySet().removeIf(name -> !Attributes.isKept(name) || name.equals(Acls.HEADER));
-    return headers;
-  }
-
   S3Exception unavailable(String key, String reason) {
     return S3Error.ORIGIN_UNAVAILABLE.with("cannot read " + url() + key + ": " + reason);
   }
 
   private <T> T call(String key, Supplier<T> request) throws S3Exception {
     try {
-      return request.get();
+      return client.call(request);
     } catch (AwsServiceException e) {
       String code =
           e.awsErrorDetails() == null
@@ -204,8 +201,8 @@ public final class Origin {
               ? S3Error.ORIGIN_UNAVAILABLE
               : S3Error.ORIGIN_REJECTED)
           .with(
-              "cannot read %s%s: the origin returned HTTP %d %s"
-                  .formatted(url(), key, e.statusCode(), code));
+              "cannot read %s%s: the origin returned HTTP %d %s%s"
+                  .formatted(url(), key, e.statusCode(), code, client.regionHint(e)));
     } catch (SdkException e) {
       throw unavailable(key, client.describe(e));
     }

@@ -8,6 +8,7 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -31,6 +32,21 @@ final class OriginCache {
   /** A reader waits this long for another's fetch, or for a free place, and then gets SlowDown. */
   private static final Duration WAIT_MAX = Duration.ofMinutes(5);
 
+  /** After a fetch has found no space, the bucket starts no other for this long. */
+  private static final Duration FULL_PAUSE = Duration.ofSeconds(1);
+
+  /** Its key waits this many times as long as the fetch took, since it may never fit. */
+  private static final int WASTED_TIME_FACTOR = 20;
+
+  private record Pause(PosixException cause, long endNanos) {
+    boolean isOver() {
+      return System.nanoTime() - endNanos >= 0;
+    }
+  }
+
+  /** By key, or under the empty key for the whole bucket. At most about {@link #QUEUED_MAX}. */
+  private final Map<String, Pause> pauses = new ConcurrentHashMap<>();
+
   private final ObjectStore store;
   private final String bucket;
   private final Origin origin;
@@ -51,7 +67,20 @@ final class OriginCache {
     return origin;
   }
 
-  /** Returns the copy of an object, or empty if the origin has no such key. */
+  OriginRelay relay() {
+    return new OriginRelay(origin, store, bucket);
+  }
+
+  /** Returns whether an error means that the cluster or a quota has no space for a copy. */
+  static boolean isFull(PosixException e) {
+    return e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT;
+  }
+
+  /**
+   * Returns the copy of an object, or empty if the origin has no such key.
+   *
+   * @throws PosixException one that {@link #isFull} accepts, if the object cannot be cached now
+   */
   Optional<StoredObject> load(String key) throws IOException {
     return load(key, WAIT_MAX);
   }
@@ -97,19 +126,33 @@ final class OriginCache {
   }
 
   private Optional<StoredObject> fetch(String key) throws IOException, InterruptedException {
+    for (String scope : List.of("", key)) {
+      Pause pause = pauses.get(scope);
+      if (pause != null && !pause.isOver()) {
+        throw PosixException.of(pause.cause().fault());
+      }
+    }
     if (!fetches.tryAcquire(WAIT_MAX.toMillis(), TimeUnit.MILLISECONDS)) {
       throw busy(key);
     }
+    long begin = System.nanoTime();
     Set<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_NOFOLLOW);
     try (SandFile locks = store.client().open(store.path(LOCK_FILE), flags, 0600)) {
       if (!locks.lock(
           Integer.toUnsignedLong((bucket + "/" + key).hashCode()), 1, false, WAIT_MAX)) {
         throw busy(key);
       }
+      // Another gateway may have attached the empty bucket to a corrected endpoint.
+      Attachment.requireEndpoint(store.client(), store.path(bucket), origin);
       Optional<StoredObject> cached = store.find(bucket, key);
       return cached.isPresent()
           ? cached
-          : Optional.of(OriginDownload.copy(origin, key, store, bucket, _ -> {}));
+          : Optional.of(new OriginDownload(origin, store, bucket, true).copy(key, _ -> {}));
+    } catch (PosixException e) {
+      if (isFull(e)) {
+        pause(key, e, begin);
+      }
+      throw e;
     } catch (S3Exception e) {
       if (e.error() != S3Error.NO_SUCH_KEY) {
         throw e;
@@ -120,11 +163,26 @@ final class OriginCache {
     }
   }
 
-  /** Deletes the copy of an object that has changed at the origin. */
-  void dropIfChanged(String key) throws IOException {
+  private void pause(String key, PosixException cause, long beginNanos) {
+    long now = System.nanoTime();
+    pauses.values().removeIf(Pause::isOver);
+    pauses.put("", new Pause(cause, now + FULL_PAUSE.toNanos()));
+    if (pauses.size() < QUEUED_MAX) {
+      pauses.put(key, new Pause(cause, now + WASTED_TIME_FACTOR * (now - beginNanos)));
+    }
+  }
+
+  /**
+   * Deletes a copy whose object has changed at the origin. Returns false if the copy is current.
+   */
+  boolean dropIfChanged(String key) throws IOException {
     Optional<StoredObject> cached = store.find(bucket, key);
-    if (cached.isEmpty() || OriginDownload.isCopy(cached.get(), Origin.etag(origin.head(key)))) {
-      return;
+    if (cached.isEmpty()) {
+      return true;
+    }
+    String etag = origin.head(key).etag();
+    if (OriginVersion.isCopy(cached.get(), etag) && cached.get().etag().equals(etag)) {
+      return false;
     }
     try {
       store
@@ -135,6 +193,7 @@ final class OriginCache {
         throw e;
       }
     }
+    return true;
   }
 
   private static S3Exception busy(String key) {

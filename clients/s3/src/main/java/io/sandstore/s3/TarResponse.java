@@ -2,7 +2,7 @@ package io.sandstore.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.client.BatchEntry;
+import io.sandstore.client.TarReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -29,12 +29,18 @@ final class TarResponse {
     this.buffer = buffer;
   }
 
-  void add(String name, BatchEntry data) throws IOException {
-    putHeader(entry(name, data.size(), Map.of()));
-    while (data.read(buffer) >= 0) {
+  /**
+   * @param data is read in order, and must not deliver more than the size
+   */
+  void add(String name, long size, TarReader.Source data) throws IOException {
+    putHeader(entry(name, size, Map.of()));
+    for (long at = 0; at < size; ) {
+      int before = buffer.position();
+      data.read(buffer, at);
+      at += buffer.position() - before;
       sendIfFull();
     }
-    put(ZEROS, Math.floorMod(-data.size(), BLOCK_BYTES));
+    put(ZEROS, Math.floorMod(-size, BLOCK_BYTES));
   }
 
   /** Adds an empty member with a pax comment, which tar programs ignore. */
