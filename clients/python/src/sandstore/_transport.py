@@ -9,7 +9,15 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from hashlib import sha256
-from http.client import HTTPConnection, HTTPException, HTTPMessage, HTTPResponse, HTTPSConnection
+from http.client import (
+    HTTPConnection,
+    HTTPException,
+    HTTPMessage,
+    HTTPResponse,
+    HTTPSConnection,
+    IncompleteRead,
+)
+from io import BytesIO
 from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 from xml.etree import ElementTree
@@ -21,6 +29,7 @@ from ._signing import Credentials
 _IDLE_CONNECTIONS_MAX = 16
 _CONNECT_SECONDS = 3
 _ERROR_BYTES_MAX = 64 << 10
+_READ_BYTES_MAX = 1 << 30  # macOS fails a socket read of 2 GiB or more with EINVAL.
 
 # The global generator belongs to the training program, whose results a retry must not change.
 _random = random.SystemRandom()
@@ -107,7 +116,7 @@ class Transport:
         while True:
             try:
                 with self.attempt(request) as response:
-                    return response.read(), response.headers
+                    return _read_all(response), response.headers
             except Transient as failure:
                 backoff.wait(failure)
 
@@ -190,6 +199,17 @@ class Transport:
         with suppress(ConnectionError, ssl.SSLEOFError):  # A rejection may arrive before the body is sent.
             connection.request(request.method, f"{path}?{query}" if query else path, pieces, headers)
         return connection.getresponse()
+
+
+def _read_all(response: HTTPResponse) -> bytes:
+    if response.length is None or response.length <= _READ_BYTES_MAX:
+        return response.read()
+    body = BytesIO()  # Unlike joining the pieces, getvalue makes no second copy.
+    while piece := response.read(1 << 20):
+        body.write(piece)
+    if response.length:
+        raise IncompleteRead(b"", response.length)
+    return body.getvalue()
 
 
 def _normalize(endpoint: str) -> str:
