@@ -184,9 +184,9 @@ final class StandIns implements AutoCloseable {
       more.put(setting.replaceFirst("=.*", ""), setting.replaceFirst(".*=", ""));
     }
     // Ctrl-C must come through also where these tests run in the background of a script, which
-    // ignores it.
-    return start(
-        List.of("env", "--default-signal=INT", "bash", "deploy/flows/" + name + ".sh"), more);
+    // ignores it. A shell cannot restore an ignored signal, nor can the env of macOS.
+    String restore = "$SIG{INT} = 'DEFAULT'; exec @ARGV or die $!";
+    return start(List.of("perl", "-e", restore, "bash", "deploy/flows/" + name + ".sh"), more);
   }
 
   Process start(List<String> command, Map<String, String> more) throws IOException {
@@ -207,6 +207,7 @@ final class StandIns implements AutoCloseable {
                 "ETCD_IMAGE"));
     env.put("PATH", repository.resolve("programs") + ":" + env.get("PATH"));
     env.put("STAND_INS", String.valueOf(server.getLocalPort()));
+    env.put("PERL_BADLANG", "0");
     env.put("HOME", repository.toString());
     env.put("REGISTRY_URL", "registry.invalid/me");
     env.putAll(more);
