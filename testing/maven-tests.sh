@@ -5,6 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 JAVA_HOME=$(bin/find-jdk)
 export JAVA_HOME
+export LANGUAGE=en # Some tests read the error messages of other programs.
 find . -name src -prune -o -name .git -prune -o -name surefire-reports -type d -prune -exec rm -rf {} +
 status=0
 mvn -B -ntp verify "$@" || status=$?

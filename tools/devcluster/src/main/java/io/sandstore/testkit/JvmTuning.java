@@ -1,5 +1,6 @@
 package io.sandstore.testkit;
 
+import io.sandstore.host.internal.Platform;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
@@ -18,7 +19,7 @@ public final class JvmTuning {
     List<String> options =
         new ArrayList<>(
             List.of("-XX:FreqInlineSize=50", "-XX:MaxInlineLevel=5", "-XX:InlineSmallCode=800"));
-    if (System.getProperty("os.name").equals("Linux")) {
+    if (Platform.usesLinuxInterfaces()) {
       options.add("-XX:+UseTransparentHugePages");
     }
     return options;

@@ -2,6 +2,7 @@ package io.sandstore.testkit;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.sandstore.host.internal.Platform;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -27,7 +28,7 @@ enum ProcessState {
       return EXITED;
     }
     try {
-      return HAS_PROC ? ofStatus(proc(process, "status")) : ofPs(ps(process));
+      return usesProc() ? ofStatus(proc(process, "status")) : ofPs(ps(process, "stat="));
     } catch (IOException e) {
       return process.isAlive() ? RUNNING : EXITED;
     }
@@ -52,19 +53,23 @@ enum ProcessState {
   /** Returns the command line, which the JDK truncates on Linux. */
   static String commandLine(ProcessHandle process) {
     try {
-      return proc(process, "cmdline").replace('\0', ' ');
+      return usesProc() ? proc(process, "cmdline").replace('\0', ' ') : ps(process, "args=");
     } catch (IOException e) {
       return process.info().commandLine().orElse("");
     }
+  }
+
+  private static boolean usesProc() {
+    return HAS_PROC && Platform.usesLinuxInterfaces();
   }
 
   private static String proc(ProcessHandle process, String file) throws IOException {
     return Files.readString(Path.of("/proc", Long.toString(process.pid()), file), ISO_8859_1);
   }
 
-  private static String ps(ProcessHandle process) throws IOException {
+  private static String ps(ProcessHandle process, String column) throws IOException {
     Process ps =
-        new ProcessBuilder("ps", "-o", "stat=", "-p", Long.toString(process.pid())).start();
+        new ProcessBuilder("ps", "-ww", "-o", column, "-p", Long.toString(process.pid())).start();
     try (InputStream out = ps.getInputStream()) {
       return new String(out.readAllBytes(), ISO_8859_1).strip();
     }

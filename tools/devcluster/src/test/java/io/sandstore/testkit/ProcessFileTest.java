@@ -1,7 +1,9 @@
 package io.sandstore.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.sandstore.host.internal.Platform;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,6 +46,10 @@ class ProcessFileTest {
 
   @Test
   void nodeOfRelease010IsStoppedButNoOtherProcess() throws Exception {
+    assertOnlyTheNodeIsStopped();
+  }
+
+  private void assertOnlyTheNodeIsStopped() throws Exception {
     Process parent = parentOf("io.sandstore.cli.Main node");
     ProcessHandle node = child(parent);
     try {
@@ -60,6 +66,17 @@ class ProcessFileTest {
     } finally {
       node.destroyForcibly();
       parent.destroyForcibly();
+    }
+  }
+
+  @Test
+  void processIsRecognizedAndStoppedWithoutProc() throws Exception {
+    assumeThat(Path.of("/bin/ps")).isExecutable();
+    System.setProperty(Platform.PORTABLE, "true");
+    try {
+      assertOnlyTheNodeIsStopped();
+    } finally {
+      System.clearProperty(Platform.PORTABLE);
     }
   }
 

@@ -1,12 +1,13 @@
 package io.sandstore.host.jvm;
 
 import io.sandstore.host.NoRoomException;
+import io.sandstore.host.internal.Platform;
+import io.sandstore.host.internal.SystemError;
 import java.io.IOException;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
-import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -15,11 +16,8 @@ import java.util.Optional;
  */
 final class Fallocate {
 
-  private static final int ENOSPC = 28;
-  private static final int EDQUOT = 122;
   private static final Optional<MethodHandle> FALLOCATE =
-      System.getProperty("os.name", "").toLowerCase(Locale.ROOT).contains("linux")
-              && ValueLayout.ADDRESS.byteSize() == 8
+      Platform.usesLinuxInterfaces() && ValueLayout.ADDRESS.byteSize() == 8
           ? Native.handle(
               "posix_fallocate",
               FunctionDescriptor.of(
@@ -43,7 +41,7 @@ final class Fallocate {
     }
     MethodHandle allocate = FALLOCATE.get();
     int error = Native.open(file, Native.O_RDWR, d -> (int) allocate.invokeExact(d, 0L, bytes));
-    if (error == ENOSPC || error == EDQUOT) {
+    if (error == SystemError.ENOSPC.number() || error == SystemError.EDQUOT.number()) {
       throw new NoRoomException(
           "no space left to allocate %d bytes for %s".formatted(bytes, file.getFileName()));
     }

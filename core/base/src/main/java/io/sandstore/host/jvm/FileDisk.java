@@ -4,6 +4,7 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Logs;
+import io.sandstore.host.internal.SystemError;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -37,7 +38,20 @@ public final class FileDisk implements Disk {
   private final String id;
   private final Set<String> madeDirectories = java.util.concurrent.ConcurrentHashMap.newKeySet();
 
+  /** Empty where syncfs is used. */
+  private final Optional<UnsyncedFiles> unsynced;
+
   public FileDisk(Path root) throws IOException {
+    this(
+        root,
+        SyncFs.available()
+            ? Optional.empty()
+            : Optional.of(new UnsyncedFiles(UnsyncedFiles::fsync)));
+  }
+
+  FileDisk(Path root, Optional<UnsyncedFiles> unsynced) throws IOException {
+    SystemError.load();
+    this.unsynced = unsynced;
     PrivateFiles.createDirectory(root);
     this.root = root.toRealPath();
     this.store = Files.getFileStore(this.root);
@@ -63,18 +77,22 @@ public final class FileDisk implements Disk {
 
   @Override
   public DiskFile open(String path, boolean create) throws IOException {
-    return new ChannelFile(channel(path, create), Optional.empty());
+    return tracked(path, new ChannelFile(channel(path, create), Optional.empty()));
   }
 
   @Override
   public DiskFile openDirect(String path, boolean create) throws IOException {
     FileChannel cached = channel(path, create);
     try {
-      return new ChannelFile(cached, pastTheCache(path));
+      return tracked(path, new ChannelFile(cached, pastTheCache(path)));
     } catch (IOException | RuntimeException e) {
       cached.close();
       throw e;
     }
+  }
+
+  private DiskFile tracked(String path, DiskFile file) {
+    return unsynced.isEmpty() ? file : unsynced.get().track(root.resolve(path), file);
   }
 
   private FileChannel channel(String path, boolean create) throws IOException {
@@ -84,7 +102,12 @@ public final class FileDisk implements Disk {
         return FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
       }
       makeDirectory(path);
-      return PrivateFiles.open(file);
+      FileChannel channel = PrivateFiles.open(file);
+      if (unsynced.isPresent()) {
+        unsynced.get().changed(file);
+        unsynced.get().nameChanged(file);
+      }
+      return channel;
     } catch (IOException e) {
       throw Shortage.told(e);
     }
@@ -154,14 +177,22 @@ public final class FileDisk implements Disk {
 
   @Override
   public void delete(String path) throws IOException {
-    Files.deleteIfExists(root.resolve(path));
+    if (unsynced.isPresent()) {
+      unsynced.get().delete(root.resolve(path), Files::deleteIfExists);
+    } else {
+      Files.deleteIfExists(root.resolve(path));
+    }
   }
 
   @Override
   public void rename(String from, String to) throws IOException {
     try {
       makeDirectory(to);
+      if (unsynced.isPresent()) {
+        unsynced.get().beforeRename(root.resolve(from));
+      }
       Files.move(root.resolve(from), root.resolve(to), StandardCopyOption.ATOMIC_MOVE);
+      unsynced.ifPresent(files -> files.renamed(root.resolve(from), root.resolve(to)));
     } catch (IOException e) {
       throw Shortage.told(e);
     }
@@ -174,21 +205,14 @@ public final class FileDisk implements Disk {
     }
   }
 
-  /** syncfs on Linux; elsewhere every file by itself. */
+  /** Without syncfs, this covers only what was written through this object. */
   @Override
   public void forceAll() throws IOException {
-    if (SyncFs.available()) {
+    if (unsynced.isEmpty()) {
       SyncFs.sync(root);
-      return;
-    }
-    try (Stream<Path> all = Files.walk(root)) {
-      for (Path path : (Iterable<Path>) all::iterator) {
-        try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
-          channel.force(true);
-        } catch (NoSuchFileException e) {
-          // Removed since it was listed: nothing left to make durable.
-        }
-      }
+    } else {
+      unsynced.get().syncAll();
+      forceDirectory(""); // On macOS this is F_FULLFSYNC, which flushes the drive's whole cache.
     }
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.internal.Platform;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -29,7 +30,7 @@ final class FileSystemId {
 
   /** Elsewhere than on Linux, the start time of process 1 tells machines apart. */
   private static String machine() throws IOException {
-    return Files.exists(BOOT_ID)
+    return Platform.usesLinuxInterfaces() && Files.exists(BOOT_ID)
         ? Files.readString(BOOT_ID)
         : ProcessHandle.of(1).flatMap(p -> p.info().startInstant()).map(String::valueOf).orElse("");
   }

@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.internal.Platform;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
@@ -8,7 +9,6 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
-import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -49,8 +49,7 @@ final class StatVfs {
 
   @SuppressWarnings("restricted")
   private static Optional<MethodHandle> handle() {
-    String system = System.getProperty("os.name", "").toLowerCase(Locale.ROOT);
-    if (!system.contains("linux") || ValueLayout.ADDRESS.byteSize() != 8) {
+    if (!Platform.usesLinuxInterfaces() || ValueLayout.ADDRESS.byteSize() != 8) {
       return Optional.empty();
     }
     return LINKER

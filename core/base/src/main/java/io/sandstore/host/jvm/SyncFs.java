@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.internal.Platform;
 import java.io.IOException;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.ValueLayout;
@@ -19,7 +20,7 @@ final class SyncFs {
   private SyncFs() {}
 
   static boolean available() {
-    return SYNCFS.isPresent() && Native.canOpen();
+    return Platform.usesLinuxInterfaces() && SYNCFS.isPresent() && Native.canOpen();
   }
 
   static void sync(Path directory) throws IOException {
