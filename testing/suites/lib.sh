@@ -23,8 +23,7 @@ run_tagged() {
 
 # build_release VERSION COMMIT: caches the release's jars and its example extension.
 build_release() {
-  local cache=target/releases/$1 build=target/releases/$1.build
-  local extension=sim/src/test/java/org/example/toy/ToyProfile.java
+  local cache=target/releases/$1 build=target/releases/$1.build cli=cli
   [ ! -d "$cache" ] || return 0
   git cat-file -e "$2^{commit}" 2>/dev/null || {
     echo "release $1 (commit $2) is not in this clone: run 'git fetch --unshallow'" >&2
@@ -34,9 +33,10 @@ build_release() {
   rm -rf "$build"
   mkdir -p "$build/result"
   git archive "$2" | tar -x -C "$build"
-  (cd "$build" && mvn -B -ntp -q -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl cli -am package)
-  mv "$build/cli/target/lib" "$build/result/lib"
-  [ ! -f "$build/$extension" ] || cp "$build/$extension" "$build/result"
+  [ -d "$build/$cli" ] || cli=tools/cli
+  (cd "$build" && mvn -B -ntp -q -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl "$cli" -am package)
+  mv "$build/$cli/target/lib" "$build/result/lib"
+  find "$build" -path '*/src/test/*' -name ToyProfile.java -exec cp {} "$build/result" ';'
   mv "$build/result" "$cache"
   rm -rf "$build"
 }
@@ -44,4 +44,5 @@ build_release() {
 build_releases() {
   build_release 0.1.0 86897540
   build_release 0.2.0 eb4f7c37
+  build_release 0.3.0 f833d8a3
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Rolling upgrade from releases 0.1.0 and 0.2.0, built from git history, and rollback to them.
+# Rolling upgrade from every earlier release, built from git history, and rollback to it.
 # Needs: git tar
 . testing/suites/lib.sh
 

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
@@ -78,10 +79,10 @@ class RollingUpgradeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "flash"})
-  void tlsClusterOfRelease020KeepsItsDataThroughUpgradeSnapshotAndRollback(String profile)
+  @CsvSource({"0.2.0,raft", "0.2.0,flash", "0.3.0,raft", "0.3.0,large"})
+  void tlsClusterKeepsItsDataThroughUpgradeSnapshotAndRollback(String version, String profile)
       throws Exception {
-    Release old = Release.of("0.2.0");
+    Release old = Release.of(version);
     try (MixedCluster cluster = MixedCluster.ofThree(directory, profile)) {
       cluster.enableTls(old);
       cluster.startAll(old);
@@ -125,9 +126,10 @@ class RollingUpgradeTest {
     }
   }
 
-  @Test
-  void finalizeRaisesTheLevelOnlyAfterEveryNodeIsUpgraded() throws Exception {
-    Release old = Release.of("0.2.0");
+  @ParameterizedTest
+  @ValueSource(strings = {"0.2.0", "0.3.0"})
+  void finalizeRaisesTheLevelOnlyAfterEveryNodeIsUpgraded(String version) throws Exception {
+    Release old = Release.of(version);
     try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
       cluster.startAll(old);
       Load.spawnProgram(cluster, old, "files").awaitSuccess();
@@ -146,6 +148,49 @@ class RollingUpgradeTest {
           .allMatch(node -> node.getFeatureLevel() == node.getKnownLevel());
       assertThat(TreeListing.of(cluster.client(), "/data", false)).isEqualTo(data);
       cluster.run(old, "ls", "/data");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void workspacesAndObjectsOfRelease030WorkWithItsClientsAtTheNewestLevel(String profile)
+      throws Exception {
+    Release old = Release.of("0.3.0");
+    try (MixedCluster cluster = MixedCluster.ofThree(directory, profile)) {
+      cluster.enableTls(old);
+      cluster.startAll(old);
+      writePosixDataAndUser(cluster, old);
+      cluster.run(old, "snapshot", "create", "/data", "first");
+      cluster.run(old, "clone", "/data", "/draft", "--max-files", "1000");
+      cluster.run(old, "touch", "/draft/new");
+      String quotas = cluster.run(old, "quota", "list", "--json");
+      String diff = cluster.run(old, "diff", "/draft");
+      SandstoreClient client = cluster.client();
+      Map<String, String> first = TreeListing.of(client, "/data/.snapshots/first", true);
+
+      try (S3Gateway oldGateway = new S3Gateway(cluster, old, directory)) {
+        oldGateway.putObjects();
+        List<S3Object> objects = oldGateway.verifyObjects();
+        cluster.takeSnapshots();
+
+        cluster.restartAll(Release.CURRENT);
+        cluster.run(Release.CURRENT, "finalize");
+        cluster.takeSnapshots();
+        cluster.restartAll(Release.CURRENT);
+        assertThat(oldGateway.verifyObjects()).isEqualTo(objects);
+        try (S3Gateway newGateway = new S3Gateway(cluster, Release.CURRENT, directory)) {
+          assertThat(newGateway.verifyObjects()).isEqualTo(objects);
+        }
+      }
+      assertThat(TreeListing.of(client, "/data/.snapshots/first", true)).isEqualTo(first);
+      assertThat(cluster.run(old, "quota", "list", "--json")).isEqualTo(quotas);
+      assertThat(cluster.run(old, "diff", "/draft")).isEqualTo(diff);
+      cluster.run(old, "promote", "/draft");
+      assertThat(TreeListing.of(client, "/data", true)).containsKey("/new");
+      cluster.run(old, "snapshot", "restore", "/data", "first");
+      assertThat(TreeListing.of(client, "/data", true).keySet()).isEqualTo(first.keySet());
+      verifyFiles(client);
+      verifyRightsOfUser(cluster, old);
     }
   }
 
