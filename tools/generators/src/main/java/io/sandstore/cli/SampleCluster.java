@@ -169,11 +169,18 @@ public final class SampleCluster implements AutoCloseable {
             key[1],
             "AWS_SESSION_TOKEN",
             "");
+    return runToEnd(builder(origin, words));
+  }
+
+  /** Runs a command in its own JVM, with the given standard input. */
+  Result runWithInput(String input, String... words) throws IOException {
+    Path file = Files.writeString(file("in"), input);
+    return runToEnd(builder(Map.of(), words).redirectInput(file.toFile()));
+  }
+
+  private Result runToEnd(ProcessBuilder builder) throws IOException {
     Process process =
-        builder(origin, words)
-            .redirectOutput(file("out").toFile())
-            .redirectError(file("err").toFile())
-            .start();
+        builder.redirectOutput(file("out").toFile()).redirectError(file("err").toFile()).start();
     processes.add(process);
     int code = process.onExit().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join().exitValue();
     return new Result(code, Files.readString(file("out")), Files.readString(file("err")));

@@ -2,6 +2,8 @@ package io.sandstore.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.replication.Profile;
 import java.io.IOException;
@@ -18,7 +20,8 @@ import picocli.CommandLine.Model.OptionSpec;
 
 /**
  * Everything outside the Java API that a script can depend on, one entry per line: commands, flags,
- * exit codes, JSON fields, settings, profiles, metrics, HTTP routes and make targets.
+ * exit codes, JSON fields, settings, profiles, metrics, HTTP routes, make targets, the arguments of
+ * MCP tools and the values of the Helm chart.
  */
 public final class Surface {
 
@@ -35,6 +38,13 @@ public final class Surface {
   private static final Pattern DOCUMENTED_TARGET = Pattern.compile("(?m)^([a-z][a-z0-9-]*) ");
   private static final Pattern TARGET =
       Pattern.compile("(?m)(?<!# Not a target:\n)^([a-z][a-z0-9-]*):(?!=)");
+
+  private static final String LIST_TOOLS =
+      """
+      {"jsonrpc":"2.0","id":1,"method":"tools/list","params":{"_meta":{\
+      "io.modelcontextprotocol/protocolVersion":"2026-07-28",\
+      "io.modelcontextprotocol/clientCapabilities":{}}}}
+      """;
 
   private final SortedSet<String> documented = new TreeSet<>();
   private final SortedSet<String> hidden = new TreeSet<>();
@@ -60,6 +70,8 @@ public final class Surface {
     surface.addCommands();
     surface.addNodeSettings();
     surface.addMakeTargets(root);
+    surface.addChartValues(root);
+    surface.addMcpTools(cluster);
     JsonFields.of(cluster).forEach(field -> surface.documented.add("json " + field));
     surface.addExitCodes(cluster);
     surface.addClientSettings(cluster);
@@ -72,7 +84,10 @@ public final class Surface {
 
   /** Returns the given entries that the product no longer offers, documented or hidden. */
   public List<String> missing(List<String> entries) {
-    return entries.stream().filter(e -> !documented.contains(e) && !hidden.contains(e)).toList();
+    return entries.stream()
+        .filter(e -> !documented.contains(e) && !hidden.contains(e))
+        .filter(e -> documented.stream().noneMatch(current -> SchemaEntries.relaxes(current, e)))
+        .toList();
   }
 
   private void addCommands() {
@@ -92,6 +107,19 @@ public final class Surface {
     NodeSettings.all().keySet().forEach(name -> documented.add("setting node " + name));
     for (Profile profile : NodeSettings.profiles()) {
       documented.add("profile " + profile.name());
+    }
+  }
+
+  private void addChartValues(Path root) throws IOException {
+    String schema = Files.readString(root.resolve("deploy/helm/sandstore/values.schema.json"));
+    documented.addAll(SchemaEntries.of("chart values", new ObjectMapper().readTree(schema)));
+  }
+
+  private void addMcpTools(SampleCluster cluster) throws IOException {
+    String response = cluster.runWithInput(LIST_TOOLS, "mcp", "--allow-write").out();
+    for (JsonNode tool : new ObjectMapper().readTree(response).requiredAt("/result/tools")) {
+      documented.addAll(
+          SchemaEntries.of("mcp " + tool.path("name").asText(), tool.path("inputSchema")));
     }
   }
 

@@ -50,7 +50,33 @@ record Release(String version, String commit, List<String> modules) {
               "testkit",
               "cli"));
 
-  static final List<Release> ALL = List.of(V0_1_0, V0_2_0);
+  /** Every shipped jar. */
+  static final Release V0_3_0 =
+      new Release(
+          "0.3.0",
+          "f833d8a3ee1083b8072c6bbd390c61bc8b50fc2d",
+          List.of(
+              "core/wire",
+              "core/base",
+              "core/replication",
+              "server/raft",
+              "server/blocks",
+              "server/chain",
+              "server/rocksdb",
+              "server/profiles",
+              "server/node",
+              "server/control",
+              "clients/client",
+              "clients/mount",
+              "clients/backup",
+              "clients/s3",
+              "clients/mcp",
+              "clients/csi",
+              "tools/bench",
+              "tools/devcluster",
+              "tools/cli"));
+
+  static final List<Release> ALL = List.of(V0_1_0, V0_2_0, V0_3_0);
 
   private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
   private static final Path CACHE = Path.of("target/releases").toAbsolutePath();
@@ -99,6 +125,25 @@ record Release(String version, String commit, List<String> modules) {
         new ArrayList<>(List.of(protoc().toString(), "-I" + include, "--java_out=" + sources));
     protos.forEach(proto -> protoc.add(proto.toString()));
     run(sources, protoc, "cannot generate the messages of release " + version);
+    if (!files(sources, "DeprecatedFields.java").isEmpty()) {
+      addDeprecatedFields(sources.resolve("io/sandstore/wire"));
+    }
+  }
+
+  /**
+   * Adds the aliases of renamed fields to the generated messages, as the wire module's POM does.
+   */
+  private static void addDeprecatedFields(Path messages) throws IOException {
+    String point = "// @@protoc_insertion_point\\(%s:sandstore\\.v1\\.(%s)\\)";
+    String renamed = "NodeStatus|Header|WriteBlockReply|NewExtent|BlockRecord";
+    for (Path file : files(messages, ".java")) {
+      Files.writeString(
+          file,
+          Files.readString(file)
+              .replaceAll(point.formatted("interface_extends", renamed), "DeprecatedFields.Of$1,")
+              .replaceAll(
+                  point.formatted("builder_implements", renamed), "DeprecatedFields.Of$1Builder,"));
+    }
   }
 
   /** Returns the compiler that the build of the wire module downloaded. */

@@ -36,12 +36,19 @@ class SurfaceTest {
   void anEntryThatIsNotOfferedIsReported() {
     List<String> gone =
         List.of(
+            "chart values.environment enum laptop,gone",
+            "chart values.gone type string",
+            "chart values.image pattern none",
+            "chart values.replicas minimum 0",
             "command sandstore gone",
             "exit 3 of: stat /missing",
             "flag sandstore ls --gone",
             "json status [].gone string",
             "json status [].term string",
             "make gone",
+            "mcp gone type object",
+            "mcp list.limit maximum 1000000000",
+            "mcp read required none",
             "metric sandstore_gone gauge",
             "route node GET /livez 404",
             "setting node SANDSTORE_GONE");
@@ -49,10 +56,25 @@ class SurfaceTest {
   }
 
   @Test
+  void aConstraintThatHasBeenRelaxedIsNotReported() {
+    assertThat(
+            today.missing(
+                List.of(
+                    "chart values.environment enum edge",
+                    "chart values.replicas minimum 2",
+                    "mcp list.limit maximum 5",
+                    "mcp list.path pattern ^a$",
+                    "mcp read required offset,path")))
+        .isEmpty();
+  }
+
+  @Test
   void theRecordIsSortedAndHasEveryKindOfEntry() throws IOException {
     assertThat(record()).isSorted().doesNotHaveDuplicates();
     assertThat(record().stream().map(entry -> entry.split(" ")[0]))
-        .contains("command", "exit", "flag", "json", "make", "metric", "route", "setting");
+        .contains(
+            "chart", "command", "exit", "flag", "json", "make", "mcp", "metric", "route",
+            "setting");
   }
 
   private static List<String> record() throws IOException {
