@@ -95,7 +95,7 @@ class EnginesTest {
 
   @Test
   void aSnapshotOfVersion6Opens() throws IOException {
-    TestTrees trees = new TestTrees();
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_3);
     trees.ok(
         TestTrees.mkdir("/d"),
         TestTrees.quota("/d", 100, 10),

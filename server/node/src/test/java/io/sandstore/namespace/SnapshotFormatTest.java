@@ -288,7 +288,7 @@ class SnapshotFormatTest {
   }
 
   private static Namespace withTrees() {
-    TestTrees trees = new TestTrees();
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_3);
     trees.ok(
         TestTrees.mkdir("/a"),
         TestTrees.put("/a/f", "data"),

@@ -16,9 +16,17 @@ final class TestNamespace {
 
   private static final long BEGAN_MS = 1_700_000_000_000L;
 
-  final Namespace namespace = empty();
+  final Namespace namespace;
   final List<Batch> log = new ArrayList<>();
   private long index;
+
+  TestNamespace() {
+    this(FeatureLevel.newest());
+  }
+
+  TestNamespace(FeatureLevel level) {
+    namespace = empty(FeatureLevel.newest(), level);
+  }
 
   static Namespace empty() {
     return empty(FeatureLevel.newest(), FeatureLevel.newest());

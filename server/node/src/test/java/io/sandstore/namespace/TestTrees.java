@@ -17,10 +17,21 @@ import java.util.List;
 
 /** A namespace with shorthands for the commands on trees and quotas. */
 final class TestTrees {
-  private final TestNamespace store = new TestNamespace();
-  final Namespace namespace = store.namespace;
-  final NamespaceState state = namespace.state;
-  final List<Batch> log = store.log;
+  private final TestNamespace store;
+  final Namespace namespace;
+  final NamespaceState state;
+  final List<Batch> log;
+
+  TestTrees() {
+    this(FeatureLevel.newest());
+  }
+
+  TestTrees(FeatureLevel level) {
+    store = new TestNamespace(level);
+    namespace = store.namespace;
+    state = namespace.state;
+    log = store.log;
+  }
 
   static Command command(String text, Object... values) {
     try {
