@@ -61,6 +61,10 @@ public record ClientConfig(
 
   public static ClientConfig of(String seeds) {
     List<String> list = Addresses.split(seeds);
+    if (!list.isEmpty() && list.stream().noneMatch(Addresses::isWellFormed)) {
+      throw new IllegalArgumentException(
+          "invalid node address '%s': expected host:port[,host:port...]".formatted(seeds));
+    }
     return new ClientConfig(list, false, Duration.ofSeconds(30), 4 << 20, 4, 32 << 10, budget());
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.s3;
 
 import io.sandstore.text.TextFile;
+import io.sandstore.text.internal.ShellSyntax;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,6 +36,10 @@ final class KeyFile {
   /** As the only line, words such as "key secret" are a test setup and not a heading. */
   private static final Pattern TEST_KEY = Pattern.compile("[a-z0-9]+ [a-z0-9]+");
 
+  private static final Pattern SHELL_COMMAND =
+      Pattern.compile(
+          "(export|set) (\\w+=[^=].*|[-+][a-z]+|[A-Z_]+)|(source|\\.) ([~.$].*|.*\\.\\w+|/etc/.*)|\\S+ \\\\");
+
   private KeyFile() {}
 
   /**
@@ -60,7 +65,8 @@ final class KeyFile {
         }
         log.warn("{}: the only access key looks like a heading, and anyone can guess it", line);
       }
-      if (!line.text().endsWith(words.getLast()) && words.getLast().matches("[^\\s#,;\"']+")) {
+      checkShellSyntax(line, words.getFirst(), words.getLast());
+      if (!line.text().endsWith(words.getLast()) && words.getLast().matches("[^\\s#,;\"'$`]+")) {
         log.warn("{}: the quotes are not part of the secret; until release 0.2.0 they were", line);
       }
       if (pair.codePoints().anyMatch(c -> Character.getType(c) == Character.FORMAT)) {
@@ -79,6 +85,24 @@ final class KeyFile {
           source + " has no access key: add a line of the form KEY SECRET");
     }
     return secrets;
+  }
+
+  /**
+   * Taken literally, {@code admin $SECRET} or {@code set -e} would be a key that anyone can guess.
+   */
+  private static void checkShellSyntax(TextFile.Line line, String key, String secret) {
+    if (line.text().endsWith("'" + secret + "'")) {
+      return;
+    }
+    if (ShellSyntax.isSubstitution(secret) || SHELL_COMMAND.matcher(key + " " + secret).matches()) {
+      throw line.error(
+          "no shell reads this file: write KEY SECRET, with the secret in single quotes if it is meant literally");
+    }
+    if (ShellSyntax.hasSubstitution(secret) || secret.contains("\\")) {
+      log.warn(
+          "{}: the secret includes a $, ` or backslash; put it in single quotes if that is intended",
+          line);
+    }
   }
 
   private static boolean isHeading(String pair) {

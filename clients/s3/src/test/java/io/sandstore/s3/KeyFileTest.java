@@ -42,6 +42,23 @@ class KeyFileTest {
   }
 
   @Test
+  void shellSyntaxDoesNotBecomeAGuessableKey() throws Exception {
+    for (String line :
+        List.of(
+            "ann $S3_PW",
+            "ann \"${pw}\"",
+            "ann \"$(cat f)\"",
+            "export ann=pw",
+            "set -eu",
+            ". ./env")) {
+      assertThatThrownBy(() -> read(line, UTF_8), "%s", line)
+          .hasMessageContaining("line 1: no shell reads");
+    }
+    assertThat(secret("ann '$S3_PW'", "ann")).isEqualTo("$S3_PW");
+    assertThat(secret("ann $x7Tq$9z", "ann")).isEqualTo("$x7Tq$9z");
+  }
+
+  @Test
   void secretsOfEarlierReleasesKeepTheirValue() throws Exception {
     assertThat(secret("ann a#b'c\"/+=", "ann")).isEqualTo("a#b'c\"/+=");
     assertThat(secret("key secret", "key")).isEqualTo("secret");

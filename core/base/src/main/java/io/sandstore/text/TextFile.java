@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_32BE;
 import static java.nio.charset.StandardCharsets.UTF_32LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.text.internal.ShellSyntax;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.Charset;
@@ -17,6 +18,8 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -26,8 +29,8 @@ import java.util.regex.Pattern;
  * <p>A file is UTF-8, or UTF-16 or UTF-32 with a byte order mark, with any line ends. A {@code #}
  * at the start of a word begins a comment. Quotes around a word or value are removed, and protect
  * the spaces and {@code #} inside. Errors are {@link IllegalArgumentException}s that name the file
- * and the line. Only {@link #assignments} repeats text in an error, so other files may hold
- * secrets.
+ * and the line. Only {@link #assignments} and {@link #settings} repeat text in an error, so other
+ * files may hold secrets.
  */
 public final class TextFile {
 
@@ -135,6 +138,41 @@ public final class TextFile {
 
   /** Parses {@code key = value} lines, and returns the values by key in the file's order. */
   public static Map<String, Line> assignments(String origin, Collection<String> decoded) {
+    return parse(origin, decoded, (_, _) -> {});
+  }
+
+  /**
+   * Like {@link #assignments}, for a file that users may write like a shell script. Rejects shell
+   * syntax in a value that is not in single quotes.
+   *
+   * @param freeText the keys whose values are not checked
+   */
+  public static Map<String, Line> settings(
+      String origin, Collection<String> decoded, String... freeText) {
+    return parse(
+        origin,
+        decoded,
+        (key, value) -> {
+          Optional<String> syntax = shellSyntax(value.text);
+          if (syntax.isPresent() && !List.of(freeText).contains(key)) {
+            throw value.error(
+                ("%s contains %s, but no shell reads this file: write the final value,"
+                        + " or put it in single quotes to use it literally")
+                    .formatted(key, syntax.get()));
+          }
+        });
+  }
+
+  private static Optional<String> shellSyntax(String value) {
+    if (!value.matches(QUOTED)) {
+      return ShellSyntax.inUnquoted(value);
+    }
+    return value.matches("['‘].*") ? Optional.empty() : ShellSyntax.inDoubleQuoted(unquote(value));
+  }
+
+  /** {@code check} gets the key and the value as they were typed. */
+  private static Map<String, Line> parse(
+      String origin, Collection<String> decoded, BiConsumer<String, Line> check) {
     Map<String, Line> values = new LinkedHashMap<>();
     for (Line line : lines(origin, decoded)) {
       int equals = line.text.indexOf('=');
@@ -142,7 +180,9 @@ public final class TextFile {
       if (key.isEmpty()) {
         throw line.error("'%s' is not key = value".formatted(line.text));
       }
-      String value = unquote(line.text.substring(equals + 1).strip());
+      String typed = line.text.substring(equals + 1).strip();
+      check.accept(key, new Line(origin, line.number, typed));
+      String value = unquote(typed);
       Line earlier = values.putIfAbsent(key, new Line(origin, line.number, value));
       if (earlier != null) {
         throw line.error("duplicate key %s: already set on line %d".formatted(key, earlier.number));

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.text.internal.ShellSyntax;
 import java.nio.charset.Charset;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -39,6 +40,46 @@ class TextFileTest {
     assertThat(values("# café\na = 1 # é".getBytes(ISO_8859_1))).containsExactly("a:1");
     assertThatThrownBy(() -> values("a = 1\nb = café".getBytes(ISO_8859_1)))
         .hasMessage("f: the file is not valid UTF-8 in line 2: save it as UTF-8");
+  }
+
+  @Test
+  void shellSyntaxInASettingIsRejectedUnlessQuoted() {
+    for (String value :
+        List.of(
+            "$HOME/d",
+            "\"${HOME}/d\"",
+            "$(hostname)",
+            "`hostname`",
+            "~/d",
+            "%APPDATA%/d",
+            "a\\ b",
+            "a,\\",
+            "d;",
+            "d ; note",
+            "a && b",
+            "\"a\"/b",
+            "\"a",
+            "n{1..3}",
+            "(a b)",
+            "a SANDSTORE_ZONE=b")) {
+      assertThatThrownBy(() -> TextFile.settings("f", List.of("", "A=" + value)), "%s", value)
+          .hasMessageStartingWith("f, line 2: A contains ");
+      assertThat(setting("A=" + ShellSyntax.quote(value))).isEqualTo(value);
+    }
+  }
+
+  @Test
+  void listsAndSpacesAreUnderstoodInASetting() {
+    for (String value :
+        List.of("a=h:1; b=h:2;", "h:1;h:2", "[fe80::1%eth0]:1", "My Disk (2)/a~b", "")) {
+      assertThat(setting("A=" + value)).isEqualTo(value);
+    }
+  }
+
+  private static String setting(String line) {
+    var settings = TextFile.settings("f", List.of(line));
+    assertThat(settings).containsOnlyKeys("A");
+    return settings.values().iterator().next().text();
   }
 
   @Test

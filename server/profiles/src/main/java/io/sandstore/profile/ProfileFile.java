@@ -76,7 +76,7 @@ final class ProfileFile {
         throw file.refused(i + 1, "the line has more than %d characters".formatted(LINE_MAX));
       }
     }
-    file.entries.putAll(TextFile.assignments(origin, lines));
+    file.entries.putAll(TextFile.settings(origin, lines, DESCRIPTION));
     return file.profile(name);
   }
 

@@ -1,6 +1,14 @@
 package io.sandstore.cli;
 
+import io.sandstore.text.Escapes;
+import io.sandstore.text.internal.ShellSyntax;
 import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
 
 /**
  * Decides whether {@code @FILE} stands for the arguments in a local file, or is a name such as
@@ -21,9 +29,30 @@ final class ArgumentFiles {
           return false;
         }
         used = true;
+        warnOfShellSyntax(Path.of(argument.substring(1)));
       }
     }
     return used;
+  }
+
+  /** Only warns, because a list of names may well contain {@code Outer$Inner.class}. */
+  private static void warnOfShellSyntax(Path file) {
+    if (!Files.isRegularFile(file)) {
+      return; // A pipe can be read only once.
+    }
+    try (Stream<String> lines = Files.lines(file, StandardCharsets.ISO_8859_1)) {
+      if (lines.anyMatch(
+          line ->
+              !line.startsWith("#")
+                  && (ShellSyntax.hasSubstitution(line) || line.matches("(.*[\\s=])?~/.*")))) {
+        System.err.println(
+            "sandstore: warning: $, ` and ~ in "
+                + Escapes.value(file.toString())
+                + " are not expanded");
+      }
+    } catch (IOException | UncheckedIOException _) {
+      // The argument parser reports an unreadable file.
+    }
   }
 
   private static boolean refersToLocalFile(String argument) {

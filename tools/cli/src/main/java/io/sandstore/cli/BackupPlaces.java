@@ -7,7 +7,6 @@ import io.sandstore.s3.BackupBucket;
 import io.sandstore.text.Escapes;
 import java.io.OutputStream;
 import java.io.PrintStream;
-import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -46,7 +45,7 @@ abstract class BackupPlaces extends FileCommand {
     }
     return text.startsWith(S3)
         ? BackupBucket.of(System.getenv(), text.substring(S3.length()))
-        : new BackupDirectory(Path.of(text));
+        : new BackupDirectory(Location.local(text));
   }
 
   static void warn(String message) {

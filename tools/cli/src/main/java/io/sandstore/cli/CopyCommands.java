@@ -164,7 +164,7 @@ final class CopyCommands {
         copy.put(System.in, goal);
         return;
       }
-      Path root = Path.of(source);
+      Path root = Location.local(source);
       if (!Files.exists(root)) {
         throw new NoSuchFileException(source);
       }
@@ -208,8 +208,8 @@ final class CopyCommands {
     @Override
     void transfer(SandstoreClient client) throws IOException, InterruptedException {
       TreeCopy copy = copy(client);
+      Path to = Location.local(paths.getLast());
       List<String> sources = sources(client, paths);
-      Path to = Path.of(paths.getLast());
       if (sources.size() > 1 && !Files.isDirectory(to)) {
         throw noDirectory(to.toString());
       }

@@ -89,12 +89,13 @@ final class CsiCommand implements Callable<Integer> {
     }
     long bytes = Units.BYTES.parse("--inline-max-bytes", inlineBytes, 1, Long.MAX_VALUE);
     var limits = new CsiDriver.InlineLimits(bytes, inlineFiles, inlineVolumes);
-    Path path = Path.of(socket).toAbsolutePath();
+    Path path = Location.local(socket).toAbsolutePath();
     ClientConfig config =
         ClientConfig.of(seeds.text()).withTimeout(Duration.ofSeconds(timeoutSeconds));
 
     try (SandstoreClient client = new SandstoreClient(seeds.host(16), config);
-        CsiDriver driver = new CsiDriver(client, root, name, Node.VERSION, path)) {
+        CsiDriver driver =
+            new CsiDriver(client, Location.withoutUrl(root), name, Node.VERSION, path)) {
       Runtime.getRuntime().addShutdownHook(new Thread(driver::close, "close"));
       if (node.isEmpty()) {
         driver.start();

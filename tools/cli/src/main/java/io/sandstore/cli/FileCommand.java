@@ -36,11 +36,7 @@ abstract class FileCommand implements Callable<Integer> {
    * @throws IllegalArgumentException if nothing is named: never the root by mistake
    */
   static String absolute(String path) {
-    if (path.isEmpty()) {
-      throw new IllegalArgumentException("path is empty; use / for the root directory");
-    }
-    String names = path.replaceAll("/+", "/").replaceAll("^/|/$", "");
-    return "/" + names;
+    return Location.parse(path).path();
   }
 
   /**

@@ -119,7 +119,7 @@ record JoiningNode(Path directory, PrepareCommand.Machine machine, String zone) 
 
   private static Map<String, String> read(Path file) throws IOException {
     Map<String, String> settings = new LinkedHashMap<>();
-    TextFile.assignments(file.toString(), TextFile.read(file, FILE_BYTES_MAX))
+    TextFile.settings(file.toString(), TextFile.read(file, FILE_BYTES_MAX))
         .forEach((name, line) -> settings.put(name, line.text()));
     return settings;
   }

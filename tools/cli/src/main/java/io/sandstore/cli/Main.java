@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.FileSystemException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import picocli.CommandLine;
@@ -91,9 +92,18 @@ public final class Main {
 
   private static CommandLine configured(CommandLine line) {
     return line.setCaseInsensitiveEnumValuesAllowed(true)
+        .registerConverter(Path.class, Main::localPath)
         .setExpandAtFiles(false) // see ArgumentFiles
         .setParameterExceptionHandler((e, args) -> reportUsage(e))
         .setExecutionExceptionHandler((e, command, parsed) -> report(e, command));
+  }
+
+  private static Path localPath(String text) {
+    try {
+      return Location.local(text);
+    } catch (IllegalArgumentException e) {
+      throw new CommandLine.TypeConversionException(e.getMessage());
+    }
   }
 
   /** What is wrong with the words, what was perhaps meant, and where all of it is told. */

@@ -95,7 +95,7 @@ final class MakeCommands {
 
     private void name(SandstoreClient client, String path) throws IOException {
       if (symbolic) {
-        client.symlink(to, path);
+        client.symlink(Location.isUrl(to) ? absolute(to) : to, path);
       } else {
         client.link(absolute(to), path);
       }

@@ -8,6 +8,7 @@ import io.sandstore.mcp.McpService;
 import io.sandstore.mcp.StdioTransport;
 import io.sandstore.text.TextFile;
 import io.sandstore.text.Units;
+import io.sandstore.text.internal.ShellSyntax;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -100,10 +101,11 @@ final class McpCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException, URISyntaxException {
     checkHttpOptions();
+    var _ = target.seeds(); // Rejects a malformed address now, not at the first tool call.
     var options =
         new McpService.Options(
             new Version().getVersion()[0].replaceFirst("^\\D+", ""),
-            root,
+            Location.withoutUrl(root),
             allowWrite,
             Duration.ofSeconds(Units.SECONDS.parse("--plan-ttl", planTtl, 1, 86_400)),
             Duration.ofSeconds(Units.SECONDS.parse("--snapshot-ttl", snapshotTtl, 60, 604_800)));
@@ -157,7 +159,16 @@ final class McpCommand implements Callable<Integer> {
       throw new IllegalArgumentException(
           "token file " + file + " is accessible to other users: run chmod 600 " + file);
     }
-    return String.join("\n", TextFile.read(file, TOKEN_FILE_BYTES_MAX)).strip();
+    String token = String.join("\n", TextFile.read(file, TOKEN_FILE_BYTES_MAX)).strip();
+    if (ShellSyntax.isSubstitution(token) || token.contains(TOKEN_VARIABLE + "=")) {
+      throw new IllegalArgumentException(
+          "token file " + file + " is not read by a shell: write only the token itself");
+    }
+    if (ShellSyntax.hasSubstitution(token) || token.matches("[\"'].*")) {
+      System.err.println(
+          "sandstore: warning: quotes, $ and ` in " + file + " are part of the token");
+    }
+    return token;
   }
 
   /** Checks without connecting. An admin's token or an insecure cluster shows at the first call. */

@@ -117,7 +117,7 @@ final class MountCommand implements Callable<Integer> {
 
   private MountPoint mountPoint() throws IOException {
     try {
-      return MountPoint.of(Path.of(directory));
+      return MountPoint.of(Location.local(directory));
     } catch (NoSuchFileException e) {
       throw new NoSuchFileException(
           directory, null, "no such directory; create the mount point with mkdir -p");

@@ -34,11 +34,19 @@ final class NodeConfigFile {
   static Map<String, String> settings(Map<String, String> environment, String file)
       throws IOException {
     Map<String, String> settings = new HashMap<>(environment);
+    for (String name : PATHS) {
+      // The environment files of Docker and systemd pass these on unexpanded.
+      if (environment.getOrDefault(name, "").matches("[~$\"'].*|.*\\$[{(].*")) {
+        throw new IllegalArgumentException(
+            "%s=%s contains shell syntax that was not expanded: give the final path"
+                .formatted(name, environment.get(name)));
+      }
+    }
     if (file.isEmpty()) {
       return settings;
     }
     Path path = Path.of(file).toAbsolutePath();
-    TextFile.assignments(file, TextFile.read(path, BYTES_MAX))
+    TextFile.settings(file, TextFile.read(path, BYTES_MAX))
         .forEach(
             (name, line) -> {
               if (!name.matches("SANDSTORE_[A-Z0-9_]+")) {

@@ -5,6 +5,7 @@ import io.sandstore.host.Subject;
 import io.sandstore.host.jvm.Authority;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.NodeMemory;
+import io.sandstore.text.internal.ShellSyntax;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
@@ -161,7 +162,9 @@ final class PrepareCommand implements Callable<Integer> {
         new StringBuilder(
             "# See 'sandstore node --variables'. Relative paths start at this file's directory.\n");
     settings.values().removeIf(String::isEmpty);
-    settings.forEach((name, value) -> text.append(name).append('=').append(value).append('\n'));
+    settings.forEach(
+        (name, value) ->
+            text.append(name).append('=').append(ShellSyntax.quote(value)).append('\n'));
     return text.toString();
   }
 

@@ -96,7 +96,12 @@ final class S3Command implements Callable<Integer> {
     Optional<ServerCertificate> certificate = certificate();
     AccessKeys known = keys.read();
     Gateway.Options options =
-        new Gateway.Options(listen, root, domain, requests, Duration.ofDays(7));
+        new Gateway.Options(
+            Location.listen("--listen", listen),
+            Location.withoutUrl(root),
+            domain,
+            requests,
+            Duration.ofDays(7));
     try (SandstoreClient client =
             new SandstoreClient(
                 seeds.host(32), ClientConfig.of(seeds.text()).withInlineBytes(INLINE_BYTES));

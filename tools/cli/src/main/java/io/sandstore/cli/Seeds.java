@@ -8,10 +8,13 @@ import io.sandstore.rpc.Addresses;
 import io.sandstore.testkit.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 /** Where the cluster is. */
 final class Seeds {
@@ -38,12 +41,45 @@ final class Seeds {
       description = "this client's certificate directory (default: $SANDSTORE_CERTS)")
   String certs = "";
 
+  @Spec(Spec.Target.MIXEE)
+  CommandSpec command = CommandSpec.create();
+
+  /**
+   * Returns the addresses from --target or the command's URLs, else from the environment.
+   *
+   * @throws IllegalArgumentException if one is malformed, or two arguments have none in common
+   */
   String text() {
-    if (!seeds.isEmpty()) {
-      return seeds;
+    List<String> chosen = seeds.isEmpty() ? List.of() : Location.addresses("--target (-t)", seeds);
+    for (List<String> named : addressesInUrls()) {
+      if (chosen.isEmpty()) {
+        chosen = named;
+      } else if (Collections.disjoint(chosen, named)) {
+        throw new IllegalArgumentException(
+            "a command uses one cluster, but its arguments name both %s and %s"
+                .formatted(String.join(",", chosen), String.join(",", named)));
+      }
     }
-    String fromEnvironment = environment("SANDSTORE_SEEDS");
-    return fromEnvironment.isEmpty() ? LocalCluster.SEEDS : fromEnvironment;
+    if (chosen.isEmpty()) {
+      String variable = environment("SANDSTORE_SEEDS");
+      chosen =
+          Location.addresses("SANDSTORE_SEEDS", variable.isEmpty() ? LocalCluster.SEEDS : variable);
+    }
+    return String.join(",", chosen);
+  }
+
+  /** Searches the operands, and the options whose value is labeled DIR or PATH. */
+  private List<List<String>> addressesInUrls() {
+    CommandSpec whole =
+        command.commandLine() == null ? command : command.commandLine().getCommandSpec();
+    return whole.args().stream()
+        .filter(
+            argument -> argument.isPositional() || argument.paramLabel().matches("(DIR|PATH).*"))
+        .flatMap(argument -> argument.originalStringValues().stream())
+        .filter(Location::isUrl)
+        .map(url -> Location.parse(url).seeds())
+        .filter(addresses -> !addresses.isEmpty())
+        .toList();
   }
 
   /** A machine whose links are as the nodes there take them. */

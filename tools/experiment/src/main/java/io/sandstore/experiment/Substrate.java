@@ -2,12 +2,14 @@ package io.sandstore.experiment;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import io.sandstore.text.TextFile;
+import io.sandstore.text.internal.ShellSyntax;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -102,6 +104,13 @@ record Substrate(
     int words = new TextFile.Line(value.origin(), value.number(), text).words().size();
     if (words > 1 && (key.equals("type") || key.equals("options"))) {
       throw value.error("%s must not contain spaces: '%s'".formatted(key, text));
+    }
+    // A command may quote its words, so only the parts outside single quotes are checked.
+    Optional<String> syntax = ShellSyntax.inUnquoted(text.replaceAll("'[^']*'|[\"'“”‘’]", ""));
+    if (syntax.isPresent()) {
+      throw value.error(
+          "%s contains %s, but no shell reads this file: write the final value"
+              .formatted(key, syntax.get()));
     }
     return text;
   }

@@ -18,6 +18,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
@@ -84,7 +85,7 @@ class McpToolsTest {
     ByteArrayOutputStream output = new ByteArrayOutputStream();
     StdioTransport.serve(
         service, new ByteArrayInputStream(JSON.writeValueAsBytes(request)), output);
-    assertThat(output.size()).isLessThanOrEqualTo(64 << 10);
+    assertThat(output.size()).isLessThan(10_000);
     JsonNode response = JSON.readTree(output.toByteArray());
     if (response.at("/result/isError").asBoolean(true)) {
       throw new IOException(response.toString());
@@ -123,6 +124,23 @@ class McpToolsTest {
     assertThat(text(apply("promote", "path", "copy") + "/src/f")).isEqualTo("v0");
     assertThat(text("/work/repo/src/f")).isEqualTo("v6");
     assertThat(warned).isTrue();
+  }
+
+  @Test
+  void longListingIsPagedWithinTheLimitOfHosts() throws IOException {
+    for (int i = 0; i < 60; i++) {
+      client.mkdirs("/work/wide/" + "n".repeat(250) + i);
+    }
+    for (String tool : List.of("list", "search")) {
+      int entries = 0;
+      String cursor = "";
+      do {
+        JsonNode page = call(tool, arguments("path", "wide", "cursor", cursor).put("limit", 1000));
+        entries += page.path("entries").size();
+        cursor = page.path("next_cursor").asText();
+      } while (!cursor.isEmpty());
+      assertThat(entries).as(tool).isEqualTo(60);
+    }
   }
 
   @Test
