@@ -2,13 +2,20 @@ package io.sandstore.mount;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
+import io.sandstore.client.internal.ClusterFollower;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A cluster that is mounted by this process. What programs do below the directory goes to the
@@ -23,6 +30,8 @@ public final class FuseMount implements Closeable {
    * @param cache files that are open for writing use the page cache too
    */
   public record Options(String source, boolean allowOther, boolean readOnly, boolean cache) {}
+
+  private static final Logger LOG = LoggerFactory.getLogger(FuseMount.class);
 
   private static final String DEVICE = "/dev/fuse";
 
@@ -41,13 +50,65 @@ public final class FuseMount implements Closeable {
           | Fuse.DIRECT_IO_ALLOW_MMAP
           | Fuse.AUTO_INVAL_DATA;
 
+  /** Passes the kernel's requests to the operations of the current cluster. */
+  private record Requests(ClusterFollower<Operations> cluster) implements FuseSession.Handler {
+
+    /**
+     * Each cluster has its own generation of node IDs, so the kernel's old IDs fail with ESTALE.
+     */
+    static Requests start(
+        SandstoreClient client,
+        int firstGeneration,
+        IntConsumer saveGeneration,
+        BiFunction<SandstoreClient, NodeIds, Operations> factory) {
+      AtomicInteger generation = new AtomicInteger(firstGeneration);
+      Function<SandstoreClient, Operations> start =
+          connected -> {
+            Operations operations = factory.apply(connected, new NodeIds(generation.get()));
+            operations.start();
+            return operations;
+          };
+      return new Requests(
+          new ClusterFollower<>(
+              client,
+              start.apply(client),
+              start::apply,
+              old -> {
+                saveGeneration.accept(generation.incrementAndGet());
+                old.closeAll();
+              }));
+    }
+
+    @Override
+    public ByteBuffer handle(FuseRequest request) throws IOException {
+      return cluster.call(operations -> operations.handle(request.rewind()));
+    }
+
+    @Override
+    public void answered(FuseRequest request) {
+      cluster.latest().answered(request);
+    }
+
+    @Override
+    public void takeOver(Set<Long> unanswered) throws IOException {
+      cluster.latest().takeOver(unanswered);
+    }
+
+    void closeAll() {
+      try (cluster) {
+        cluster.latest().closeAll();
+      } catch (IOException e) {
+        LOG.warn("buffered writes were lost: {}", e.getMessage());
+      }
+    }
+  }
+
   private final MountPoint point;
-  private final Reconnecting operations;
+  private final Requests operations;
   private final FuseSession session;
   private final long mountId;
 
-  private FuseMount(MountPoint point, Reconnecting operations, FuseSession session)
-      throws IOException {
+  private FuseMount(MountPoint point, Requests operations, FuseSession session) throws IOException {
     this.point = point;
     this.operations = operations;
     this.session = session;
@@ -84,10 +145,10 @@ public final class FuseMount implements Closeable {
               .formatted(DEVICE, -fd));
     }
     attach(kernel, fd, client, point, options);
-    Reconnecting operations =
-        new Reconnecting(
+    Requests operations =
+        Requests.start(
             client,
-            new NodeIds(0),
+            0,
             _ -> {},
             factory(
                 kernel,
@@ -127,10 +188,10 @@ public final class FuseMount implements Closeable {
       attach(kernel, Kept.DEVICE, client, point, options);
       kept.mounted();
     }
-    Reconnecting operations =
-        new Reconnecting(
+    Requests operations =
+        Requests.start(
             client,
-            new NodeIds(kept.generation()),
+            kept.generation(),
             kept::setGeneration,
             factory(
                 kernel, Kept.DEVICE, options, kept.places(), writeBack ? kept.writeBack() : null));
