@@ -26,14 +26,13 @@ import picocli.CommandLine.Parameters;
     name = "sync",
     description =
         "Copy the contents of directory FROM to directory TO, with permissions and "
-            + "modification times. One of them is in the cluster, written sand:/path; the other "
+            + "modification times. One of them is in the cluster, written sand:/path or "
+            + "sand://HOST:PORT/path; the other "
             + "is local. Files with the same size and modification time are skipped, or with "
             + "--checksum, files with the same content. Files that exist only in TO are kept "
             + "unless --delete is given.",
     mixinStandardHelpOptions = true)
 final class SyncCommand extends CopyCommands.Copy {
-
-  private static final String CLUSTER = "sand:";
 
   @Parameters(
       index = "0",
@@ -142,15 +141,15 @@ final class SyncCommand extends CopyCommands.Copy {
   @Override
   void transfer(SandstoreClient client) throws IOException, InterruptedException {
     check();
-    boolean up = to.startsWith(CLUSTER);
-    if (up == from.startsWith(CLUSTER)) {
+    boolean up = Location.hasScheme(to);
+    if (up == Location.hasScheme(from)) {
       throw new IllegalArgumentException(
           "exactly one of FROM and TO must be a cluster path, such as sand:/pictures; to "
               + "copy within the cluster, use cp");
     }
     TreeCopy copy = new TreeCopy(client, parallel, TreeCopy.Way.REPLACE, keep, temporaries);
-    String remote = absolute((up ? to : from).substring(CLUSTER.length()));
-    Path local = Path.of(up ? from : to);
+    String remote = Location.withScheme(up ? to : from).path();
+    Path local = Location.local(up ? from : to);
     End inside = new Remote(client, copy, remote);
     End outside = new Local(copy, local);
     TreeCopy.Plan source = directory(up ? outside.plan() : inside.plan(), from);

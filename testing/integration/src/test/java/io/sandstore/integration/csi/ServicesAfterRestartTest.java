@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.grpc.StatusRuntimeException;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.mcp.McpService;
@@ -59,7 +60,8 @@ class ServicesAfterRestartTest {
               new McpService(
                   new McpService.Options("1", "/", false, HOUR, HOUR), cluster::client, () -> {});
           FileChannel channel = FileChannel.open(file);
-          var root = (SecureDirectoryStream<Path>) Files.newDirectoryStream(files.getPath("/"))) {
+          var stream = Files.newDirectoryStream(files.getPath("/"))) {
+        var root = (SecureDirectoryStream<Path>) stream;
         csi.create(CsiPlugin.volume("before", 1000));
         String cursor = JSON.readTree(read(mcp, "")).required("next_cursor").asText();
         assertThat(channel.read(ByteBuffer.allocate(3), 0)).isEqualTo(3);
@@ -92,7 +94,7 @@ class ServicesAfterRestartTest {
     try {
       csi.create(CsiPlugin.volume("after", 1000));
       return true;
-    } catch (io.grpc.StatusRuntimeException _) {
+    } catch (StatusRuntimeException _) {
       return false; // Kubernetes repeats the call too.
     }
   }
