@@ -68,7 +68,7 @@ final class EntryWriter {
   }
 
   /** Creates or reuses a directory, which its owner can write until it gets its attributes. */
-  SandDirectory createDirectory(Location at) throws IOException {
+  SandDirectory createDirectory(Location at, Attributes wanted) throws IOException {
     FileStat old = existing(at);
     if (old == null || !old.isDirectory()) {
       if (old != null) {
@@ -77,6 +77,7 @@ final class EntryWriter {
       }
       return client.directory(at.directory.mkdir(at.name, OWNER_ACCESS).inode());
     }
+    reportIfWider(at.path, old, wanted);
     if ((old.mode() & OWNER_ACCESS) != OWNER_ACCESS) {
       tryChange(
           client.inode(old.inode()), AttributeChange.NONE.withMode(old.mode() | OWNER_ACCESS));
@@ -145,14 +146,33 @@ final class EntryWriter {
         emptyTarget || keepExisting ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
     byte[] small = data.readIfSmall(entry);
     if (small != null) {
-      displaceIfDirectory(at, existing(at));
+      prepareToReplace(at, entry);
       return at.directory.publish(at.name, small, 0600, condition);
     }
     try (SandFile file = at.directory.createUnnamed(0600)) {
       data.write(entry, file);
       file.fsync();
-      displaceIfDirectory(at, existing(at));
+      prepareToReplace(at, entry);
       return at.directory.publish(at.name, file, condition);
+    }
+  }
+
+  private void prepareToReplace(Location at, DirectoryEntry entry) throws IOException {
+    FileStat old = existing(at);
+    displaceIfDirectory(at, old);
+    if (old != null && old.isFile()) {
+      reportIfWider(at.path, old, entry.getAttributes());
+    }
+  }
+
+  /** Logs an entry that predates the restore, if the backup opens it to other users. */
+  void reportIfWider(Supplier<String> path, FileStat old, Attributes wanted) {
+    boolean wider =
+        (wanted.getMode() & ~old.mode() & 077) != 0
+            || wanted.getUid() != old.uid()
+            || wanted.getGid() != old.gid();
+    if (wider && !emptyTarget && old.ctimeMs() < resumedSinceMs) {
+      log.widened(path);
     }
   }
 

@@ -8,6 +8,7 @@ import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /** Collects the problems of a restore that affect single entries. Thread-safe. */
 final class RestoreLog {
@@ -28,8 +29,11 @@ final class RestoreLog {
           Errno.ENAMETOOLONG,
           Errno.EOPNOTSUPP);
 
+  private static final int WIDENED_PATHS_MAX = 100;
+
   private final List<Restore.Failure> failures = new ArrayList<>();
   private final List<String> warnings = new ArrayList<>();
+  private long widened;
 
   static boolean affectsOneEntry(IOException error) {
     return error instanceof DamagedBackupException
@@ -46,6 +50,14 @@ final class RestoreLog {
 
   synchronized void warn(String message) {
     warnings.add(message);
+  }
+
+  synchronized void widened(Supplier<String> path) {
+    if (++widened <= WIDENED_PATHS_MAX) {
+      warn(path.get() + ": the backup gives it a wider mode, or another owner or group");
+    } else if (widened == WIDENED_PATHS_MAX + 1) {
+      warn("further paths get a wider mode, or another owner or group");
+    }
   }
 
   synchronized List<Restore.Failure> failures() {

@@ -52,6 +52,8 @@ final class TreeRestore {
   void run(BackupPlace place) throws IOException, InterruptedException {
     SandDirectory root = client.openDirectory(target);
     directories.put(manifest.root(), root);
+    writer.reportIfWider(
+        () -> target, client.stat(target), manifest.tree().getRoot().getAttributes());
     List<BackupEntry> created = createDirectories();
     List<List<BackupEntry>> inodes = groupByInode();
     progress.begins(
@@ -95,7 +97,9 @@ final class TreeRestore {
     for (BackupEntry entry : manifest.tree().getEntriesList()) {
       if (Manifest.isDirectory(entry) && directories.containsKey(entry.getDirectory())) {
         try {
-          directories.put(Manifest.inode(entry), writer.createDirectory(location(entry)));
+          directories.put(
+              Manifest.inode(entry),
+              writer.createDirectory(location(entry), entry.getEntry().getAttributes()));
           created.add(entry);
         } catch (IOException e) {
           log.failOrThrow(path(entry) + " and its contents", e);

@@ -20,8 +20,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -286,6 +289,20 @@ class TreeAttributesTest {
     trees.ok(command("mkdir { location { path: '/t/p' } mode: 0777 implicit: true }"));
     grantReadOnly("/t/p");
     trees.fails(Errno.EEXIST, command("rmdir { location { path: '/t/p' } only_implicit: true }"));
+  }
+
+  @Test
+  void storedBindingsAreRead() throws IOException {
+    Path fixture = Path.of("src/test/resources/formats/namespace-v5-bindings");
+    if (Boolean.getBoolean("formats.write")) {
+      trees.ok(snapshot("/t", "s"), rename("/t/ref", "/t/x"));
+      Files.write(
+          fixture, DiskNamespace.write(trees.namespace.freeze()), StandardOpenOption.CREATE_NEW);
+    }
+    TestTrees loaded = new TestTrees();
+    loaded.namespace.restore(new ByteArrayInputStream(Files.readAllBytes(fixture)));
+    loaded.ok(restore("/t", "s"));
+    assertInForce(loaded);
   }
 
   @Test

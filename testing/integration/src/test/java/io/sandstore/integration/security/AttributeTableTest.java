@@ -146,7 +146,8 @@ class AttributeTableTest {
   private void checkWidening() throws Exception {
     for (boolean ofDirectories : List.of(true, false)) {
       directories = ofDirectories;
-      for (String operation : List.of("put", "put --resume", "sync")) {
+      for (String operation :
+          List.of("put", "put --resume", "sync", "Backup restore --overwrite")) {
         prepare();
         PrintStream before = System.err;
         ByteArrayOutputStream warnings = new ByteArrayOutputStream();
@@ -156,7 +157,9 @@ class AttributeTableTest {
         } finally {
           System.setErr(before);
         }
-        assertThat(warnings.toString(UTF_8)).as(operation).contains(dst + "/x had mode 705");
+        assertThat(warnings.toString(UTF_8))
+            .as(operation)
+            .containsPattern(dst + "/x[ :].*wider mode");
       }
     }
     client.setattr(dst + "/x", AttributeChange.NONE.withMode(0664));
@@ -213,7 +216,7 @@ class AttributeTableTest {
             .withMode(side.mode)
             .withMtime(side.mtimeMs()));
     for (String name : List.of("user.a", "trusted.a", TAGS)) {
-      client.xattrs(path).set(name, ("side=" + side.name).getBytes(UTF_8));
+      client.xattrs(path).set(name, ("side: " + side.name).getBytes(UTF_8));
     }
     client.xattrs(path).set(MARK, (pinned ? side.pin : side.ttl()).getBytes(UTF_8));
   }
