@@ -86,6 +86,9 @@ public final class SandFile implements Closeable {
   /** Whether a predecessor opened the file and the outcome of its writes is still unknown. */
   private volatile boolean inheritedWritesUnknown;
 
+  /** Null unless write-back was enabled when the file was opened. */
+  private final WriteBack.@Nullable Descriptor descriptor;
+
   private long position;
   private volatile boolean closed;
 
@@ -112,6 +115,8 @@ public final class SandFile implements Closeable {
     this.layouts = new LayoutSource(metadata, inode);
     this.reader = new HandleReader(context, layouts, new ReadAhead(context, table, id), inode);
     this.writer = new HandleWriter(metadata, table, locks, layouts, inode, append, handoverRecord);
+    WriteBack writeBack = context.writeBack();
+    this.descriptor = writeBack == null ? null : writeBack.open(metadata, stat, readable);
   }
 
   /**
@@ -232,7 +237,9 @@ public final class SandFile implements Closeable {
   public void fsync() throws IOException {
     flush();
     WriteBack writeBack = context.writeBack();
-    if (writeBack != null) {
+    if (descriptor != null) {
+      descriptor.sync();
+    } else if (writeBack != null) {
       writeBack.sync(inode, statWhenOpened.isDirectory());
     }
   }
@@ -662,6 +669,9 @@ public final class SandFile implements Closeable {
   void inherit() {
     inheritedWritesUnknown = true;
     locks.inherit();
+    if (descriptor != null) {
+      descriptor.inherit();
+    }
     if (writable) {
       writer.inherit();
     }

@@ -4,6 +4,8 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -14,6 +16,7 @@ final class Durability {
   private static final Logger LOG = LoggerFactory.getLogger(Durability.class);
 
   private final @Nullable WriteBack writeBack;
+  private final Map<Long, WriteBack.Descriptor> directories = new ConcurrentHashMap<>();
 
   /**
    * @param writeBackMemory see {@link WriteBack#enable}; null for a mount without write-back
@@ -27,11 +30,28 @@ final class Durability {
     return writeBack != null;
   }
 
-  /** See {@link WriteBack#sync}. */
-  void sync(long inode, boolean isDirectory) throws IOException {
+  /** Commits the pending operations, and reports the losses that concern a flushed file. */
+  void sync(OpenFile file) throws IOException {
     if (writeBack != null) {
-      writeBack.sync(inode, isDirectory);
+      file.file().fsync();
     }
+  }
+
+  void openDirectory(SandstoreClient caller, long inode, long handle) {
+    if (writeBack != null) {
+      directories.put(handle, writeBack.openDirectory(caller, inode));
+    }
+  }
+
+  /** See {@link WriteBack.Descriptor#sync}. An unknown handle counts as newly opened. */
+  void syncDirectory(SandstoreClient caller, long inode, long handle) throws IOException {
+    if (writeBack != null) {
+      directories.getOrDefault(handle, writeBack.openDirectory(caller, inode)).sync();
+    }
+  }
+
+  void closeDirectory(long handle) {
+    directories.remove(handle);
   }
 
   void close() {

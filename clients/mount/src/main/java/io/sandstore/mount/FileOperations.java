@@ -142,7 +142,7 @@ final class FileOperations {
       case Fuse.FSYNC -> {
         OpenFile file = files.get(request.nextLong());
         files.sync(file);
-        durability.sync(file.inode(), false);
+        durability.sync(file);
         yield Replies.NOTHING;
       }
       case Fuse.RELEASE -> {
@@ -320,7 +320,7 @@ final class FileOperations {
     kernel.pages().extended(file.inode(), offset + count);
     if ((flags & Fuse.O_DSYNC) != 0) {
       file.flush();
-      durability.sync(file.inode(), false);
+      durability.sync(file);
     }
     if (direct) {
       kernel.pages().writtenDirectly(file.inode(), () -> releaseWrite(request, file, append));

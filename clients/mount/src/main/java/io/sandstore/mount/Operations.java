@@ -141,13 +141,15 @@ final class Operations implements FuseSession.Handler {
         long handle = request.nextLong();
         directories.remove(handle);
         places.close(handle);
+        durability.closeDirectory(handle);
         yield Replies.NOTHING;
       }
       case Fuse.ACCESS -> {
         access(request, request.nextInt());
         yield Replies.NOTHING;
       }
-      case Fuse.FSYNCDIR, Fuse.SYNCFS -> syncDirectory(request.node());
+      case Fuse.FSYNCDIR -> syncDirectory(request, request.nextLong());
+      case Fuse.SYNCFS -> syncDirectory(request, 0);
       case Fuse.DESTROY -> Replies.NOTHING;
       case Fuse.SETXATTR, Fuse.GETXATTR, Fuse.LISTXATTR, Fuse.REMOVEXATTR ->
           XattrOperations.handle(request, callers.of(request).inode(request.node()).xattrs());
@@ -425,13 +427,14 @@ final class Operations implements FuseSession.Handler {
   }
 
   /** With write-back, syncing the root stands in for syncfs, which older kernels do not pass on. */
-  private ByteBuffer syncDirectory(long inode) throws IOException {
+  private ByteBuffer syncDirectory(FuseRequest request, long handle) throws IOException {
+    long inode = request.node();
     try {
       if (inode == NodeIds.ROOT && durability.writesBack()) {
         files.flushAll();
       }
     } finally {
-      durability.sync(inode, true);
+      durability.syncDirectory(callers.of(request), inode, handle);
     }
     return Replies.NOTHING;
   }
@@ -442,6 +445,7 @@ final class Operations implements FuseSession.Handler {
     access(request, SandstoreClient.READ);
     long handle = handles.incrementAndGet();
     directories.put(handle, opened(request, handle));
+    durability.openDirectory(callers.of(request), request.node(), handle);
     return Replies.opened(handle, 0);
   }
 

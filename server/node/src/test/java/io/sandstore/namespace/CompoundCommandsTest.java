@@ -128,6 +128,16 @@ class CompoundCommandsTest {
   }
 
   @Test
+  void preconditionIsCheckedFromLevelEleven() throws IOException {
+    String stale = "steps { write { inode: %d inline_data: 'x' } precondition { size: 1 } }";
+    assertApplied(compound(create("a", first), stale.formatted(first)), 1, Errno.ESTALE);
+
+    test = new TestNamespace(FeatureLevel.RELEASE_0_3);
+    prepare();
+    assertApplied(compound(create("a", first), stale.formatted(first)), 2, Errno.OK);
+  }
+
+  @Test
   void reservedNumberIsUsedOnceInAscendingOrderByItsSession() throws IOException {
     long next = admin("create { location { path: '/plain' } }").getAttributes().getInode();
     assertThat(next).isEqualTo(first + 10);

@@ -5,6 +5,7 @@ import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -64,6 +65,13 @@ final class UmountCommand implements Callable<Integer> {
     try (FileChannel root = FileChannel.open(mountPoint)) {
       root.force(true);
       return true;
+    } catch (AccessDeniedException e) {
+      System.err.println(
+          "sandstore: cannot sync "
+              + mountPoint
+              + " without read permission. The mount still commits its pending"
+              + " changes, and logs any loss. To be sure, first sync a directory that you may read");
+      return false;
     } catch (IOException e) {
       System.err.println(
           "sandstore: recent changes may be lost; see the mount's log: " + ErrorText.of(e));
