@@ -126,6 +126,10 @@ models: ## model-check the protocol models and their mutations; needs spin and g
 chaos: build ## inject faults into three nodes under load and check linearizability: MINUTES=3, PROFILE=raft, INSECURE=1; needs root
 	@bin/chaos --profile '$(PROFILE)' --minutes $(or $(MINUTES),3) $(if $(FAULTS),--faults $(FAULTS)) $(if $(INSECURE),--insecure) $(if $(SEED),--seed $(SEED))
 
+.PHONY: mixed
+mixed: build ## check random combinations of features, clients, users and faults against a model: MINUTES=2, SEED=42 (first seed), SEEDS=1 (count); needs root
+	@bin/mixed --minutes $(or $(MINUTES),2) $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS))
+
 soak: build ## run a steady load on three 512 MiB nodes and check for resource leaks: MINUTES=100, PROFILE=raft
 	@bin/soak --profile '$(PROFILE)' --minutes $(or $(MINUTES),100) $(if $(SEED),--seed $(SEED))
 

@@ -127,8 +127,7 @@ final class Lab implements AutoCloseable {
         builder.command().add("--insecure");
       }
       environment.putAll(settings);
-      environment.put("LD_PRELOAD", root.resolve("clock.so").toString());
-      environment.put("CHAOS_CLOCK", clock().toString());
+      environment.putAll(MovableClock.environment(clockLibrary, clock()));
       builder.redirectErrorStream(true);
       builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log().toFile()));
       process = Optional.of(builder.start());
@@ -243,6 +242,7 @@ final class Lab implements AutoCloseable {
   }
 
   private final Path root;
+  private final Path clockLibrary;
   private final Map<String, String> settings;
 
   /** On the bridge, for profiles that cannot do without. */
@@ -280,11 +280,7 @@ final class Lab implements AutoCloseable {
     clean();
     Files.createDirectories(root);
     this.client = insecure ? Optional.empty() : Optional.of(certify());
-    Path source = root.resolve("clock.c");
-    try (var in = Lab.class.getResourceAsStream("/clock.c")) {
-      Files.write(source, java.util.Objects.requireNonNull(in).readAllBytes());
-    }
-    Shell.run("gcc -shared -fPIC -O1 -o %s %s -ldl".formatted(root.resolve("clock.so"), source));
+    this.clockLibrary = MovableClock.compile(root);
     Shell.run("ip link add " + BRIDGE + " type bridge");
     Shell.run("ip address add " + NET + "254/24 dev " + BRIDGE);
     Shell.run("ip link set " + BRIDGE + " up");

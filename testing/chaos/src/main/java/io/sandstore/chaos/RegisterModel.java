@@ -3,7 +3,7 @@ package io.sandstore.chaos;
 /**
  * A file that is overwritten or punched as a whole: reading gives what was written last, or zeros.
  */
-final class RegisterModel implements Model<Integer> {
+public final class RegisterModel implements Model<Integer> {
 
   /** The value of a file that is one hole. */
   static final int HOLE = -1;

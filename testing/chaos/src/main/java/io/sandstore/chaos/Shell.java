@@ -5,7 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /** Other programs, waited for. */
-final class Shell {
+public final class Shell {
 
   private Shell() {}
 
@@ -14,7 +14,7 @@ final class Shell {
     return run(List.of(command.split(" ", -1)));
   }
 
-  static String run(List<String> command) throws IOException {
+  public static String run(List<String> command) throws IOException {
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     process.getOutputStream().close();
     String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

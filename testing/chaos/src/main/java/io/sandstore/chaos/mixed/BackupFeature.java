@@ -1,0 +1,33 @@
+package io.sandstore.chaos.mixed;
+
+import java.nio.file.Path;
+
+/** Backs up the tree incrementally, works, and compares a restored copy with the earlier model. */
+final class BackupFeature implements Feature {
+
+  private static final String RESTORED = "/restored";
+
+  @Override
+  public int period() {
+    return 600;
+  }
+
+  @Override
+  public boolean isReady(World world) {
+    return !world.full;
+  }
+
+  @Override
+  public void run(World world) throws Exception {
+    CliClient cli = new CliClient(Actor.ADMIN, world.deployment);
+    Path repository = world.deployment.directory.resolve("backups");
+    Tree expected = new Tree();
+    expected.duplicate(world.model, Tree.ROOT, RESTORED);
+    cli.run("backup", "-q", Tree.ROOT, repository.toString());
+    world.work(20);
+    world.journal.log("restore the backup");
+    cli.run("restore", "-q", repository.toString(), RESTORED);
+    world.requireEqual(expected, world.observe(RESTORED), RESTORED);
+    world.clients.admin.removeTree(RESTORED);
+  }
+}

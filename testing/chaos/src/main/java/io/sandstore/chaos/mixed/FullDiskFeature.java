@@ -1,0 +1,56 @@
+package io.sandstore.chaos.mixed;
+
+import io.sandstore.chaos.Shell;
+import io.sandstore.replication.Profile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/** Fills the disks of one or all nodes with a foreign file, until only the reserve is left. */
+final class FullDiskFeature implements Shortage {
+
+  @Override
+  public int period() {
+    return 400;
+  }
+
+  @Override
+  public boolean supports(String profile) {
+    return Profile.named(profile).survivesRestart();
+  }
+
+  @Override
+  public void exhaust(World world) throws Exception {
+    List<String> nodes = world.deployment.nodes;
+    for (String node : world.random.nextInt(4) == 0 ? List.of(world.pick(nodes)) : nodes) {
+      world.journal.log("fill the disk of " + node);
+      long free = Files.getFileStore(world.deployment.cluster.data(node)).getUsableSpace();
+      Shell.run(
+          List.of(
+              "fallocate",
+              "-l",
+              "" + (free - (Deployment.RESERVE_MB << 20) / 2),
+              filler(world, node).toString()));
+    }
+    world.journal.await(
+        "df shows little space", () -> available(world) < Deployment.RESERVE_MB << 20);
+  }
+
+  @Override
+  public void release(World world) throws Exception {
+    for (String node : world.deployment.nodes) {
+      Files.deleteIfExists(filler(world, node));
+    }
+    world.journal.await(
+        "df shows free space", () -> available(world) > Deployment.RESERVE_MB << 20);
+  }
+
+  private static long available(World world) throws IOException {
+    return world.admin().statfs().getAvailableBytes();
+  }
+
+  private static Path filler(World world, String node) {
+    return world.deployment.cluster.data(node).resolve("filler");
+  }
+}

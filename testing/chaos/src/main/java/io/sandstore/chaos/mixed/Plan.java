@@ -1,0 +1,64 @@
+package io.sandstore.chaos.mixed;
+
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/** The profile and the features of one seed. */
+record Plan(long seed, String profile, List<Feature> features) {
+
+  /** Consecutive seeds rotate through these. Only {@code large} has its metadata in RocksDB. */
+  private static final List<String> PROFILES =
+      List.of("chain", "raft", "large", "flash", "read", "large", "raft", "training");
+
+  static List<Feature> allFeatures() {
+    return List.of(
+        new QuotasFeature(),
+        new GrantsFeature(),
+        new SnapshotsFeature(),
+        new ClonesFeature(),
+        new CachesFeature(),
+        new EvictionFeature(),
+        new LifecycleFeature(),
+        new RevalidationFeature(),
+        new BackupFeature(),
+        new StreamsFeature(),
+        new SharedFileFeature(),
+        new RacesFeature(),
+        new ScalingFeature(),
+        new FullDiskFeature(),
+        new FullHeapFeature(),
+        new KillsFeature(),
+        new PausesFeature(),
+        new LostLeaseFeature());
+  }
+
+  /**
+   * Draws each feature independently, so that a new one does not change the others of a seed.
+   *
+   * @param profile overrides the seed's profile unless empty
+   * @param names override the seed's features unless empty
+   */
+  static Plan draw(long seed, String profile, List<String> names) {
+    String chosen =
+        profile.isEmpty() ? PROFILES.get(Math.floorMod(seed, PROFILES.size())) : profile;
+    Predicate<String> wanted =
+        names.isEmpty()
+            ? name -> new SplittableRandom(seed * 31 + name.hashCode()).nextInt(5) < 3
+            : names::contains;
+    return new Plan(
+        seed,
+        chosen,
+        allFeatures().stream()
+            .filter(feature -> wanted.test(feature.name()) && feature.supports(chosen))
+            .toList());
+  }
+
+  @Override
+  public String toString() {
+    return "seed %d, profile %s, features %s"
+        .formatted(
+            seed, profile, features.stream().map(Feature::name).collect(Collectors.joining(",")));
+  }
+}

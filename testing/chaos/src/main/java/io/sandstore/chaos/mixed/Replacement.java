@@ -1,0 +1,99 @@
+package io.sandstore.chaos.mixed;
+
+import io.sandstore.client.TreeDiff;
+import io.sandstore.client.Workspaces;
+import io.sandstore.wire.Errno;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * A restore or promotion, which makes a directory equal to a copy of it.
+ *
+ * @param wanted the model of the copy, at the directory's path
+ * @param copy the path of the copy in the cluster
+ * @param exact true if owners and cache marks are taken from the copy
+ */
+record Replacement(World world, String directory, Tree wanted, String copy, boolean exact) {
+
+  /** Makes the call, and checks that an earlier diff has shown everything that it changed. */
+  boolean run(Change change, Actor actor, Action call) throws Exception {
+    Tree before = world.model;
+    Set<String> shown = new TreeSet<>();
+    for (TreeDiff.Entry entry : new Workspaces(world.admin()).diff(directory, copy)) {
+      shown.add(Path.of(directory, entry.path()).normalize().toString());
+    }
+    // The cluster refuses to drop a quota or a grant with its directory.
+    change.mayFailIf(
+        before.paths(directory, entry -> Entry.CONTROLS.stream().anyMatch(entry::has)).stream()
+            .anyMatch(path -> !path.equals(directory)),
+        Errno.EPERM);
+    if (!change
+        .requires(before.may(actor, directory, Tree.READ))
+        .deniableIf(true)
+        .run(call, tree -> apply(before, tree, actor))) {
+      return false;
+    }
+    if (world.model.get(directory).inode() < 0) {
+      world.audit(Tree.ROOT);
+    }
+    Tree after = world.model;
+    Set<String> paths = new TreeSet<>(before.paths(directory));
+    paths.addAll(after.paths(directory));
+    for (String path : paths) {
+      boolean same =
+          before.has(path)
+              && after.has(path)
+              && reviewed(before.get(path)).differences(after.get(path)).isEmpty();
+      world.journal.check(
+          !after.has(path)
+              || !wanted.has(path)
+              || (after.get(path).mode() & ~wanted.get(path).mode()) == 0,
+          path + " has a wider mode than in " + copy);
+      world.journal.check(
+          same || shown.contains(path), path + " changed, but the diff showed only " + shown);
+      world.journal.check(
+          same || !before.has(path) || !after.has(path) || before.grantsWrite(actor, path),
+          actor + " changed " + path + " despite a read-only grant");
+    }
+    return true;
+  }
+
+  /** Leaves open what a diff need not show. */
+  private Entry reviewed(Entry entry) {
+    return withoutOwner(entry).withAny(Entry.MTIME).with(Entry.CONTROLS, _ -> Entry.ANY);
+  }
+
+  private Entry withoutOwner(Entry entry) {
+    return exact ? entry : entry.withAny(Entry.UID, Entry.GID);
+  }
+
+  private void apply(Tree before, Tree tree, Actor actor) {
+    tree.remove(copy);
+    tree.remove(directory);
+    for (String path : wanted.paths(directory)) {
+      Entry entry = withoutOwner(wanted.get(path)).withInode(tree.newInode());
+      if (actor != Actor.ADMIN) {
+        // A user's copy loses permissions if it cannot keep its group.
+        entry = entry.withAny(Entry.MODE);
+      }
+      tree.put(
+          path,
+          entry.directory()
+              ? withControls(before, path, exact ? entry : entry.withAny(Entry.CACHE))
+              : entry);
+    }
+  }
+
+  /** A directory keeps its current quota and grants, also when a restore moves it back. */
+  private Entry withControls(Tree before, String path, Entry entry) {
+    long inode = wanted.get(path).inode();
+    List<String> current = before.paths(directory, other -> other.inode() == inode);
+    boolean known =
+        !current.isEmpty()
+            && (current.contains(path) || (!before.has(path) && !wanted.has(current.getFirst())));
+    return entry.with(
+        Entry.CONTROLS, name -> known ? before.get(current.getFirst()).get(name) : Entry.ANY);
+  }
+}
