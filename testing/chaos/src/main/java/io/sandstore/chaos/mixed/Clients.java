@@ -35,12 +35,12 @@ final class Clients {
     writeBack = new MountClient(actors.get(1), deployment, true);
     mcp = McpClient.start(actors.get(2), deployment);
     gateway = new S3Gateway(deployment);
-    weighted.addAll(Collections.nCopies(24, mount));
-    weighted.addAll(Collections.nCopies(24, writeBack));
-    weighted.addAll(Collections.nCopies(16, mcp));
+    weighted.addAll(Collections.nCopies(60, mount));
+    weighted.addAll(Collections.nCopies(60, writeBack));
+    weighted.addAll(Collections.nCopies(40, mcp));
     for (Actor actor : Actor.ALL) {
-      weighted.addAll(Collections.nCopies(20, s3(actor)));
-      weighted.addAll(Collections.nCopies(8, new JavaClient(actor, deployment.library(actor))));
+      weighted.addAll(Collections.nCopies(45, s3(actor)));
+      weighted.addAll(Collections.nCopies(20, new JavaClient(actor, deployment.library(actor))));
       weighted.add(new CliClient(actor, deployment));
     }
     mount.awaitReady();

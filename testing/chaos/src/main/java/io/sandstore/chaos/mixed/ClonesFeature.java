@@ -86,7 +86,10 @@ final class ClonesFeature implements Feature {
         new Replacement(
                 world, source, wanted, CLONE, owner == Actor.ADMIN && client.actor() == Actor.ADMIN)
             .run(
-                world.change(client, "promote", CLONE, source).mayFailIf(stale, Errno.ESTALE),
+                world
+                    .change(client, "promote", CLONE, source)
+                    .mayFailIf(stale, Errno.ESTALE)
+                    .mayFailIf(saved.hasControlsBelow(source), Errno.EPERM),
                 client.actor(),
                 () -> client.promote(CLONE));
     world.journal.check(!promoted || !changed, "a promotion overwrote changes in " + source);

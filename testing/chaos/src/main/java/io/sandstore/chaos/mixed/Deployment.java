@@ -38,6 +38,7 @@ final class Deployment implements AutoCloseable {
 
   static final String TIMEOUT_OPTION = "--timeout=" + TIMEOUT.toSeconds();
   static final int RESERVE_MB = 96;
+  static final long DISK_BYTES = 1L << 30;
 
   /** Certificates are valid from this many days ago, so that nodes can start in the past. */
   static final int PAST_DAYS = 100;
@@ -129,7 +130,7 @@ final class Deployment implements AutoCloseable {
             "-t",
             "tmpfs",
             "-o",
-            "size=768m",
+            "size=" + DISK_BYTES,
             "none",
             mountPoint(cluster.data(name)).toString()));
     startNode(name);

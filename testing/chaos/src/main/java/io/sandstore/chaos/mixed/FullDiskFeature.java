@@ -4,10 +4,9 @@ import io.sandstore.chaos.Shell;
 import io.sandstore.replication.Profile;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 
-/** Fills the disks of one or all nodes with a foreign file, until only the reserve is left. */
+/** Shrinks the disks of one or all nodes until only a part of the reserve is free. */
 final class FullDiskFeature implements Shortage {
 
   @Override
@@ -26,12 +25,7 @@ final class FullDiskFeature implements Shortage {
     for (String node : world.random.nextInt(4) == 0 ? List.of(world.pick(nodes)) : nodes) {
       world.journal.log("fill the disk of " + node);
       long free = Files.getFileStore(world.deployment.cluster.data(node)).getUsableSpace();
-      Shell.run(
-          List.of(
-              "fallocate",
-              "-l",
-              "" + (free - (Deployment.RESERVE_MB << 20) / 2),
-              filler(world, node).toString()));
+      resize(world, node, Deployment.DISK_BYTES - free + (Deployment.RESERVE_MB << 20) / 2);
     }
     world.journal.await(
         "df shows little space", () -> available(world) < Deployment.RESERVE_MB << 20);
@@ -40,7 +34,7 @@ final class FullDiskFeature implements Shortage {
   @Override
   public void release(World world) throws Exception {
     for (String node : world.deployment.nodes) {
-      Files.deleteIfExists(filler(world, node));
+      resize(world, node, Deployment.DISK_BYTES);
     }
     world.journal.await(
         "df shows free space", () -> available(world) > Deployment.RESERVE_MB << 20);
@@ -50,7 +44,12 @@ final class FullDiskFeature implements Shortage {
     return world.admin().statfs().getAvailableBytes();
   }
 
-  private static Path filler(World world, String node) {
-    return world.deployment.cluster.data(node).resolve("filler");
+  private static void resize(World world, String node, long bytes) throws IOException {
+    Shell.run(
+        List.of(
+            "mount",
+            "-o",
+            "remount,size=" + bytes,
+            world.deployment.cluster.data(node).toString()));
   }
 }

@@ -25,10 +25,7 @@ record Replacement(World world, String directory, Tree wanted, String copy, bool
       shown.add(Path.of(directory, entry.path()).normalize().toString());
     }
     // The cluster refuses to drop a quota or a grant with its directory.
-    change.mayFailIf(
-        before.paths(directory, entry -> Entry.CONTROLS.stream().anyMatch(entry::has)).stream()
-            .anyMatch(path -> !path.equals(directory)),
-        Errno.EPERM);
+    change.mayFailIf(before.hasControlsBelow(directory), Errno.EPERM);
     if (!change
         .requires(before.may(actor, directory, Tree.READ))
         .deniableIf(true)
@@ -45,7 +42,7 @@ record Replacement(World world, String directory, Tree wanted, String copy, bool
       boolean same =
           before.has(path)
               && after.has(path)
-              && reviewed(before.get(path)).differences(after.get(path)).isEmpty();
+              && looksSame(before.get(path), after.get(path), actor);
       world.journal.check(
           !after.has(path)
               || !wanted.has(path)
@@ -60,9 +57,11 @@ record Replacement(World world, String directory, Tree wanted, String copy, bool
     return true;
   }
 
-  /** Leaves open what a diff need not show. */
-  private Entry reviewed(Entry entry) {
-    return withoutOwner(entry).withAny(Entry.MTIME).with(Entry.CONTROLS, _ -> Entry.ANY);
+  /** Ignores what the admin's diff need not show. */
+  private boolean looksSame(Entry before, Entry after, Actor actor) {
+    Entry compared = withoutOwner(before).withAny(Entry.MTIME).with(Entry.CONTROLS, _ -> Entry.ANY);
+    boolean narrowed = actor != Actor.ADMIN && (after.mode() & ~before.mode()) == 0;
+    return (narrowed ? compared.withAny(Entry.MODE) : compared).differences(after).isEmpty();
   }
 
   private Entry withoutOwner(Entry entry) {

@@ -75,6 +75,11 @@ final class Tree {
     return paths("", entry -> entry.inode() == inode);
   }
 
+  boolean hasControlsBelow(String top) {
+    return paths(top, entry -> Entry.CONTROLS.stream().anyMatch(entry::has)).stream()
+        .anyMatch(path -> !path.equals(top));
+  }
+
   long newInode() {
     return --lastInode;
   }

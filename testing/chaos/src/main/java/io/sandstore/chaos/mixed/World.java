@@ -12,6 +12,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -107,7 +109,7 @@ final class World {
                         && feature.isReady(this))
             .toList();
     if (!ready.isEmpty() && running.size() < NESTING_MAX && hasTime()) {
-      use(pick(ready));
+      use(Collections.min(ready, Comparator.comparing(feature -> due.getOrDefault(feature, 0L))));
     }
   }
 
