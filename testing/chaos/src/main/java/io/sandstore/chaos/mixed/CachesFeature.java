@@ -1,5 +1,6 @@
 package io.sandstore.chaos.mixed;
 
+import java.time.Duration;
 import java.util.List;
 
 /** Marks directories as caches, or pins them. Their files stay until space runs out. */
@@ -21,7 +22,9 @@ final class CachesFeature implements Feature {
 
   @Override
   public boolean isReady(World world) {
-    return !world.full && !world.directories().isEmpty();
+    return !world.full
+        && System.nanoTime() - world.pruningEndNanos > 0
+        && !world.directories().isEmpty();
   }
 
   @Override
@@ -48,5 +51,8 @@ final class CachesFeature implements Feature {
       world.model.update(path, entry -> entry.with(Entry.CACHE, Entry.NONE));
     }
     world.auditDeletions(path -> mayEvict(marked, path));
+    if (!world.model.paths(Tree.ROOT).equals(marked.paths(Tree.ROOT))) {
+      world.pruningEndNanos = System.nanoTime() + Duration.ofSeconds(30).toNanos();
+    }
   }
 }

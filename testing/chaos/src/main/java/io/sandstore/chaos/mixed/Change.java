@@ -22,6 +22,7 @@ final class Change {
   private final Set<Errno> errors = EnumSet.noneOf(Errno.class);
   private boolean permitted = true;
   private boolean deniable;
+  private boolean atomic = true;
   private BiPredicate<Entry, Entry> partial = (_, _) -> false;
 
   Change(World world, Client client, String verb, List<String> paths) {
@@ -53,6 +54,7 @@ final class Change {
   /** The call is not atomic. After a failure, the test gets the intended and the actual entry. */
   Change mayLeave(BiPredicate<Entry, Entry> test) {
     partial = test;
+    atomic = false;
     return this;
   }
 
@@ -117,6 +119,8 @@ final class Change {
             return true;
           });
       Thread.sleep(SETTLE);
+    } else if (atomic) {
+      return; // The next audit checks that nothing changed.
     }
     Tree actual = world.observe(Tree.ROOT);
     String path = paths.getFirst();

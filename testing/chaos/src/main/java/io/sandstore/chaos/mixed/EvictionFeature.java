@@ -38,8 +38,6 @@ final class EvictionFeature implements Feature {
       }
     }
     CachesFeature.endEviction(world);
-    for (Client client : world.clients.longRunning()) {
-      new Reads(world).list(client, top);
-    }
+    new Reads(world).listEverywhere(top);
   }
 }

@@ -22,7 +22,8 @@ final class LostLeaseFeature implements Feature {
   @Override
   public void run(World world) throws Exception {
     // The mount often commits before the signal arrives.
-    for (int i = 0; i < 3; i++) {
+    ProcessHandle first = world.clients.writeBack.process();
+    for (int i = 0; i < 3 && first.isAlive(); i++) {
       pauseAndWrite(world);
     }
   }

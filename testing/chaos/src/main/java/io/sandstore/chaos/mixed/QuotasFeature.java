@@ -25,7 +25,11 @@ final class QuotasFeature implements Feature {
   @Override
   public void run(World world) throws Exception {
     String path = world.pick(world.directories());
-    long tight = usage(world.model, path) + world.pick(List.of(2000, 100_000));
+    long tight =
+        world.model.files(path).stream()
+                .mapToLong(file -> world.model.get(file).contents().size())
+                .sum()
+            + world.pick(List.of(2000, 100_000));
     if (world.model.get(path).has(Entry.QUOTA)) {
       set(world, path, Quotas.UNLIMITED);
     } else if (world.random.nextBoolean()) {

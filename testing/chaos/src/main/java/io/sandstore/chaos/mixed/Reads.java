@@ -57,6 +57,12 @@ record Reads(World world) {
                 .toList());
   }
 
+  void listEverywhere(String directory) throws Exception {
+    for (Client client : world.clients.longRunning()) {
+      list(client, directory);
+    }
+  }
+
   void stat(Client.InPlace client, String path) throws Exception {
     List<String> expected =
         Stream.of(Entry.MODE, Entry.UID, Entry.GID).map(world.model.get(path)::get).toList();

@@ -55,6 +55,9 @@ final class World {
   /** True while a fault is in effect. Only one is at a time. */
   boolean faulty;
 
+  /** Until this time, the cluster may remove directories that an eviction has emptied. */
+  long pruningEndNanos = System.nanoTime();
+
   private final Map<Feature, Long> due = new HashMap<>();
   private final Deque<Feature> running = new ArrayDeque<>();
   private final long endNanos;
@@ -72,15 +75,14 @@ final class World {
   void run() throws Exception {
     model = observe(Tree.ROOT);
     new FileOperations(this).populate();
+    new Reads(this).listEverywhere(Tree.ROOT);
     features.forEach(feature -> due.put(feature, random.nextLong(feature.period() / 3)));
     while (hasTime()) {
       step();
     }
     deployment.awaitHealthy();
     audit(Tree.ROOT);
-    for (Client client : clients.longRunning()) {
-      new Reads(this).list(client, Tree.ROOT);
-    }
+    new Reads(this).listEverywhere(Tree.ROOT);
   }
 
   private boolean hasTime() {
