@@ -167,7 +167,7 @@ final class Acls {
       view.client()
           .inode(object.file().inode())
           .xattrs()
-          .set(Attributes.HEADERS, Attributes.value(headers));
+          .set(Attributes.HEADERS, Attributes.value(object.attributes().storedHeaders(headers)));
     }
   }
 

@@ -66,6 +66,9 @@ record Attributes(
           "md5|sha-?[0-9]|crc[0-9]|blake[0-9]|xxh|checksum|digest|mtime|modtime"
               + "|(hash|size|length)$|modified(?!.?by)|[-_](sha|crc|etag|attrs)$");
 
+  /** A line in {@link #HEADERS}: the object had checksums when such metadata was stored. */
+  private static final String HAD_SUMS = "x-had-sums";
+
   static final Attributes NONE = new Attributes(Map.of(), Map.of(), Map.of());
 
   /** Creates the attributes of a new file. */
@@ -76,11 +79,17 @@ record Attributes(
   static Attributes of(Map<String, byte[]> xattrs) {
     Map<String, String> headers = lines(xattrs.get(HEADERS));
     Map<String, String> sums = lines(xattrs.get(WholeFiles.SUMS));
+    // Release 0.2.0 stored some objects without checksums, though none with rclone's md5chksum.
+    boolean edited =
+        sums.isEmpty()
+            && (headers.containsKey(HAD_SUMS)
+                || headers.containsKey(META + "md5chksum")
+                || WholeFiles.overwrites(xattrs) > 0);
     // Whoever has the cluster mounted can write anything there: one file must not spoil a list.
     headers.keySet().removeIf(name -> !isKept(name));
     sums.entrySet().removeIf(sum -> !Sum.isPossible(sum.getKey(), sum.getValue()));
-    if (sums.isEmpty()) { // The file was written since, or an editor copied the headers to it.
-      headers.keySet().removeIf(name -> DESCRIBES_BYTES.matcher(name).find());
+    if (edited) {
+      headers.keySet().removeIf(DESCRIBES_BYTES.asPredicate());
     }
     return new Attributes(
         headers,
@@ -115,9 +124,19 @@ record Attributes(
     return text.toString().getBytes(StandardCharsets.UTF_8);
   }
 
+  /** Returns the lines of {@link #HEADERS} that give this object some headers. */
+  Map<String, String> storedHeaders(Map<String, String> wanted) {
+    if (sums.isEmpty() || wanted.keySet().stream().noneMatch(DESCRIBES_BYTES.asPredicate())) {
+      return wanted;
+    }
+    Map<String, String> marked = new TreeMap<>(wanted);
+    marked.put(HAD_SUMS, "true");
+    return marked;
+  }
+
   Map<String, byte[]> xattrs() {
     Map<String, byte[]> xattrs = new LinkedHashMap<>();
-    Map.of(HEADERS, headers, WholeFiles.SUMS, sums, TAGS, tags)
+    Map.of(HEADERS, storedHeaders(headers), WholeFiles.SUMS, sums, TAGS, tags)
         .forEach(
             (name, lines) -> {
               if (!lines.isEmpty()) {

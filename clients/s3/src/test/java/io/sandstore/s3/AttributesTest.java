@@ -15,6 +15,29 @@ class AttributesTest {
   }
 
   @Test
+  void metadataOfAnObjectThatNeverHadChecksumsStaysUntilAnOverwrite() {
+    byte[] headers = text("x-amz-meta-mtime: 1\n");
+    assertThat(Attributes.of(Map.of(Attributes.HEADERS, headers)).headers())
+        .containsOnlyKeys("x-amz-meta-mtime");
+    assertThat(
+            Attributes.of(Map.of(Attributes.HEADERS, headers, WholeFiles.OVERWRITES, text("1")))
+                .headers())
+        .isEmpty();
+  }
+
+  @Test
+  void metadataThatWasStoredWithChecksumsGoesWithThem() {
+    Map<String, String> headers = Map.of("x-amz-meta-mtime", "1");
+    Map<String, byte[]> stored =
+        new Attributes(headers, Map.of(), Map.of())
+            .withSums(Map.of(Sum.MD5, new byte[16]))
+            .xattrs();
+    assertThat(Attributes.of(stored).headers()).isEqualTo(headers);
+    stored.remove(WholeFiles.SUMS);
+    assertThat(Attributes.of(stored).headers()).isEmpty();
+  }
+
+  @Test
   void whatSomebodyWroteIntoThemByHandSpoilsNoAnswer() {
     Attributes found =
         Attributes.of(
