@@ -19,10 +19,12 @@ final class CacheDirectories {
 
   private final NamespaceState state;
   private final CacheRules rules;
+  private final Bindings bindings;
   private @Nullable Set<Long> referenced;
 
   CacheDirectories(NamespaceState state) {
     this.state = state;
+    this.bindings = new Bindings(state);
     this.rules = new CacheRules(state);
   }
 
@@ -35,13 +37,13 @@ final class CacheDirectories {
         && rules.inDirectory(directory.parent()).evictable()
         && (new ObjectRules(state).isImplicit(directory) || isPlain(directory))
         && state.locks.files.get(directory.id()) == null
+        && !bindings.isBound(directory)
         && !referenced().contains(directory.id());
   }
 
   private boolean isPlain(Inode directory) {
     Inode parent = state.tree.inode(directory.parent());
     return !state.xattrs.hasAny(directory.id())
-        && state.quotas.projectAt(directory).isEmpty()
         && isReproducible(directory, parent)
         && (!state.xattrs.marked.contains(parent.id()) || parent.links() - 2 > KEPT_BELOW_MARK);
   }
@@ -53,19 +55,11 @@ final class CacheDirectories {
             .may(parent, Access.WRITE);
   }
 
-  /** Returns the directories that are granted to a user, are clones, or have been cloned. */
+  /** Returns the directories that are clones or have been cloned. */
   private Set<Long> referenced() {
     if (referenced == null) {
       Set<Long> ids = new HashSet<>(state.copies.live.keySet());
       state.copies.live.values().forEach(copy -> ids.add(copy.getSource()));
-      state
-          .accounts
-          .all
-          .live
-          .values()
-          .forEach(
-              account ->
-                  account.getUser().getTreesList().forEach(grant -> ids.add(grant.getDirectory())));
       referenced = ids;
     }
     return referenced;

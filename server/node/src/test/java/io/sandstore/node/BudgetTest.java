@@ -8,6 +8,7 @@ import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.namespace.Cost;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.rocksdb.MetadataDirectory;
@@ -24,8 +25,8 @@ class BudgetTest {
   private final Host host = JvmHost.create(2);
 
   @Test
-  void theBlockIndexStopsGrowthButNotDeletesWithMetadataOnDisk(@TempDir Path directory)
-      throws IOException {
+  void theBlockIndexStopsGrowthAndCausesEvictionButAllowsDeletesWithMetadataOnDisk(
+      @TempDir Path directory) throws IOException, InterruptedException {
     try (RocksStore store = new RocksStore(host, new MetadataDirectory(directory), 32 << 20)) {
       Namespace namespace =
           new Namespace(
@@ -39,7 +40,13 @@ class BudgetTest {
       BlockPlane blocks =
           RouterTest.proxy(
               BlockPlane.class,
-              (_, method, _) -> method.getName().equals("indexBytes") ? indexBytes : "");
+              (_, method, _) ->
+                  switch (method.getName()) {
+                    case "indexBytes" -> indexBytes;
+                    case "pooledCapacity" -> new BlockPlane.Capacity(100, 100, 100);
+                    case "replicas" -> 1;
+                    default -> "";
+                  });
       Peers peers = new Peers(host, Map::of, Hello::getDefaultInstance);
       Budget budget = new Budget("n-0", host.memory(), peers, namespace, blocks);
 
@@ -48,6 +55,9 @@ class BudgetTest {
           .contains("not enough memory on n-0");
       assertThat(budget.shortage(new Cost(Cost.Kind.FREES, 1000, 0))).isEmpty();
       assertThat(budget.shortage(new Cost(Cost.Kind.FREES, indexBytes / 10, 0))).isPresent();
+      CachePressure pressure =
+          new CachePressure(host.clock(), namespace, blocks, budget, 90, false);
+      assertThat(pressure.needs(false)).containsOnlyKeys(CacheSpace.Resource.HEAP);
     }
   }
 }

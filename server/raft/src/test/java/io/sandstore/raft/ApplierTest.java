@@ -183,6 +183,29 @@ class ApplierTest {
     member.close();
   }
 
+  @Test
+  void aMachineOnDiskWritesTheChangesOfOneLargeCommandBeforeTheNext() throws Exception {
+    long large = host.memory().stateBytesMax() / 2;
+    Counter machine =
+        new Counter() {
+          @Override
+          public boolean isOnDisk() {
+            return true;
+          }
+
+          @Override
+          public long unwrittenBytes() {
+            return large * (sum() - applier.snapshotsTaken());
+          }
+        };
+    applier = applier(machine);
+    applier.start();
+    applier.apply(List.of(entry(1), entry(2), entry(3)));
+    applier.await(3, host.clock().deadline(Duration.ofSeconds(20)));
+    applier.close();
+    assertThat(applier.snapshotsTaken()).isGreaterThanOrEqualTo(2);
+  }
+
   /** There may be nobody who gives turns, such as a leader of the release before. */
   @Test
   void withoutATurnASnapshotWaitsForTwiceAsMuch() throws Exception {

@@ -1,0 +1,74 @@
+package io.sandstore.namespace;
+
+import static io.sandstore.namespace.TestTrees.cloneOf;
+import static io.sandstore.namespace.TestTrees.mkdir;
+import static io.sandstore.namespace.TestTrees.put;
+import static io.sandstore.namespace.TestTrees.set;
+import static io.sandstore.namespace.TestTrees.snapshot;
+import static io.sandstore.namespace.TestTrees.unlink;
+import static io.sandstore.namespace.TestTrees.xattr;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Evict;
+import io.sandstore.wire.Outcome;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Every member checks again whether a directory may go when it applies the eviction. */
+class CacheDirectoriesTest {
+  private static final String PATH = "/cache/a/d";
+
+  private final TestTrees trees = new TestTrees();
+
+  @BeforeEach
+  void createCache() {
+    trees.ok(mkdir("/cache"), xattr("/cache", CacheFiles.MARK, ""), mkdir("/cache/a"), mkdir(PATH));
+  }
+
+  private Command eviction() {
+    Inode directory = trees.inode(PATH);
+    var chosen = CacheFiles.describe(new Keys.Dentry(directory.parent(), "d"), directory, 0);
+    return Command.newBuilder()
+        .setEvict(Evict.newBuilder().addEntries(chosen.entry(false)))
+        .build();
+  }
+
+  private void assertIgnored(Command eviction) {
+    assertThat(trees.apply(eviction)).isEqualTo(Outcome.getDefaultInstance());
+    assertThat(trees.inode(PATH).isDirectory()).isTrue();
+  }
+
+  @Test
+  void emptyDirectoryIsRemovedOnlyFromLevel11() {
+    trees.state.setLevel(FeatureLevel.RELEASE_0_3);
+    assertIgnored(eviction());
+    trees.state.setLevel(FeatureLevel.RELEASE_0_4);
+    assertThat(trees.apply(eviction()).getValue()).isOne();
+    assertThat(trees.inode("/cache/a").links()).isEqualTo(2);
+  }
+
+  @Test
+  void directoryThatWasUsedAfterItWasChosenStays() {
+    Command eviction = eviction();
+    trees.ok(put(PATH + "/f", "x"), unlink(PATH + "/f"));
+    assertIgnored(eviction);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"file", "grant", "clone", "snapshot", "attribute", "pin", "owner"})
+  void directoryWithSomethingAttachedStays(String attached) {
+    switch (attached) {
+      case "file" -> trees.ok(put(PATH + "/f", "x"));
+      case "grant" -> trees.addUser("ann", 1000, PATH);
+      case "clone" -> trees.ok(cloneOf(PATH, "/clone"));
+      case "snapshot" -> trees.ok(snapshot(PATH, "s"));
+      case "attribute" -> trees.ok(xattr(PATH, "user.a", "x"));
+      case "pin" -> trees.ok(xattr("/cache/a", CacheFiles.MARK, "pin"));
+      default -> trees.ok(set("/cache/a", "mode: 0755"), set(PATH, "uid: 1000"));
+    }
+    assertIgnored(eviction());
+  }
+}
