@@ -652,10 +652,10 @@ final class HandleWriter {
   private void checkNotFailed(String operation) throws PosixException {
     IOException earlier = failure();
     if (earlier != null) {
-      boolean overQuota = earlier instanceof PosixException e && e.errno() == Errno.EDQUOT;
+      Errno cause = earlier instanceof PosixException e ? e.errno() : Errno.EIO;
       PosixException error =
           new PosixException(
-              overQuota ? Errno.EDQUOT : Errno.EIO,
+              cause == Errno.EDQUOT || cause == Errno.ENOSPC ? cause : Errno.EIO,
               "cannot "
                   + operation
                   + " inode "

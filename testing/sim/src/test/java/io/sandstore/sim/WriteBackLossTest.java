@@ -91,6 +91,20 @@ class WriteBackLossTest extends WriteBackFixture {
   }
 
   @Test
+  void closeRepeatsTheLackOfSpaceThatFailedAFlush() throws Exception {
+    run(
+        () -> {
+          leaveFree(60);
+          mount.create("file", 0644, "");
+          SandFile file =
+              mount.caller().open(mount.stat("file").inode(), Set.of(OpenFlag.O_WRONLY));
+          file.write(ByteBuffer.wrap(NEEDS_A_BLOCK.getBytes(UTF_8)));
+          assertFails(file::flush, Errno.ENOSPC);
+          assertFails(file::close, Errno.ENOSPC);
+        });
+  }
+
+  @Test
   void busyClientWritesThroughOnlyWhileSpaceIsLow() throws Exception {
     run(
         () -> {
