@@ -41,7 +41,7 @@ import java.util.function.Predicate;
  *   <li><b>CompletedVisible</b>: a query or a command sees every completed operation, unless a
  *       fault has cost the mount its lease or it has reported a loss.
  *   <li><b>OthersFileSurvives</b>: an operation that is committed after its lease was lost does not
- *       remove a file that another client has put in its place.
+ *       remove a file that another client has put in its place or written to.
  * </ul>
  */
 final class WriteBackLoad extends Load {
@@ -59,7 +59,9 @@ final class WriteBackLoad extends Load {
   private static final String PREFIX = "write-back-";
   private static final List<String> NAMES = List.of("a", "b", "c");
 
-  /** The name that this client takes over, by a symbolic link. It sorts after the others. */
+  /**
+   * The name that this client takes over, by a symbolic link or a write. It sorts after the others.
+   */
   private static final String CONTESTED = "contested";
 
   /** Rounds after all faults have ended, when leases are granted and last. */
@@ -132,7 +134,7 @@ final class WriteBackLoad extends Load {
     CompletableFuture<Boolean> script = startScript(directory, history, disturbance);
     boolean tookOver = false;
     if (disturbance == Disturbance.TAKEOVER) {
-      tookOver = await(script) && takeOver(directory);
+      tookOver = await(script) && (random.nextBoolean() ? takeOver(directory) : writeTo(directory));
     } else {
       CompletableFuture<Boolean> due = new CompletableFuture<>();
       simulation.world.after(random.nextLong(400 * MILLI), () -> due.complete(true));
@@ -201,6 +203,24 @@ final class WriteBackLoad extends Load {
             });
     mount.process.resume();
     return replaced;
+  }
+
+  /** Writes to the contested file while the mount is paused. Returns true if it kept its name. */
+  private boolean writeTo(SandDirectory directory) throws IOException {
+    simulation.fault("paused write-back client");
+    mount.process.pause();
+    try (SandFile file = directory.open(CONTESTED, EnumSet.of(OpenFlag.O_WRONLY), 0)) {
+      file.write(ByteBuffer.allocate(1));
+      file.fsync();
+      return has(directory, CONTESTED);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT && e.errno() != Errno.ESTALE) {
+        RegisterWriter.requireUnknown(e);
+      }
+      return false;
+    } finally {
+      mount.process.resume();
+    }
   }
 
   // --- Observing ---

@@ -189,6 +189,10 @@ class PlantedBugsTest {
             "namespace/CompoundCommands",
             "place.inode().map(Inode::id).orElse(0L) != expected",
             "expected < 0")),
+    STEP_IGNORES_ITS_PRECONDITION(
+        Guests.WRITING_BACK,
+        edit(
+            "node", "namespace/CompoundCommands", "matches(step.getPrecondition(), file)", "true")),
     TENURE_IS_RETURNED_BEFORE_THE_JOURNAL_IS_DRAINED(
         Guests.WRITING_BACK,
         edit(
