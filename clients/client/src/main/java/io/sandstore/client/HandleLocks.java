@@ -154,7 +154,7 @@ final class HandleLocks {
     try {
       while (!until.passed()) {
         long begin = context.clock().nanos();
-        if (poll(ticket, until.leftAtMost(POLL))) {
+        if (poll(ticket, until)) {
           return true;
         }
         if (context.clock().nanos() - begin < POLL_MIN.toNanos()) {
@@ -172,16 +172,18 @@ final class HandleLocks {
   }
 
   /** True if the lock came. */
-  private boolean poll(long ticket, Duration limit) throws IOException, InterruptedException {
-    GetLock op =
-        GetLock.newBuilder()
-            .setInode(inode)
-            .setSession(session)
-            .setTicket(ticket)
-            .setWaitMs((int) limit.toMillis())
-            .build();
+  private boolean poll(long ticket, Deadline until) throws IOException, InterruptedException {
     keeper.polls().acquire();
     try {
+      // A waiter that is queued for a poll may already have its lock, and keep others waiting.
+      Duration limit = until.leftAtMost(keeper.polls().hasQueuedThreads() ? POLL_MIN : POLL);
+      GetLock op =
+          GetLock.newBuilder()
+              .setInode(inode)
+              .setSession(session)
+              .setTicket(ticket)
+              .setWaitMs((int) limit.toMillis())
+              .build();
       Answer answer = metadata.queryInterruptibly(Query.newBuilder().setGetLock(op));
       return answer.getLock() == LockState.LOCK_GRANTED;
     } catch (PosixException e) {

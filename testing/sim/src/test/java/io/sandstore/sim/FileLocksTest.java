@@ -520,6 +520,27 @@ class FileLocksTest {
     assertThat(asked.get()).isBetween(60, 240 + 20); // forwarded by a node, too
   }
 
+  @Test
+  void grantIsNoticedWithinASecondWithFourWaitersPerPoll() {
+    SandFile holder = run(a, a::open);
+    assertThat(run(a, () -> holder.lock(0, 0, false, FOREVER))).isTrue();
+    List<CompletableFuture<Boolean>> waits = new ArrayList<>();
+    for (int i = 0; i < 4 * 64; i++) {
+      long offset = i;
+      waits.add(b.begin(() -> b.open().lock(offset, 1, false, FOREVER)));
+    }
+    pass(Duration.ofSeconds(2));
+    for (int offset : List.of(255, 0, 170, 85)) {
+      run(
+          a,
+          () -> {
+            holder.unlock(offset, 1);
+            return true;
+          });
+      assertThat(wait(waits.get(offset), Duration.ofSeconds(1))).isTrue();
+    }
+  }
+
   /** Adds one to the number in the file, again and again, under a lock of it. */
   private final class Counter {
     private final Program program;
