@@ -25,7 +25,11 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -312,6 +316,35 @@ class SnapshotFormatTest {
     assertThat(trees.usage("/a")).isEqualTo(new Usage(4, 2, 5, 3));
     trees.fails(Errno.EROFS, TestTrees.unlink("/a/.snapshots/s/gone"));
     trees.ok(TestTrees.promote("/w", "/a", false));
+  }
+
+  @Test
+  void bindingsAndArrivalTimesOfLevel11AreReadAndWritten() throws IOException {
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_4);
+    trees.ok(
+        TestTrees.mkdir("/a"),
+        TestTrees.mkdir("/a/d"),
+        TestTrees.put("/f", "data"),
+        TestTrees.rename("/f", "/a/d/f"),
+        TestTrees.quota("/a/d", 5, 0));
+    trees.addUser("ann", 7, "/a/d");
+    trees.ok(TestTrees.snapshot("/a", "s"), TestTrees.rename("/a/d", "/a/e"));
+    Path file = Path.of("src/test/resources/formats/namespace-v5-level11");
+    if (Boolean.getBoolean("formats.write")) {
+      Files.write(file, written(trees.namespace), StandardOpenOption.CREATE_NEW);
+    }
+    byte[] fixture = Files.readAllBytes(file);
+    assertThat(written(trees.namespace)).isEqualTo(fixture);
+
+    TestTrees loaded = new TestTrees();
+    loaded.namespace.restore(new ByteArrayInputStream(fixture));
+    for (String moved : List.of("/a/e", "/a/e/f")) {
+      assertThat(loaded.inode(moved).arrivedMs())
+          .isEqualTo(trees.inode(moved).ctimeMs())
+          .isGreaterThan(trees.inode(moved).mtimeMs());
+    }
+    loaded.ok(TestTrees.restore("/a", "s"), TestTrees.as("ann", TestTrees.put("/a/d/g", "1")));
+    loaded.fails(Errno.EDQUOT, TestTrees.put("/a/d/h", "1"));
   }
 
   @Test

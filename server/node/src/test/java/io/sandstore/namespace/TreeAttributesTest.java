@@ -20,11 +20,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -80,7 +77,7 @@ class TreeAttributesTest {
             "k".repeat(32), trees.inode("/t").id(), trees.inode(path).id()));
   }
 
-  private static void assertInForce(TestTrees trees) {
+  private void assertInForce() {
     trees.fails(Errno.EACCES, as("ann", set("/t/ref/f", "size: 0")));
     trees.fails(Errno.EDQUOT, set("/t/ref/f", "size: 101"), put("/t/ref/in/f", "abc"));
     trees.ok(as("ann", put("/t/other/f", "x".repeat(101))), unlink("/t/other/f"));
@@ -119,7 +116,7 @@ class TreeAttributesTest {
       trees.reap();
       trees.ok(restore("/t", name));
       assertThat(diff("/t/.snapshots/s", "/t")).isEmpty();
-      assertInForce(trees);
+      assertInForce();
     }
   }
 
@@ -139,7 +136,7 @@ class TreeAttributesTest {
     trees.ok(rename("/w/x", "/w/ref"), rmdir("/w/ref/in"));
     trees.fails(Errno.EPERM, promote("/w", "/t", false));
     trees.ok(mkdir("/w/ref/in"), promote("/w", "/t", false));
-    assertInForce(trees);
+    assertInForce();
   }
 
   @Test
@@ -266,7 +263,7 @@ class TreeAttributesTest {
     trees.ok(rmdir("/w/.snapshots"));
     assertThat(trees.state.tree.snapshotsOf(trees.inode("/t"))).isEmpty();
     long number = trees.apply(promote("/w", "/t", true)).getValue();
-    assertInForce(trees);
+    assertInForce();
     trees.ok(restore("/t", "before-promote-" + number));
     assertThat(trees.inode("/t/g").size()).isEqualTo(5);
     assertThat(SnapshotCommands.expired(trees.state, trees.namespace.ageMs() + 6 * 86_400_000L))
@@ -289,20 +286,6 @@ class TreeAttributesTest {
     trees.ok(command("mkdir { location { path: '/t/p' } mode: 0777 implicit: true }"));
     grantReadOnly("/t/p");
     trees.fails(Errno.EEXIST, command("rmdir { location { path: '/t/p' } only_implicit: true }"));
-  }
-
-  @Test
-  void storedBindingsAreRead() throws IOException {
-    Path fixture = Path.of("src/test/resources/formats/namespace-v5-bindings");
-    if (Boolean.getBoolean("formats.write")) {
-      trees.ok(snapshot("/t", "s"), rename("/t/ref", "/t/x"));
-      Files.write(
-          fixture, DiskNamespace.write(trees.namespace.freeze()), StandardOpenOption.CREATE_NEW);
-    }
-    TestTrees loaded = new TestTrees();
-    loaded.namespace.restore(new ByteArrayInputStream(Files.readAllBytes(fixture)));
-    loaded.ok(restore("/t", "s"));
-    assertInForce(loaded);
   }
 
   @Test
