@@ -118,13 +118,14 @@ final class ClusterClient implements Closeable {
           HelloReply nodes = response.header().getHelloReply();
           if (nodes.getClusterId().equals(clusterId)) {
             replaced = false;
-            if (routes.polled(nodes)) {
+            if (nodes.getNodesCount() > 0 && routes.polled(nodes)) {
               record.write(nodes);
             }
             return true;
           }
           if (response.header().hasDone()) {
-            return true; // Releases until 0.3.0 list their nodes only in the handshake.
+            routes.pollUnsupported();
+            return true;
           }
         } catch (PosixException e) {
           if (e.errno() == Errno.MISMATCH && !continuesWithout(peer)) {

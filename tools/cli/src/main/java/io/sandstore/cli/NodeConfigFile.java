@@ -34,13 +34,12 @@ final class NodeConfigFile {
   static Map<String, String> settings(Map<String, String> environment, String file)
       throws IOException {
     Map<String, String> settings = new HashMap<>(environment);
-    for (String name : PATHS) {
-      // The environment files of Docker and systemd pass these on unexpanded.
-      if (environment.getOrDefault(name, "").matches("[~$\"'].*|.*\\$[{(].*")) {
-        throw new IllegalArgumentException(
-            "%s=%s contains shell syntax that was not expanded: give the final path"
-                .formatted(name, environment.get(name)));
-      }
+    // Docker and systemd do not expand their environment files, and a node creates this directory.
+    String data = environment.getOrDefault("SANDSTORE_DATA_DIR", "");
+    if (data.matches("[~$\"'].*|.*\\$[{(].*")) {
+      throw new IllegalArgumentException(
+          "SANDSTORE_DATA_DIR=%s contains shell syntax that was not expanded: give the final path"
+              .formatted(data));
     }
     if (file.isEmpty()) {
       return settings;
