@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.host.internal.SystemError;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.text.Escapes;
 import java.io.IOException;
@@ -62,7 +63,7 @@ public final class Main {
 
   /** What was not written was not said: no success, however well the rest went. */
   private static int reportOutput(IOException failure) {
-    if (String.valueOf(failure.getMessage()).contains("Broken pipe")) {
+    if (SystemError.EPIPE.caused(failure)) {
       return ExitCode.OUTPUT_CLOSED.number();
     }
     System.err.println("sandstore: cannot write to standard output: " + failure.getMessage());
