@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
@@ -121,6 +122,12 @@ record Release(String version, String commit, List<String> modules) {
   private void generateMessages(Path sources) throws IOException, InterruptedException {
     List<Path> protos = files(sources, ".proto");
     Path include = sources.resolve(modules.getFirst()).resolve("src/main/proto");
+    Path timestamp =
+        Files.createDirectories(include.resolve("google/protobuf")).resolve("timestamp.proto");
+    try (InputStream definition =
+        Release.class.getResourceAsStream("/google/protobuf/timestamp.proto")) {
+      Files.copy(definition, timestamp);
+    }
     List<String> protoc =
         new ArrayList<>(List.of(protoc().toString(), "-I" + include, "--java_out=" + sources));
     protos.forEach(proto -> protoc.add(proto.toString()));
