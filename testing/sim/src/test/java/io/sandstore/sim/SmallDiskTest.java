@@ -1,15 +1,19 @@
 package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -93,6 +97,24 @@ class SmallDiskTest {
     disk.capacityFiles = Simulation.ROOMY;
     idle(1);
     assertThat(degraded(follower)).isEmpty();
+  }
+
+  @Test
+  void everyCallAfterARejectedFlushReportsNoSpace() {
+    start("raft", SimCluster.NAMES);
+    cluster.inClient(
+        () -> {
+          SandFile file =
+              cluster.client.open("/f", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644);
+          file.write(ByteBuffer.allocate(200_000));
+          cluster.disks.values().forEach(disk -> disk.capacityBytes = disk.used() + RESERVE / 2);
+          for (ThrowingCallable call :
+              List.<ThrowingCallable>of(file::fsync, file::fsync, file::close)) {
+            assertThatThrownBy(call)
+                .isInstanceOfSatisfying(
+                    PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
+          }
+        });
   }
 
   /** A quota, for example, does not show in the free space. */
