@@ -71,7 +71,7 @@ final class Clients {
         weighted.stream()
             .filter(client -> type.isInstance(client) && (anyone || preferred.test(client.actor())))
             .toList();
-    boolean repeat = last == writeBack && able.contains(last) && random.nextInt(4) > 0;
+    boolean repeat = last == writeBack && able.contains(last) && random.nextInt(5) < 3;
     return type.cast(repeat ? last : able.get(random.nextInt(able.size())));
   }
 
