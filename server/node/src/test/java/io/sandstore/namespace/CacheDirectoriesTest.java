@@ -58,6 +58,15 @@ class CacheDirectoriesTest {
   }
 
   @ParameterizedTest
+  @ValueSource(strings = {"mode: 01777", "gid: 50 mode: 02770"})
+  void sharedDirectoryStaysUnlessItsWritersCanCreateItAgain(String shared) {
+    trees.ok(set("/cache/a", "mode: 0755"), set(PATH, shared));
+    assertIgnored(eviction());
+    trees.ok(set("/cache/a", shared));
+    assertThat(trees.apply(eviction()).getValue()).isOne();
+  }
+
+  @ParameterizedTest
   @ValueSource(strings = {"file", "grant", "clone", "snapshot", "attribute", "pin", "owner"})
   void directoryWithSomethingAttachedStays(String attached) {
     switch (attached) {
