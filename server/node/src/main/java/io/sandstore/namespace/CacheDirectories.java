@@ -3,6 +3,7 @@ package io.sandstore.namespace;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,6 +17,9 @@ final class CacheDirectories {
    * create it only when they start.
    */
   static final int KEPT_BELOW_MARK = 16;
+
+  /** Stands for a user or group that owns neither a directory nor its parent. */
+  private static final int ANYONE = -1;
 
   private final NamespaceState state;
   private final CacheRules rules;
@@ -48,11 +52,18 @@ final class CacheDirectories {
         && (!state.xattrs.marked.contains(parent.id()) || parent.links() - 2 > KEPT_BELOW_MARK);
   }
 
-  /** An admin's directory for a user stays if that user could not create it again. */
+  /** An admin's directory for other users stays if they could not create it again. */
   private static boolean isReproducible(Inode directory, Inode parent) {
-    return directory.uid() == 0
-        || new Access.Checked(directory.uid(), directory.gid(), List.of())
-            .may(parent, Access.WRITE);
+    if (directory.uid() != 0) {
+      return mayWrite(directory.uid(), directory.gid(), parent);
+    }
+    int group = directory.gid() == 0 ? ANYONE : directory.gid();
+    return IntStream.of(group, ANYONE)
+        .allMatch(gid -> !mayWrite(ANYONE, gid, directory) || mayWrite(ANYONE, gid, parent));
+  }
+
+  private static boolean mayWrite(int uid, int gid, Inode directory) {
+    return new Access.Checked(uid, gid, List.of()).may(directory, Access.WRITE);
   }
 
   /** Returns the directories that are clones or have been cloned. */
