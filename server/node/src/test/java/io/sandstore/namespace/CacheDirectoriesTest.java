@@ -80,4 +80,19 @@ class CacheDirectoriesTest {
     }
     assertIgnored(eviction());
   }
+
+  @Test
+  void bucketsOfAGatewayStay() {
+    trees.ok(xattr("/cache/a", "user.sandstore.buckets", ""));
+    assertIgnored(eviction());
+  }
+
+  @Test
+  void bucketsInTheRootDirectoryStay() {
+    trees.ok(xattr("/", CacheFiles.MARK, ""));
+    for (int i = 0; i <= CacheDirectories.KEPT_BELOW_MARK; i++) {
+      trees.ok(mkdir("/bucket" + i));
+    }
+    assertThat(new CacheDirectories(trees.state).mayRemove(trees.inode("/bucket0"))).isFalse();
+  }
 }

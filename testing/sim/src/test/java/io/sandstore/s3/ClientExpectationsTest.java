@@ -1,7 +1,9 @@
 package io.sandstore.s3;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -83,6 +85,33 @@ class ClientExpectationsTest {
             assertThat(reply.body()).contains("ActualObjectSize=" + size);
             assertThat(reply.header("Content-Range")).isEqualTo("bytes */" + size);
           }
+        });
+  }
+
+  @Test
+  void bucketInACacheOutlivesItsObjects() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.client().mkdirs("/cache/s3");
+          bucket.client().xattrs("/cache").set("user.sandstore.cache", "ttl=1".getBytes(UTF_8));
+          ObjectStore store = new ObjectStore(bucket.client(), "/cache/s3");
+          new SimRequest(store, "PUT", "").ok();
+          new SimRequest(store, "PUT", "k").body("x").ok();
+          bucket.host().clock().sleep(Duration.ofSeconds(50));
+          assertThat(new SimRequest(store, "GET", "k").outcome()).isEqualTo("NoSuchKey");
+          new SimRequest(store, "PUT", "k").body("x").ok();
+        });
+  }
+
+  @Test
+  void createBucketKeepsTheTagsOfAnExistingBucket() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.client().rmdir(TestBucket.path(""));
+          create(bucket, TAGS).ok();
+          create(bucket, "<Tag><Key>other</Key><Value>1</Value></Tag>").ok();
+          assertThat(new SimRequest(bucket.store(), "GET", "?tagging").ok().all("Key"))
+              .containsExactly("a", "z");
         });
   }
 }
