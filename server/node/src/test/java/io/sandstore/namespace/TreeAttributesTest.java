@@ -22,6 +22,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -174,7 +175,6 @@ class TreeAttributesTest {
                         "diff_trees { before { path: '/t' } now { path: '/t/.snapshots/s' } after: '.' }"))
                 .getDifferencesList())
         .hasSize(1);
-    trees.fails(Errno.EPERM, as(7, restore("/t", "s")));
     trees.ok(restore("/t", "s"));
     assertPermissions("/t", 0, 0, 0777);
     assertThat(trees.state.xattrs.of(trees.inode("/t").id()).values())
@@ -303,5 +303,40 @@ class TreeAttributesTest {
     assertThat(old.state.copies.live.values())
         .singleElement()
         .matches(copy -> copy.getBindingsCount() == 0);
+  }
+
+  @Test
+  void restoreByANonOwnerLeavesTheTopAttributes() {
+    trees.ok(
+        put("/t/other/f", "data"),
+        set("/t/other/f", "uid: 7 gid: 7"),
+        snapshot("/t/other", "s"),
+        unlink("/t/other/f"),
+        set("/t/other", "mode: 0757"),
+        xattr("/t/other", "user.a", ""),
+        as(7, restore("/t/other", "s")));
+    assertPermissions("/t/other", 0, 0, 0757);
+    assertThat(diff("/t/other/.snapshots/s", "/t/other")).containsExactly(". [mode, xattr:user.a]");
+  }
+
+  @Test
+  void forcedPromotionsKeepOnlyTheCallersLatestSnapshots() {
+    String source = "/t/other";
+    trees.ok(
+        quota(source, 4, 0),
+        put(source + "/f", "data"),
+        as(7, snapshot(source, "before-promote-1")));
+    List<String> saved = new ArrayList<>(List.of("before-promote-1"));
+    for (int i = 0; i < 12; i++) {
+      int uid = i == 0 ? 0 : 7;
+      trees.ok(as(uid, cloneOf(source, "/w")));
+      var outcome = trees.apply(as(uid, promote("/w", source, true)));
+      assertThat(outcome.getFault().getMessage()).isEmpty();
+      saved.add("before-promote-" + outcome.getValue());
+    }
+    saved.subList(2, saved.size() - 3).clear();
+    assertThat(trees.state.copies.live.values())
+        .map(copy -> copy.getName())
+        .containsExactlyInAnyOrderElementsOf(saved);
   }
 }

@@ -286,7 +286,10 @@ class TreeModelTest {
         var op = command.getRestoreSnapshot();
         Inode saved = trees.inode(op.getDirectory().getPath() + "/.snapshots/" + op.getName());
         replace(model, op.getDirectory(), originals.get(saved.id()));
-        model.replace(op.getDirectory().getPath(), describe(saved));
+        int uid = command.getCredentials().getUid();
+        if (uid == 0 || uid == trees.inode(op.getDirectory().getPath()).uid()) {
+          model.replace(op.getDirectory().getPath(), describe(saved));
+        }
       }
       case CLONE_TREE -> {
         var op = command.getCloneTree();
