@@ -1,19 +1,28 @@
 package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Frame;
 import io.sandstore.namespace.CacheFiles;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.RpcClient;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -148,6 +157,70 @@ class CachePressureTest {
           assertThat(exists("/q/cache/0")).isFalse();
           assertThat(exists("/q/cache/99")).isTrue();
           write("/other", 1);
+        });
+  }
+
+  @Test
+  void quotaThatOtherFilesFillSparesACacheFileWhileItIsWritten() {
+    withCache(
+        "",
+        () -> {
+          new Quotas(cluster.client).setForDirectory("/q", 100_000, 0);
+          write("/q/report", 95_000);
+          for (int size = 1; size <= 12; size++) {
+            write("/q/cache/growing", size);
+            cluster.sleep(Duration.ofSeconds(1));
+            assertThat(exists("/q/cache/growing")).isTrue();
+          }
+          cluster.sleep(Duration.ofSeconds(60));
+          assertThat(exists("/q/cache/growing")).isFalse();
+        });
+  }
+
+  @Test
+  void stalledEvictionHoldsNoRequestBeyondItsDeadline() {
+    withCache(
+        "",
+        () -> {
+          new Quotas(cluster.client).setForDirectory("/q", 1000, 0);
+          write("/q/cache/old", 800);
+        });
+    String primary = cluster.primary();
+    SimCluster.NAMES.stream().filter(name -> !name.equals(primary)).forEach(cluster::kill);
+    Header.Builder request = Header.newBuilder();
+    request
+        .getMutateBuilder()
+        .getCommandBuilder()
+        .setSession(1)
+        .setSequence(1000)
+        .getPublishBuilder()
+        .setData(ByteString.copyFrom(new byte[500]))
+        .getToBuilder()
+        .setPath("/q/cache/new");
+
+    // The node is given 50 ms. The caller's clock is then set back, so that it sees a late reply.
+    AtomicLong nanos = new AtomicLong();
+    Clock stopped =
+        (Clock)
+            Proxy.newProxyInstance(
+                Clock.class.getClassLoader(),
+                new Class<?>[] {Clock.class},
+                (_, _, _) -> nanos.get());
+    cluster.inClient(
+        () -> {
+          try (RpcClient link = cluster.link(primary, "")) {
+            var _ = link.greet(cluster.deadline(Duration.ofSeconds(1)));
+            Deadline soon = cluster.deadline(Duration.ofMillis(300));
+            var call =
+                link.begin(
+                    RpcClient.CONTROL,
+                    request,
+                    Frame.NO_PAYLOAD,
+                    new Deadline(stopped, 50_000_000));
+            nanos.set(-Duration.ofSeconds(20).toNanos());
+            assertThatThrownBy(() -> call.await().close()).isInstanceOf(IOException.class);
+            assertThat(soon.passed()).isFalse();
+          }
         });
   }
 }
