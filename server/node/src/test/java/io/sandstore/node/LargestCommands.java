@@ -52,7 +52,8 @@ final class LargestCommands {
               tree("copy_tree { location { path: 'TREE' } bytes_max: 268435456 }"),
               fragments(SHORTEN, "copy_tree { location { path: '/w' } bytes_max: 268435456 }"));
       case CREATE_SNAPSHOT -> List.of(tree(MKDIR, INTO_A, SNAPSHOT));
-      case CLONE_TREE -> List.of(tree(MKDIR, INTO_A, CLONE));
+      case CLONE_TREE ->
+          List.of(tree(MKDIR, INTO_A, CLONE), script(Fixture.DIRECTORIES, MKDIR, INTO_A, CLONE));
       case RESTORE_SNAPSHOT ->
           List.of(
               tree(

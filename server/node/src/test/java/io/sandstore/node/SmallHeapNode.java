@@ -48,6 +48,8 @@ final class SmallHeapNode {
     EMPTY,
     /** Files with a block each, in the nested directories of {@link #tree}. */
     TREE,
+    /** As TREE, with empty directories instead of files. */
+    DIRECTORIES,
     /** {@link #FILE} has {@link #extents} of one byte, with a block each. */
     FRAGMENTS
   }
@@ -192,12 +194,16 @@ final class SmallHeapNode {
     ok("mkdir { location { path: '/w' } }");
     assertThat(ok("create { location { path: '/w/file' } }").getAttributes().getInode())
         .isEqualTo(FILE);
-    if (fixture == Fixture.TREE) {
-      Command.Builder put = parse("publish { data: 'x' }").toBuilder();
+    if (fixture == Fixture.TREE || fixture == Fixture.DIRECTORIES) {
+      Command.Builder put = Command.newBuilder();
+      var location =
+          fixture == Fixture.TREE
+              ? put.mergeFrom(parse("publish { data: 'x' }")).getPublishBuilder().getToBuilder()
+              : put.getMkdirBuilder().getLocationBuilder();
       for (step = 0; step < STEPS; step++) {
         long base = ok("mkdir { location { path: '" + tree() + "' } }").getAttributes().getInode();
         for (int i = scaled(files) / 4; i > 0; i--) {
-          put.getPublishBuilder().getToBuilder().setBase(base).setPath("file-" + i);
+          location.setBase(base).setPath("file-" + i);
           ok(put.build());
         }
       }
