@@ -27,6 +27,7 @@ record Backend(
       throws IOException {
     client.mkdirs(options.root());
     ObjectStore store = new ObjectStore(client, options.root());
+    Buckets.markRoot(store);
     AttachedBuckets attached = new AttachedBuckets(store, attachments, bucketMode);
     Signatures signatures = new Signatures(keys.with(new AccountBook(client)), Instant::now);
     BucketSettings settings = new BucketSettings(store);

@@ -14,10 +14,15 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Handles the requests that list, create and describe buckets. */
 final class Buckets {
 
+  private static final Logger log = LoggerFactory.getLogger(Buckets.class);
+
+  private static final String ROOT_MARK = "user.sandstore.buckets";
   private static final String REGION = "us-east-1";
   private static final int BUCKETS_MAX = 10_000;
   static final String OWNER = "sandstore";
@@ -122,6 +127,25 @@ final class Buckets {
   /** Neither reads nor new entries change a directory's access time. */
   private static Instant created(FileStat directory) {
     return directory.atime().isBefore(directory.ctime()) ? directory.atime() : directory.ctime();
+  }
+
+  /** Marks the gateway's root, so that eviction keeps empty buckets. It always does in "/". */
+  static void markRoot(ObjectStore store) {
+    if (store.root().equals("/")) {
+      return;
+    }
+    try {
+      var xattrs = store.client().xattrs(store.root());
+      if (!xattrs.list().contains(ROOT_MARK)) {
+        xattrs.set(ROOT_MARK, new byte[0]);
+      }
+    } catch (IOException e) {
+      log.info(
+          "cannot set {} on {}, so a cache there may evict empty buckets: {}",
+          ROOT_MARK,
+          store.root(),
+          e.getMessage());
+    }
   }
 
   /** Creates the bucket, or returns false if it exists. The caller sends the response. */

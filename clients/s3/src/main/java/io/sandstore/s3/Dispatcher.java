@@ -142,9 +142,10 @@ final class Dispatcher {
       case CREATE_BUCKET -> {
         byte[] tags = BucketDocuments.initialTags(exchange);
         boolean created = buckets.create(exchange, bucketMode);
+        Buckets.markRoot(store);
         settings.invalidate();
         acls.applyToCreateBucket(exchange, created, user);
-        if (tags.length > 0) {
+        if (created && tags.length > 0) {
           settings.put(exchange.bucket(), Kind.TAGS, user, tags);
         }
         exchange.answer(200);

@@ -18,6 +18,9 @@ final class CacheDirectories {
    */
   static final int KEPT_BELOW_MARK = 16;
 
+  /** The S3 gateway sets this attribute on its root, unless that is the root directory. */
+  static final String BUCKETS = "user.sandstore.buckets";
+
   /** Stands for a user or group that owns neither a directory nor its parent. */
   private static final int ANYONE = -1;
 
@@ -40,9 +43,16 @@ final class CacheDirectories {
         && rules.inDirectory(directory.id()).evictable()
         && rules.inDirectory(directory.parent()).evictable()
         && (new ObjectRules(state).isImplicit(directory) || isPlain(directory))
+        && !isBucket(directory)
         && state.locks.files.get(directory.id()) == null
         && !bindings.isBound(directory)
         && !referenced().contains(directory.id());
+  }
+
+  private boolean isBucket(Inode directory) {
+    long parent = directory.parent();
+    return parent == Inode.ROOT
+        || state.xattrs.of(parent).containsKey(new Keys.Xattr(parent, BUCKETS));
   }
 
   private boolean isPlain(Inode directory) {

@@ -34,7 +34,7 @@ record CopyRules(Owner owner, Access.Checked user, boolean top) {
 
   /** Prefixes of attributes that configure a directory, such as the policy of a bucket. */
   private static final List<String> CONFIGURATION =
-      List.of("trusted.s3.", "user.s3.origin", "user.sandstore.restore");
+      List.of("trusted.s3.", "user.s3.origin", "user.sandstore.restore", CacheDirectories.BUCKETS);
 
   CopyRules(Owner owner, Access.Checked user) {
     this(owner, user, false);
