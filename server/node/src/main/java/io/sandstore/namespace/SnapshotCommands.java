@@ -138,7 +138,7 @@ final class SnapshotCommands {
             CopyRules.ofRestore(state.level, state.caller),
             heapBytesMax,
             tree.nextInode);
-    if (state.level.includes(FeatureLevel.RELEASE_0_4)) {
+    if (state.level.includes(FeatureLevel.RELEASE_0_4) && state.caller.owns(directory)) {
       sync.planTop(tree.inode(snapshot.getRoot()), directory);
     }
     sync.planOnto(snapshot, directory);

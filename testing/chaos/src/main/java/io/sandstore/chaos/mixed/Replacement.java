@@ -46,6 +46,7 @@ record Replacement(World world, String directory, Tree wanted, String copy, bool
       world.journal.check(
           !after.has(path)
               || !wanted.has(path)
+              || keepsTop(before, path, actor)
               || (after.get(path).mode() & ~wanted.get(path).mode()) == 0,
           path + " has a wider mode than in " + copy);
       world.journal.check(
@@ -64,6 +65,14 @@ record Replacement(World world, String directory, Tree wanted, String copy, bool
     return (narrowed ? compared.withAny(Entry.MODE) : compared).differences(after).isEmpty();
   }
 
+  /** Only an admin or its owner changes the attributes of the top directory. */
+  private boolean keepsTop(Tree before, String path, Actor actor) {
+    return path.equals(directory)
+        && actor != Actor.ADMIN
+        && before.has(path)
+        && !before.get(path).get(Entry.UID).equals(String.valueOf(actor.uid));
+  }
+
   private Entry withoutOwner(Entry entry) {
     return exact ? entry : entry.withAny(Entry.UID, Entry.GID);
   }
@@ -72,10 +81,14 @@ record Replacement(World world, String directory, Tree wanted, String copy, bool
     tree.remove(copy);
     tree.remove(directory);
     for (String path : wanted.paths(directory)) {
-      Entry entry = withoutOwner(wanted.get(path)).withInode(tree.newInode());
+      Tree from = keepsTop(before, path, actor) ? before : wanted;
+      Entry entry = withoutOwner(from.get(path)).withInode(tree.newInode());
       if (actor != Actor.ADMIN) {
         // A user's copy loses permissions if it cannot keep its group.
         entry = entry.withAny(Entry.MODE);
+      }
+      if (keepsTop(before, path, actor) && before.get(path).get(Entry.UID).equals(Entry.ANY)) {
+        entry = entry.withAny(Entry.NOTE); // The actor may be the owner after all.
       }
       tree.put(
           path,
