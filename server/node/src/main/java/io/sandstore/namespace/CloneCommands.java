@@ -9,6 +9,7 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.TreeRecord;
+import java.util.Comparator;
 import java.util.List;
 
 /** Creates, promotes and discards writable clones of directories (decision 59). */
@@ -17,6 +18,9 @@ final class CloneCommands {
   private static final String SAVED_PREFIX = "before-promote-";
 
   private static final long SAVED_TTL_MS = 7 * 86_400_000L;
+
+  /** Per directory and user. Well below {@link SnapshotCommands#QUOTA_MULTIPLE}. */
+  private static final int SAVED_MAX = 3;
 
   private final NamespaceState state;
   private final Tree tree;
@@ -118,10 +122,24 @@ final class CloneCommands {
 
     if (saved != null) {
       snapshots.apply(saved);
+      deleteOldestSaved(source, saved.snapshot().getCreator());
     }
     sync.apply();
     deletion.apply();
     return Outcomes.value(number);
+  }
+
+  private void deleteOldestSaved(Inode source, int creator) {
+    SnapshotDirectories directories = new SnapshotDirectories(state);
+    List<TreeRecord> oldest =
+        directories
+            .of(source, SAVED_PREFIX)
+            .filter(each -> each.getName().startsWith(SAVED_PREFIX))
+            .filter(each -> each.getCreator() == creator && each.getTtlMs() == SAVED_TTL_MS)
+            .sorted(Comparator.comparingLong(TreeRecord::getRoot).reversed())
+            .skip(SAVED_MAX)
+            .toList();
+    oldest.forEach(directories::delete);
   }
 
   private long unusedNumber(Inode source) {
