@@ -33,6 +33,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -75,6 +76,9 @@ final class Evictor {
   /** For a writer that finds no room, before it tries again. */
   private static final Duration ROOM_PAUSE = Duration.ofMillis(20);
 
+  /** Between the attempts of a request to start its round. */
+  private static final Duration TURN_PAUSE = Duration.ofMillis(5);
+
   /** Rounds that follow each other without a pause while each evicts as much as it may. */
   private static final int ROUNDS_MAX = 16;
 
@@ -94,6 +98,15 @@ final class Evictor {
         Comparator.comparing(Candidate::open)
             .thenComparing(Comparator.comparingLong(Candidate::idleMs).reversed())
             .thenComparingLong(candidate -> candidate.file.inode());
+  }
+
+  /** Why a round runs. */
+  private enum Cause {
+    PERIOD,
+    /** A command would take a quota above the mark. */
+    QUOTA,
+    /** A writer found no room. */
+    FULL
   }
 
   /** A search that failed above the mark is repeated once the limit itself is in the way. */
@@ -126,6 +139,9 @@ final class Evictor {
   private final ExpiryClock date;
   private CacheFiles.Position cursor = CacheFiles.Position.BEGIN;
   private volatile boolean running = true;
+
+  /** The deadline of the request that waits for the current round. Guarded by {@link #turn}. */
+  private Optional<Deadline> waiter = Optional.empty();
 
   Evictor(
       Host host,
@@ -297,7 +313,7 @@ final class Evictor {
     turn.acquire();
     try {
       if (!pressure.evictedAfter(begin - deletion.toNanos())
-          && (!namespace.hasCache() || round(pressure.needs(true), true, 0) == 0)) {
+          && (!namespace.hasCache() || round(pressure.needs(true), Cause.FULL, 0) == 0)) {
         throw new PosixException(Errno.ENOSPC, "no space left, and no cache file to evict");
       }
     } finally {
@@ -309,21 +325,33 @@ final class Evictor {
    * Evicts before a command takes a quota above the high mark. Afterwards would be too late: EDQUOT
    * is an outcome, which a retry only repeats. Does nothing except on the primary.
    */
-  void makeRoomInQuotas(MutateOrBuilder request) throws InterruptedException {
-    if (scarceQuotas(request).isEmpty() || !commands.coordinates()) {
-      return;
+  void makeRoomInQuotas(MutateOrBuilder request, Deadline deadline) throws InterruptedException {
+    while (!scarceQuotas(request).isEmpty() && commands.coordinates() && !deadline.passed()) {
+      if (turn.tryAcquire()) {
+        try {
+          evictForQuotas(request, deadline);
+        } catch (IOException e) {
+          log.debug("eviction failed: {}", e.toString()); // The command may still fit.
+        } finally {
+          turn.release();
+        }
+        return;
+      }
+      clock.sleep(deadline.leftAtMost(TURN_PAUSE));
     }
-    turn.acquire();
+  }
+
+  private void evictForQuotas(MutateOrBuilder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    List<Fill> scarce = scarceQuotas(request);
+    waiter = Optional.of(deadline);
     try {
-      List<Fill> scarce = scarceQuotas(request);
       if (!scarce.isEmpty()
-          && round(pressure.excess(scarce), false, resized(request.getCommand())) == 0) {
+          && round(pressure.excess(scarce), Cause.QUOTA, resized(request.getCommand())) == 0) {
         scarce.stream().map(Search::new).forEach(exhausted::add);
       }
-    } catch (IOException e) {
-      log.debug("eviction failed: {}", e.toString()); // The command may still fit.
     } finally {
-      turn.release();
+      waiter = Optional.empty();
     }
   }
 
@@ -352,7 +380,7 @@ final class Evictor {
     for (int rounds = 0; more && rounds < ROUNDS_MAX; rounds++) {
       turn.acquire();
       try {
-        more = round(pressure.needs(false), false, 0) >= CHOSEN_MAX;
+        more = round(pressure.needs(false), Cause.PERIOD, 0) >= CHOSEN_MAX;
         emptied.removeDue(directories -> propose(directories, false));
       } finally {
         turn.release();
@@ -365,15 +393,15 @@ final class Evictor {
   /**
    * Evicts what is due.
    *
-   * @param full a writer found no room
    * @param spared the inode for whose sake room is made, or 0
    * @return how many files went
    */
-  private long round(Map<Resource, Long> needs, boolean full, long spared)
+  private long round(Map<Resource, Long> needs, Cause cause, long spared)
       throws IOException, InterruptedException {
     if (!namespace.level().includes(FeatureLevel.CACHE) || !namespace.hasCache()) {
       return 0;
     }
+    boolean full = cause == Cause.FULL;
     List<CacheFile> over = new ArrayList<>();
     List<Evict.Entry> lost = new ArrayList<>();
     boolean mayBeLost = !full && inMemory && namespace.underReplicatedCount() > 0;
@@ -383,7 +411,7 @@ final class Evictor {
     long files = evict(over.stream().map(file -> file.entry(isOpen(file))).toList(), true);
     expired.addAndGet(files);
     // Lost files free space too. If that is too little, the next round takes more.
-    long room = evict(lost.isEmpty() ? enough(chosen, needs) : lost, false);
+    long room = evict(lost.isEmpty() ? enough(chosen, needs, cause) : lost, false);
     evicted.addAndGet(room);
     return files + room;
   }
@@ -449,16 +477,22 @@ final class Evictor {
     return new ArrayList<>(first);
   }
 
-  private List<Evict.Entry> enough(List<Candidate> chosen, Map<Resource, Long> needs) {
+  private List<Evict.Entry> enough(List<Candidate> chosen, Map<Resource, Long> needs, Cause cause) {
     chosen.sort(Candidate.ORDER);
     List<Evict.Entry> entries = new ArrayList<>();
     for (Candidate candidate : chosen) {
-      if (pressure.helps(candidate.file, needs)) {
+      // Other files can keep a quota or the heap above the mark, whatever is evicted.
+      boolean mayWait = cause == Cause.PERIOD && !needs.containsKey(Resource.BLOCKS);
+      if (pressure.helps(candidate.file, needs) && !(mayWait && isInUse(candidate))) {
         pressure.subtract(candidate.file, needs);
         entries.add(candidate.file.entry(candidate.open));
       }
     }
     return entries;
+  }
+
+  private boolean isInUse(Candidate candidate) {
+    return candidate.open || Math.abs(date.nowMs() - candidate.file.changedMs()) < EVERY.toMillis();
   }
 
   private long evict(List<Evict.Entry> entries, boolean over)
@@ -492,7 +526,8 @@ final class Evictor {
   }
 
   private Outcome propose(Command.Builder command) throws IOException, InterruptedException {
-    Outcome outcome = cluster.mutate(command.build(), clock.deadline(LIMIT));
+    Duration limit = waiter.map(deadline -> deadline.leftAtMost(LIMIT)).orElse(LIMIT);
+    Outcome outcome = cluster.mutate(command.build(), clock.deadline(limit));
     if (outcome.hasFault()) {
       throw PosixException.of(outcome.getFault());
     }

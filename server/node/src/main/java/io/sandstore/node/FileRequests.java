@@ -87,7 +87,7 @@ final class FileRequests {
           .check(effective.getCommandBuilder().getCompoundBuilder().getBlockBuilder());
     }
     Router router = node.serving().router();
-    node.serving().evictor().makeRoomInQuotas(effective);
+    node.serving().evictor().makeRoomInQuotas(effective, deadline);
     return node.serving()
         .evictor()
         .whereRoomIsMade(
