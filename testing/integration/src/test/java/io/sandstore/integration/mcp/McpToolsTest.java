@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
@@ -165,6 +166,16 @@ class McpToolsTest {
     assertThat(client.stat("/elsewhere/f").mode()).isEqualTo(0700);
     client.symlink("link", "/work/link");
     assertThatThrownBy(() -> call("read", arguments("path", "link"))).hasMessageContaining("ELOOP");
+  }
+
+  @Test
+  void editInAFullQuotaKeepsExtendedAttributes() throws IOException {
+    create("full/f", "old");
+    client.xattrs("/work/full/f").set("user.note", "kept".getBytes(UTF_8));
+    new Quotas(client).setForDirectory("/work/full", 3, Quotas.UNLIMITED);
+    apply("edit", "path", "full/f", "old_text", "old", "new_text", "new");
+    assertThat(text("/work/full/f")).isEqualTo("new");
+    assertThat(client.xattrs("/work/full/f").get("user.note")).isEqualTo("kept".getBytes(UTF_8));
   }
 
   @Test
