@@ -19,6 +19,9 @@ import java.util.Optional;
 
 /** The tools {@code write}, {@code edit} and {@code mkdir}. Files are replaced atomically. */
 final class WriteTools {
+  /** The most extended attributes that the cluster accepts in one publish command. */
+  private static final int PUBLISHED_XATTRS_MAX = 16;
+
   private final Cluster cluster;
 
   WriteTools(Cluster cluster) {
@@ -148,8 +151,8 @@ final class WriteTools {
       Map<String, byte[]> xattrs,
       WholeFiles.Condition condition)
       throws IOException {
-    if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX && xattrs.isEmpty()) {
-      files.publish(path, bytes, 0644, Map.of(), condition);
+    if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX && xattrs.size() <= PUBLISHED_XATTRS_MAX) {
+      files.publish(path, bytes, 0644, xattrs, condition);
       return;
     }
     int mode = condition.equals(WholeFiles.NOTHING) ? 0644 : 0600; // until it takes the old mode
