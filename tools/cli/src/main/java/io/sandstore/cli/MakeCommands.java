@@ -70,7 +70,7 @@ final class MakeCommands {
       }
       String path = absolute(link);
       if (isDirectory(client, path) && !(noDereference && client.lstat(path).isSymlink())) {
-        path = TreeCopy.join(path, name(absolute(to)));
+        path = TreeCopy.join(path, name(absolute(Location.isUrl(to) ? to : "/" + to)));
       }
       make(client, path);
     }
