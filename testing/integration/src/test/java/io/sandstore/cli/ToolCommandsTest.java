@@ -722,4 +722,11 @@ class ToolCommandsTest {
     write("/w", "x");
     refused(ExitCode.USAGE, "interval", "tail", "-f", "--interval", "0", "/w");
   }
+
+  @Test
+  void syncWarnsOfADoubledSlashAndUsesThePath() throws Exception {
+    Files.writeString(local.resolve("f"), "x");
+    assertThat(run("sync", local.toString(), "sand://a%20b").err()).contains("the path /a%20b");
+    assertThat(read("/a%20b/f")).isEqualTo("x");
+  }
 }

@@ -1,6 +1,7 @@
 package io.sandstore.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -44,7 +45,7 @@ class LocationTest {
     assertUsageError("ls -lt /data", "invalid address '/data' in --target");
     assertUsageError("status -t 127.0.0.1:1,127.0.0.1:70000", "invalid address '127.0.0.1:70000'");
     assertUsageError("mcp -t http://127.0.0.1:1", "invalid address");
-    assertUsageError("sync d sand://data/x", "or sand:/path");
+    assertUsageError("ls sand://data/x", "or sand:/path");
     assertUsageError("sync --delete d sand://127.0.0.1:1", "path is empty");
     assertUsageError("ls sand://127.0.0.1:1/100%", "%25");
     assertUsageError("cp sand://127.0.0.1:1/a sand://127.0.0.1:2/a", "one cluster");
@@ -52,6 +53,23 @@ class LocationTest {
     assertUsageError("mkdir -t 127.0.0.1:1 -p s3://bucket/a", "s3:// is not supported");
     assertUsageError("sync sand://127.0.0.1:1/a s3://bucket/a", "expected a local path");
     assertUsageError("get /a sand://127.0.0.1:1/a", "expected a local path");
+  }
+
+  @Test
+  void syncTakesAFirstComponentThatIsNoAddressAsADirectory() {
+    assertThat(seeds("sync -t h:1 d sand://data/100%")).isEqualTo("h:1");
+    assertThat(seeds("sync -t h:1 sand://.hidden d")).isEqualTo("h:1");
+    for (String host : List.of("localhost", "127.0.0.1", "[::1]", "node.example", "node:")) {
+      assertThatThrownBy(() -> seeds("sync d sand://" + host + "/x"))
+          .hasMessageContaining("or sand:/path");
+    }
+  }
+
+  private static String seeds(String words) {
+    String[] args = words.split(" ", -1);
+    FileCommand command =
+        Main.commandLine(args).parseArgs(args).asCommandLineList().getLast().getCommand();
+    return command.target.seeds();
   }
 
   private static void assertUsageError(String words, String message) {
