@@ -12,12 +12,19 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 /** Where the cluster is. */
 final class Seeds {
+
+  /** A command with operands that can look like a URL without naming a cluster. */
+  interface Operands {
+    /** Returns the operands that may select the cluster. */
+    List<String> selectingCluster();
+  }
 
   /** Where 'cluster up' keeps what it has, unless it is told. */
   private static final Path LOCAL = Path.of(".cluster");
@@ -72,10 +79,13 @@ final class Seeds {
   private List<List<String>> addressesInUrls() {
     CommandSpec whole =
         command.commandLine() == null ? command : command.commandLine().getCommandSpec();
-    return whole.args().stream()
-        .filter(
-            argument -> argument.isPositional() || argument.paramLabel().matches("(DIR|PATH).*"))
-        .flatMap(argument -> argument.originalStringValues().stream())
+    Stream<String> values =
+        whole.userObject() instanceof Operands operands
+            ? operands.selectingCluster().stream()
+            : whole.args().stream()
+                .filter(arg -> arg.isPositional() || arg.paramLabel().matches("(DIR|PATH).*"))
+                .flatMap(arg -> arg.originalStringValues().stream());
+    return values
         .filter(Location::isUrl)
         .map(url -> Location.parse(url).seeds())
         .filter(addresses -> !addresses.isEmpty())

@@ -16,6 +16,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -32,7 +35,11 @@ import picocli.CommandLine.Parameters;
             + "--checksum, files with the same content. Files that exist only in TO are kept "
             + "unless --delete is given.",
     mixinStandardHelpOptions = true)
-final class SyncCommand extends CopyCommands.Copy {
+final class SyncCommand extends CopyCommands.Copy implements Seeds.Operands {
+
+  /** The result of {@code sand:/$ABSOLUTE}, unless its first component may be an address. */
+  private static final Pattern DOUBLED_SLASH =
+      Pattern.compile("(?s)sand:/(/(?!(?i:localhost)(?:/|\\z))\\.?[^/:.]+(?:/.*)?)");
 
   @Parameters(
       index = "0",
@@ -139,6 +146,23 @@ final class SyncCommand extends CopyCommands.Copy {
   }
 
   @Override
+  public List<String> selectingCluster() {
+    return Stream.of(from, to).filter(DOUBLED_SLASH.asMatchPredicate().negate()).toList();
+  }
+
+  private static String remotePath(String text) {
+    Matcher doubled = DOUBLED_SLASH.matcher(text);
+    if (!doubled.matches()) {
+      return Location.withScheme(text).path();
+    }
+    String path = absolute(doubled.group(1));
+    System.err.printf(
+        "sandstore: warning: %s has no HOST:PORT; using the path %s%n",
+        Escapes.value(text), Escapes.value(path));
+    return path;
+  }
+
+  @Override
   void transfer(SandstoreClient client) throws IOException, InterruptedException {
     check();
     boolean up = Location.hasScheme(to);
@@ -148,7 +172,7 @@ final class SyncCommand extends CopyCommands.Copy {
               + "copy within the cluster, use cp");
     }
     TreeCopy copy = new TreeCopy(client, parallel, TreeCopy.Way.REPLACE, keep, temporaries);
-    String remote = Location.withScheme(up ? to : from).path();
+    String remote = remotePath(up ? to : from);
     Path local = Location.local(up ? from : to);
     End inside = new Remote(client, copy, remote);
     End outside = new Local(copy, local);
