@@ -3,8 +3,11 @@ package io.sandstore.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
@@ -43,7 +46,7 @@ class LocationTest {
   @Test
   void malformedOrContradictoryLocationIsAUsageError() {
     assertUsageError("ls -lt /data", "invalid address '/data' in --target");
-    assertUsageError("status -t 127.0.0.1:1,127.0.0.1:70000", "invalid address '127.0.0.1:70000'");
+    assertUsageError("status -t 127.0.0.1:70000,127.0.0.1", "invalid address '127.0.0.1:70000'");
     assertUsageError("mcp -t http://127.0.0.1:1", "invalid address");
     assertUsageError("ls sand://data/x", "or sand:/path");
     assertUsageError("sync --delete d sand://127.0.0.1:1", "path is empty");
@@ -63,6 +66,21 @@ class LocationTest {
       assertThatThrownBy(() -> seeds("sync d sand://" + host + "/x"))
           .hasMessageContaining("or sand:/path");
     }
+  }
+
+  @Test
+  void malformedAddressBesideValidOnesIsSkippedWithOneWarning() {
+    Seeds seeds = new Seeds();
+    seeds.seeds = " h:1, ,h:70000,h:2,";
+    ByteArrayOutputStream errors = new ByteArrayOutputStream();
+    PrintStream original = System.err;
+    System.setErr(new PrintStream(errors, true, StandardCharsets.UTF_8));
+    try {
+      assertThat(List.of(seeds.text(), seeds.text())).containsOnly("h:1,h:2");
+    } finally {
+      System.setErr(original);
+    }
+    assertThat(errors.toString(StandardCharsets.UTF_8)).containsOnlyOnce("'h:70000'");
   }
 
   private static String seeds(String words) {
