@@ -5,6 +5,7 @@ import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -72,12 +73,22 @@ record Location(List<String> seeds, String path) {
    * Parses {@code HOST:PORT[,...]}, or a URL without a path.
    *
    * @param source the option or variable, for errors
+   * @param warnings receives the malformed entries, which are an error only if none is valid
    */
-  static List<String> addresses(String source, String text) {
-    return checked(
-        text.replaceFirst("(?i)^sand://([^/]*)/?$", "$1"),
-        source,
-        "HOST:PORT[,...], such as node1:9070");
+  static List<String> addresses(String source, String text, Consumer<String> warnings) {
+    String list = text.replaceFirst("(?i)^sand://([^/]*)/?$", "$1");
+    String expected = "HOST:PORT[,...], such as node1:9070";
+    List<String> all = Addresses.split(list);
+    List<String> valid = all.stream().filter(Addresses::isWellFormed).toList();
+    if (valid.isEmpty()) {
+      throw invalid(all.isEmpty() ? list : all.getFirst(), source, expected);
+    }
+    for (String address : all) {
+      if (!valid.contains(address)) {
+        warnings.accept("ignoring " + invalid(address, source, expected).getMessage());
+      }
+    }
+    return valid;
   }
 
   /** Checks an address to listen on, in which port 0 selects a free port. */

@@ -11,6 +11,8 @@ import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import picocli.CommandLine.Model.CommandSpec;
@@ -51,13 +53,15 @@ final class Seeds {
   @Spec(Spec.Target.MIXEE)
   CommandSpec command = CommandSpec.create();
 
+  private final Set<String> warned = ConcurrentHashMap.newKeySet();
+
   /**
    * Returns the addresses from --target or the command's URLs, else from the environment.
    *
-   * @throws IllegalArgumentException if one is malformed, or two arguments have none in common
+   * @throws IllegalArgumentException if none is valid, or two arguments have none in common
    */
   String text() {
-    List<String> chosen = seeds.isEmpty() ? List.of() : Location.addresses("--target (-t)", seeds);
+    List<String> chosen = seeds.isEmpty() ? List.of() : addresses("--target (-t)", seeds);
     for (List<String> named : addressesInUrls()) {
       if (chosen.isEmpty()) {
         chosen = named;
@@ -69,10 +73,19 @@ final class Seeds {
     }
     if (chosen.isEmpty()) {
       String variable = environment("SANDSTORE_SEEDS");
-      chosen =
-          Location.addresses("SANDSTORE_SEEDS", variable.isEmpty() ? LocalCluster.SEEDS : variable);
+      chosen = addresses("SANDSTORE_SEEDS", variable.isEmpty() ? LocalCluster.SEEDS : variable);
     }
     return String.join(",", chosen);
+  }
+
+  private List<String> addresses(String source, String text) {
+    return Location.addresses(source, text, this::warnOnce);
+  }
+
+  private void warnOnce(String warning) {
+    if (warned.add(warning)) {
+      System.err.println("sandstore: warning: " + warning);
+    }
   }
 
   /** Searches the operands, and the options whose value is labeled DIR or PATH. */
