@@ -337,6 +337,25 @@ class WriteBackLossTest extends WriteBackFixture {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void rejectedChangeOfAccessDropsLaterWrites(boolean chmod) throws Exception {
+    run(
+        () -> {
+          mount.create("file", 0640, "old");
+          sync();
+          AttributeChange none = AttributeChange.NONE;
+          mount.setattr("file", chmod ? none.withMode(0600) : none.withGid(7));
+          mount.write("file", -1, " secret");
+          mount.create("unrelated", 0644, "text");
+          overtake(() -> overwrite("/d/file", "newer"));
+
+          assertFails(this::sync, Errno.EIO);
+          assertThat(text("/d/file")).isEqualTo("newer");
+          assertThat(text("/d/unrelated")).isEqualTo("text");
+        });
+  }
+
   @Test
   void lateChangesDoNotOverwriteNewerOnes() throws Exception {
     run(
