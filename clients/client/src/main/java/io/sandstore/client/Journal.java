@@ -343,9 +343,9 @@ final class Journal {
 
   /**
    * Returns the oldest change and those that must not be committed without it: changes of or in a
-   * file that it leaves missing or incomplete, and the removal of what may be that file's source.
-   * The cluster checks the dependencies between names, since each step states the inodes it
-   * expects.
+   * file that it leaves missing, incomplete or unprotected, and the removal of what may be that
+   * file's source. The cluster checks the dependencies between names, since each step states the
+   * inodes it expects.
    */
   private List<Entry> firstWithDependents() {
     List<Entry> dependents = new ArrayList<>();
@@ -356,7 +356,7 @@ final class Journal {
           || !Collections.disjoint(incomplete, entry.change.affected())
           || (entry.removesSource && writers.contains(entry.uid))) {
         dependents.add(entry);
-        if (entry.change.addsContent()) {
+        if (entry.change.addsContent() || entry.change.changesAccess()) {
           incomplete.add(entry.change.subject());
         }
         if (entry.change.step().hasWrite()) {

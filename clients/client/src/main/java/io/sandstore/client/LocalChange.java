@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.SetAttributes;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -36,6 +37,12 @@ record LocalChange(
   /** Returns true if the subject is missing or incomplete without this change. */
   boolean addsContent() {
     return step.hasCreate() || step.hasMkdir() || step.hasSymlink() || step.hasWrite();
+  }
+
+  /** Returns true if this change sets the subject's mode, owner or group. */
+  boolean changesAccess() {
+    SetAttributes op = step.getSetAttributes();
+    return op.hasMode() || op.hasUid() || op.hasGid();
   }
 
   /** Returns the file that this change unlinks or replaces, or 0. */
