@@ -240,6 +240,8 @@ class ToolCommandsTest {
     assertThat(client.readlink("/l/link")).isEqualTo("../elsewhere");
     done("ln", "-s", "../file", "/l/dir");
     assertThat(read("/l/dir/file")).isEqualTo("x");
+    done("ln", "-s", "sand://127.0.0.1:1/url", "/l/dir");
+    assertThat(client.readlink("/l/dir/url")).isEqualTo("sand://127.0.0.1:1/url");
     done("ln", "-s", "s3://bucket/key", "/l/dir");
     assertThat(client.readlink("/l/dir/key")).isEqualTo("s3://bucket/key");
     refused(ExitCode.NOT_CREATED, "EEXIST", "ln", "-s", "other", "/l/link");

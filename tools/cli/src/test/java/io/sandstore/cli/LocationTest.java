@@ -83,6 +83,13 @@ class LocationTest {
     assertThat(errors.toString(StandardCharsets.UTF_8)).containsOnlyOnce("'h:70000'");
   }
 
+  @Test
+  void targetOfASymbolicLinkSelectsNoCluster() {
+    assertThat(seeds("ln -s -t h:1 sand://other:1/x /link")).isEqualTo("h:1");
+    assertThat(seeds("ln -s sand://other/100% sand://h:1/link")).isEqualTo("h:1");
+    assertThat(seeds("ln sand://h:1/x /link")).isEqualTo("h:1");
+  }
+
   private static String seeds(String words) {
     String[] args = words.split(" ", -1);
     FileCommand command =
