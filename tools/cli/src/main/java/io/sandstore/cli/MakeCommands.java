@@ -37,7 +37,7 @@ final class MakeCommands {
           "Create a hard link, or with -s a symbolic link. The target of a symbolic link "
               + "is stored as given and does not have to exist.",
       mixinStandardHelpOptions = true)
-  static final class Ln extends FileCommand {
+  static final class Ln extends FileCommand implements Seeds.Operands {
     @Option(
         names = {"-s", "--symbolic"},
         description = "create a symbolic link")
@@ -63,6 +63,11 @@ final class MakeCommands {
     String link = "";
 
     @Override
+    public List<String> selectingCluster() {
+      return symbolic ? List.of(link) : List.of(to, link);
+    }
+
+    @Override
     void run(SandstoreClient client) throws IOException {
       if (to.isEmpty()) {
         throw new IllegalArgumentException(
@@ -70,7 +75,7 @@ final class MakeCommands {
       }
       String path = absolute(link);
       if (isDirectory(client, path) && !(noDereference && client.lstat(path).isSymlink())) {
-        path = TreeCopy.join(path, name(absolute(Location.isUrl(to) ? to : "/" + to)));
+        path = TreeCopy.join(path, name(absolute(symbolic ? "/" + to : to)));
       }
       make(client, path);
     }
@@ -95,7 +100,7 @@ final class MakeCommands {
 
     private void name(SandstoreClient client, String path) throws IOException {
       if (symbolic) {
-        client.symlink(Location.isUrl(to) ? absolute(to) : to, path);
+        client.symlink(to, path);
       } else {
         client.link(absolute(to), path);
       }
