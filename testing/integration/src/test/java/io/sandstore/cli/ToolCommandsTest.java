@@ -731,4 +731,14 @@ class ToolCommandsTest {
     assertThat(run("sync", local.toString(), "sand://a%20b").err()).contains("the path /a%20b");
     assertThat(read("/a%20b/f")).isEqualTo("x");
   }
+
+  @Test
+  void escapedWildcardInAUrlIsLiteral() throws Exception {
+    String url = "sand://" + cluster.nodes.seeds();
+    done("touch", "/kept", url + "/%2Aa");
+    done("rm", "-f", url + "/%2A");
+    assertThat(names("/")).containsExactly("*a", "kept");
+    done("rm", url + "/%2A*");
+    assertThat(names("/")).containsExactly("kept");
+  }
 }

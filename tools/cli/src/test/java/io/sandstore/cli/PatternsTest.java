@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Instant;
 import java.time.ZoneId;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -37,6 +38,12 @@ class PatternsTest {
   })
   void aPatternFitsWhatItFitsInAShell(String pattern, String name, boolean fits) {
     assertThat(Patterns.compile(pattern).matcher(name).matches()).isEqualTo(fits);
+  }
+
+  @Test
+  void escapedWildcardInAUrlNeedsNoLookup() throws Exception {
+    assertThat(Patterns.expand(null, List.of("sand://h:1/%2A", "sand://[::1]:1/%3f%5Ba]%252A")))
+        .containsExactly("/*", "/?[a]%2A");
   }
 
   @Test
