@@ -194,7 +194,7 @@ final class MakeCommands {
       if (noCreate) {
         return List.of();
       }
-      if (Patterns.isPattern(absolute)) {
+      if (Patterns.hasWildcard(path)) {
         throw new PosixException(Errno.ENOENT, "no path matches " + absolute);
       }
       client.open(absolute, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644).close();

@@ -32,7 +32,7 @@ final class Patterns {
     for (String path : paths) {
       String absolute = FileCommand.absolute(path);
       boolean directories = path.endsWith("/");
-      if (!isPattern(absolute) || exists(client, absolute)) {
+      if (!hasWildcard(path) || exists(client, absolute)) {
         if (directories && exists(client, absolute)) {
           FileCommand.checkSlash(path, FileCommand.isDirectory(client, absolute));
         }
@@ -40,7 +40,7 @@ final class Patterns {
         continue;
       }
       List<String> fitting = List.of("/");
-      String[] names = absolute.substring(1).split("/", -1);
+      String[] names = replaceEscapes(path, "%5C$0").substring(1).split("/", -1);
       for (int i = 0; i < names.length && !fitting.isEmpty(); i++) {
         fitting = step(client, fitting, names[i], directories || i < names.length - 1);
       }
@@ -102,7 +102,20 @@ final class Patterns {
     return absolute.matches("/[*?]*\\*[*?]*");
   }
 
-  static boolean isPattern(String text) {
+  /** Returns true if an argument is a pattern. An escape in a URL, such as %2A, is literal. */
+  static boolean hasWildcard(String argument) {
+    return isPattern(replaceEscapes(argument, "_"));
+  }
+
+  /** Returns an argument's path after replacing a URL's escaped wildcards and backslashes. */
+  private static String replaceEscapes(String argument, String replacement) {
+    Location location = Location.parse(argument);
+    return location.seeds().isEmpty()
+        ? location.path()
+        : FileCommand.absolute(argument.replaceAll("(?i)%(2A|3F|5B|5C)", replacement));
+  }
+
+  private static boolean isPattern(String text) {
     return text.indexOf('*') >= 0 || text.indexOf('?') >= 0 || text.indexOf('[') >= 0;
   }
 
