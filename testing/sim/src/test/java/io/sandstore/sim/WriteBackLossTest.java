@@ -9,6 +9,8 @@ import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
+import io.sandstore.host.Host;
+import io.sandstore.mount.MountGenerations;
 import io.sandstore.namespace.CacheFiles;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
@@ -258,6 +260,25 @@ class WriteBackLossTest extends WriteBackFixture {
           mount.create("next", 0644, "");
           writeBack.sync(changed, false);
           sync();
+        });
+  }
+
+  @Test
+  void mountReportsALossAfterReconnectingButNotForAReusedInode() throws Exception {
+    run(
+        () -> {
+          mount.create("file", 0644, "old");
+          sync();
+          mount.write("file", 0, "lost");
+          cluster.end("mount");
+          Host process = cluster.begin("reconnecting");
+          MountGenerations.run(memory, CalmCluster.client(process), CalmCluster.client(process));
+          cluster.end("reconnecting");
+
+          start("successor");
+          writeBack.sync(mount.stat("file").inode(), false);
+          assertFails(() -> mount.mkdir("next", 0755), Errno.EIO);
+          mount.mkdir("next", 0755);
         });
   }
 
