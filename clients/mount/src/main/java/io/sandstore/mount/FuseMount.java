@@ -9,7 +9,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -218,14 +217,8 @@ public final class FuseMount implements Closeable {
       ShownPlaces places,
       @Nullable ByteBuffer writeBackMemory) {
     KernelNotifier notifier = new DeviceNotifier(kernel, fd);
-    AtomicBoolean used = new AtomicBoolean();
-    return (client, ids) -> {
-      if (used.getAndSet(true) && writeBackMemory != null) {
-        // Losses are recorded by inode number, and must not be reported for a new cluster's files.
-        writeBackMemory.put(0, new byte[WriteBack.memoryBytes()]);
-      }
-      return new Operations(client, options.cache, writeBackMemory, ids, notifier, places);
-    };
+    return (client, ids) ->
+        new Operations(client, options.cache, writeBackMemory, ids, notifier, places);
   }
 
   /** No mount of nothing, nor on nothing. */
