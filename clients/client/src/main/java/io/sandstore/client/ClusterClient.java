@@ -107,12 +107,14 @@ final class ClusterClient implements Closeable {
    * Requests the list of nodes from the first node that responds, and connects to new ones. Unlike
    * a request, a late poll closes no connection.
    *
+   * @param round selects the node to try first, since a partitioned node has an outdated list
    * @return false if no node of the cluster responded
    */
-  boolean pollNodes() throws InterruptedException {
+  boolean pollNodes(int round) throws InterruptedException {
     Ping ping = Ping.newBuilder().setListNodes(true).build();
+    List<RpcClient> peers = routes.peers();
     try {
-      for (RpcClient peer : order(preferred)) {
+      for (RpcClient peer : order(peers.get(Math.floorMod(round, peers.size())))) {
         try (Frame response =
             peer.call(Header.newBuilder().setPing(ping), clock.deadline(ATTEMPT_LIMIT))) {
           HelloReply nodes = response.header().getHelloReply();

@@ -9,6 +9,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** Notices when a cluster's nodes change, and when a new cluster has replaced it. Thread-safe. */
 final class ClusterWatch {
@@ -48,10 +49,19 @@ final class ClusterWatch {
   private void poll() {
     try {
       Duration pause = INTERVAL;
-      while (staysOpenFor(pause)) {
-        boolean outage =
-            !cluster.clusterId().isEmpty() && !cluster.pollNodes() && !cluster.isReplaced();
-        pause = outage ? RETRY : INTERVAL;
+      boolean logged = false;
+      for (int round = 0; staysOpenFor(pause); round++) {
+        try {
+          boolean outage =
+              !cluster.clusterId().isEmpty() && !cluster.pollNodes(round) && !cluster.isReplaced();
+          pause = outage ? RETRY : INTERVAL;
+        } catch (RuntimeException e) {
+          if (!logged) {
+            LoggerFactory.getLogger(ClusterWatch.class).warn("cannot poll the nodes; retrying", e);
+          }
+          logged = true;
+          pause = INTERVAL;
+        }
       }
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();

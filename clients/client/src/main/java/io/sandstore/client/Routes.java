@@ -56,6 +56,7 @@ final class Routes implements Closeable {
   // Guarded by this.
   private final List<Learned> learned = new ArrayList<>();
   private HelloReply inVain = heard;
+  private boolean everPolled;
   private boolean seeking;
   private boolean closed;
   private long pausedAt;
@@ -151,6 +152,7 @@ final class Routes implements Closeable {
       return false;
     }
     polled = true;
+    everPolled = true;
     heard = current;
     pause = Duration.ZERO;
     return true;
@@ -321,13 +323,17 @@ final class Routes implements Closeable {
     peers = List.copyOf(all);
   }
 
-  /** Keeps the learned nodes that are still named; one that moved, for as long as it answers. */
+  /**
+   * Keeps the learned nodes that are still named; one that moved, for as long as it answers. A
+   * client that polls keeps every node that answers, because the list may be a partitioned node's.
+   */
   private synchronized void forgetAllBut(List<NodeAddresses> nodes) {
     forget(
         node ->
-            nodes.stream()
-                .filter(now -> now.getName().equals(node.name))
-                .allMatch(now -> hasMoved(now, node.peer)));
+            (!everPolled || node.peer.isSuspect())
+                && nodes.stream()
+                    .filter(now -> now.getName().equals(node.name))
+                    .allMatch(now -> hasMoved(now, node.peer)));
   }
 
   /**
