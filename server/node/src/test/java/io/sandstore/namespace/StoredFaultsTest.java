@@ -93,7 +93,8 @@ class StoredFaultsTest {
   @Test
   void everyCurrentWordingOccursInTheSource() throws IOException {
     StringBuilder source = new StringBuilder();
-    try (Stream<Path> files = Files.list(Path.of("src/main/java/io/sandstore/namespace"))) {
+    try (Stream<Path> files =
+        Files.walk(Path.of("src/main/java/io/sandstore/namespace")).filter(Files::isRegularFile)) {
       for (Path file : files.filter(f -> !f.endsWith("StoredFaults.java")).toList()) {
         source.append(Files.readString(file).replaceAll("\"\\s*\\+\\s*\"", ""));
       }
