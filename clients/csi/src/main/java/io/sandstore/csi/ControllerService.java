@@ -5,7 +5,7 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.Status.Code;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.text.Units;
 import io.sandstore.wire.csi.CapacityRange;
 import io.sandstore.wire.csi.ControllerExpandVolumeRequest;
@@ -30,10 +30,10 @@ import java.util.function.UnaryOperator;
 
 /** The CSI controller service: creates, expands, snapshots, clones and deletes volumes. */
 final class ControllerService {
-  private final ClusterFollower<VolumeStore> store;
+  private final ClusterTracker<VolumeStore> store;
   private final Layout layout;
 
-  ControllerService(ClusterFollower<VolumeStore> store, Layout layout) {
+  ControllerService(ClusterTracker<VolumeStore> store, Layout layout) {
     this.store = store;
     this.layout = layout;
   }

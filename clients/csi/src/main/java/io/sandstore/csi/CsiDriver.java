@@ -2,7 +2,7 @@ package io.sandstore.csi;
 
 import io.grpc.ServerServiceDefinition;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.wire.csi.Empty;
 import io.sandstore.wire.csi.GetPluginInfoResponse;
 import io.sandstore.wire.csi.PluginInfo;
@@ -45,7 +45,7 @@ public final class CsiDriver implements AutoCloseable {
   private final String version;
   private final Path socket;
   private final Layout layout;
-  private final ClusterFollower<VolumeStore> store;
+  private final ClusterTracker<VolumeStore> store;
   private final Deque<Runnable> closers = new ArrayDeque<>();
   private final BlockingQueue<String> rejection = new ArrayBlockingQueue<>(1);
 
@@ -66,7 +66,7 @@ public final class CsiDriver implements AutoCloseable {
     this.socket = socket.toAbsolutePath();
     this.layout = new Layout(root);
     this.store =
-        new ClusterFollower<>(
+        new ClusterTracker<>(
             client, new VolumeStore(client, layout), next -> new VolumeStore(next, layout));
   }
 

@@ -1,7 +1,7 @@
 package io.sandstore.csi;
 
 import io.grpc.Status.Code;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.text.Units;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -27,7 +27,7 @@ final class InlineVolumes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(InlineVolumes.class);
   private static final int RETRY_SECONDS = 5;
 
-  private final ClusterFollower<VolumeStore> store;
+  private final ClusterTracker<VolumeStore> store;
   private final Layout layout;
   private final CsiDriver.Machine machine;
   private final Path active;
@@ -37,7 +37,7 @@ final class InlineVolumes implements AutoCloseable {
       Thread.ofPlatform().daemon().name("inline-reaper").unstarted(this::reap);
   private volatile boolean closed;
 
-  InlineVolumes(ClusterFollower<VolumeStore> store, Layout layout, CsiDriver.Machine machine)
+  InlineVolumes(ClusterTracker<VolumeStore> store, Layout layout, CsiDriver.Machine machine)
       throws IOException {
     this.store = store;
     this.layout = layout;

@@ -4,7 +4,7 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
 import io.sandstore.client.Quotas;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.wire.csi.Empty;
 import io.sandstore.wire.csi.NodeGetInfoResponse;
 import io.sandstore.wire.csi.NodeGetVolumeStatsResponse;
@@ -43,13 +43,13 @@ final class NodeService {
     }
   }
 
-  private final ClusterFollower<VolumeStore> store;
+  private final ClusterTracker<VolumeStore> store;
   private final Layout layout;
   private final CsiDriver.Machine machine;
   private final InlineVolumes inline;
 
   NodeService(
-      ClusterFollower<VolumeStore> store,
+      ClusterTracker<VolumeStore> store,
       Layout layout,
       CsiDriver.Machine machine,
       InlineVolumes inline) {

@@ -7,7 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
@@ -31,7 +31,7 @@ final class Cluster implements Closeable {
   private final Runnable onAdmin;
   private final ScopedValue<SandstoreClient> callClient = ScopedValue.newInstance();
   private @Nullable SandstoreClient first;
-  private volatile @Nullable ClusterFollower<SandstoreClient> follower;
+  private volatile @Nullable ClusterTracker<SandstoreClient> tracker;
   private volatile @Nullable SandstoreClient roleCheckedFor;
 
   Cluster(Supplier<SandstoreClient> connector, String root, Runnable onAdmin) {
@@ -51,7 +51,7 @@ final class Cluster implements Closeable {
   }
 
   private ObjectNode run(Tool.Body body, Arguments arguments) throws IOException {
-    ClusterFollower<SandstoreClient> connected = follower;
+    ClusterTracker<SandstoreClient> connected = tracker;
     return connected == null
         ? body.run(arguments)
         : connected.call(
@@ -70,7 +70,7 @@ final class Cluster implements Closeable {
       } catch (IllegalArgumentException | UncheckedIOException e) {
         throw new IOException("the MCP server is misconfigured: " + e.getMessage(), e);
       }
-      follower = new ClusterFollower<>(first, first, next -> next);
+      tracker = new ClusterTracker<>(first, first, next -> next);
     }
     return first;
   }
@@ -179,9 +179,9 @@ final class Cluster implements Closeable {
 
   @Override
   public synchronized void close() throws IOException {
-    if (follower != null) {
-      follower.close();
-      follower.latest().close();
+    if (tracker != null) {
+      tracker.close();
+      tracker.latest().close();
     }
   }
 }

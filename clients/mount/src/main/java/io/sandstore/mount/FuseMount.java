@@ -2,7 +2,7 @@ package io.sandstore.mount;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -51,7 +51,7 @@ public final class FuseMount implements Closeable {
           | Fuse.AUTO_INVAL_DATA;
 
   /** Passes the kernel's requests to the operations of the current cluster. */
-  private record Requests(ClusterFollower<Operations> cluster) implements FuseSession.Handler {
+  private record Requests(ClusterTracker<Operations> cluster) implements FuseSession.Handler {
 
     /**
      * Each cluster has its own generation of node IDs, so the kernel's old IDs fail with ESTALE.
@@ -69,7 +69,7 @@ public final class FuseMount implements Closeable {
             return operations;
           };
       return new Requests(
-          new ClusterFollower<>(
+          new ClusterTracker<>(
               client,
               start.apply(client),
               start::apply,

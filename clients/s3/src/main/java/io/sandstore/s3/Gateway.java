@@ -1,7 +1,7 @@
 package io.sandstore.s3;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.jvm.ServerCertificate;
 import java.io.Closeable;
 import java.io.IOException;
@@ -47,13 +47,13 @@ public final class Gateway implements Closeable {
   private final Server server;
   private final ServerConnector connector;
   private final DrainingHandler handler;
-  private final ClusterFollower<Backend> cluster;
+  private final ClusterTracker<Backend> cluster;
 
   private Gateway(
       Server server,
       ServerConnector connector,
       DrainingHandler handler,
-      ClusterFollower<Backend> cluster) {
+      ClusterTracker<Backend> cluster) {
     this.handler = handler;
     this.server = server;
     this.connector = connector;
@@ -130,10 +130,10 @@ public final class Gateway implements Closeable {
     connector.setAcceptQueueSize(CONNECTIONS_MAX);
     server.addConnector(connector);
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
-    ClusterFollower.Operation<SandstoreClient, Backend> start =
+    ClusterTracker.Operation<SandstoreClient, Backend> start =
         connected -> Backend.start(connected, keys, options, bucketMode, attachments);
-    ClusterFollower<Backend> cluster =
-        new ClusterFollower<>(client, start.apply(client), start, Backend::stop);
+    ClusterTracker<Backend> cluster =
+        new ClusterTracker<>(client, start.apply(client), start, Backend::stop);
     DrainingHandler handler = new DrainingHandler(new S3Handler(cluster, options));
     server.setHandler(handler);
     Gateway gateway = new Gateway(server, connector, handler, cluster);

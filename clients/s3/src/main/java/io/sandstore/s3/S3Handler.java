@@ -1,6 +1,6 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -29,12 +29,12 @@ final class S3Handler extends Handler.Abstract {
   /** Of a body that nobody wanted: read, so that the client gets to hear why. */
   private static final int DRAINED_MAX = 4 << 20;
 
-  private final ClusterFollower<Backend> cluster;
+  private final ClusterTracker<Backend> cluster;
   private final Gateway.Options options;
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
-  S3Handler(ClusterFollower<Backend> cluster, Gateway.Options options) {
+  S3Handler(ClusterTracker<Backend> cluster, Gateway.Options options) {
     this.cluster = cluster;
     this.options = options;
   }

@@ -2,7 +2,7 @@ package io.sandstore.client.nio;
 
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Host;
 import java.io.Closeable;
 import java.io.IOException;
@@ -29,7 +29,7 @@ final class SandFileSystem extends FileSystem {
 
   private final ProviderOperations operations;
   private final String authority;
-  private final ClusterFollower<Connection> cluster;
+  private final ClusterTracker<Connection> cluster;
   private final Set<Closeable> closeWithThis = ConcurrentHashMap.newKeySet();
   private volatile boolean open = true;
 
@@ -42,7 +42,7 @@ final class SandFileSystem extends FileSystem {
     this.authority = authority;
     Function<SandstoreClient, Connection> connect =
         next -> new Connection(next, accessFactory.apply(next), new ChannelLocks());
-    this.cluster = new ClusterFollower<>(client, connect.apply(client), connect::apply);
+    this.cluster = new ClusterTracker<>(client, connect.apply(client), connect::apply);
   }
 
   String authority() {

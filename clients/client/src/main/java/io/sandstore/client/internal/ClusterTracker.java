@@ -16,12 +16,12 @@ import org.slf4j.LoggerFactory;
  * has restarted empty. Thread-safe.
  *
  * <p>A client never changes its cluster, because inode, block and session numbers repeat in the
- * next one. The follower instead replaces the client together with everything that was built on it.
+ * next one. The tracker instead replaces the client together with everything that was built on it.
  * Old handles keep the old client, which sends no more requests.
  *
  * @param <T> all state of the process that is valid for only one cluster
  */
-public final class ClusterFollower<T> implements Closeable {
+public final class ClusterTracker<T> implements Closeable {
 
   /** A function that may use the cluster. */
   public interface Operation<A, R> {
@@ -42,8 +42,8 @@ public final class ClusterFollower<T> implements Closeable {
 
   private boolean closed;
 
-  /** Creates a follower whose state needs no cleanup. */
-  public ClusterFollower(SandstoreClient client, T state, Operation<SandstoreClient, T> rebuild) {
+  /** Creates a tracker whose state needs no cleanup. */
+  public ClusterTracker(SandstoreClient client, T state, Operation<SandstoreClient, T> rebuild) {
     this(client, state, rebuild, _ -> {});
   }
 
@@ -54,7 +54,7 @@ public final class ClusterFollower<T> implements Closeable {
    * @param rebuild creates the state for a new cluster; after a failure, the next call repeats it
    * @param discard releases the state of a replaced cluster, before its client is closed
    */
-  public ClusterFollower(
+  public ClusterTracker(
       SandstoreClient client, T state, Operation<SandstoreClient, T> rebuild, Consumer<T> discard) {
     this.rebuild = rebuild;
     this.discard = discard;
@@ -95,7 +95,7 @@ public final class ClusterFollower<T> implements Closeable {
       if (current == known && !closed) {
         if (owned == null || owned == known.client) {
           // Not a constant: starting the logger would delay every short program.
-          Logger log = LoggerFactory.getLogger(ClusterFollower.class);
+          Logger log = LoggerFactory.getLogger(ClusterTracker.class);
           log.warn("the cluster has lost its data; continuing with the new, empty cluster");
           discard.accept(known.state);
           owned = known.client.reconnect();

@@ -10,7 +10,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.ClusterFollower;
+import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -22,7 +22,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** Long-running clients while nodes, or the whole cluster, are replaced. */
-class ClusterFollowerTest {
+class ClusterTrackerTest {
   private final ByteBuffer clusterMemory = ByteBuffer.allocate(Handover.clusterBytes());
 
   @Test
@@ -56,14 +56,14 @@ class ClusterFollowerTest {
     cluster.inClient(
         () -> {
           SandstoreClient old = cluster.client;
-          var follower = new ClusterFollower<>(old, old, next -> next);
+          var tracker = new ClusterTracker<>(old, old, next -> next);
           SandFile oldFile = populate(old);
           SandDirectory oldDirectory = old.openDirectory("/d");
           oldFile.write(ByteBuffer.allocate(3));
           restart(cluster);
 
-          SandFile newFile = follower.call(ClusterFollowerTest::populate);
-          SandDirectory newDirectory = follower.current().openDirectory("/d");
+          SandFile newFile = tracker.call(ClusterTrackerTest::populate);
+          SandDirectory newDirectory = tracker.current().openDirectory("/d");
           assertThat(newDirectory.inode()).isEqualTo(oldDirectory.inode());
           assertThat(newFile.inode()).isEqualTo(oldFile.inode());
           assertFails(Errno.ESTALE, () -> oldDirectory.stat("f"));
@@ -82,8 +82,8 @@ class ClusterFollowerTest {
     cluster.inClient(
         () -> {
           SandstoreClient user = cluster.client.as(Identity.parse("1000:1000"));
-          var follower =
-              new ClusterFollower<>(
+          var tracker =
+              new ClusterTracker<>(
                   user,
                   user,
                   next -> {
@@ -99,10 +99,10 @@ class ClusterFollowerTest {
             cluster.anotherClient().mkdir("/private", 0700);
             cluster.sleep(Duration.ofSeconds(10));
             if (restarts == 1) {
-              assertFails(Errno.ENOSPC, follower::current);
+              assertFails(Errno.ENOSPC, tracker::current);
             }
             cluster.atOnce(
-                8, () -> assertFails(Errno.EACCES, () -> follower.current().readdir("/private")));
+                8, () -> assertFails(Errno.EACCES, () -> tracker.current().readdir("/private")));
             assertThat(discards).hasValue(restarts);
             assertThat(rebuilds).hasValue(restarts + 1);
           }
