@@ -189,6 +189,7 @@ public final class RaftDriver implements CommandLog {
     SnapshotMeta base = restoreNewest(snapshots, founders, machine);
     LogReserve reserve = new LogReserve(host, disk, sizes);
     Recovery recovery = new Recovery(base, (from, to, max) -> store().read(from, to, max));
+    recovery.log.limitCache(host.memory().stateBytesMax());
     this.store = recovery.open(reserve, host.random(), sizes.segmentBytes());
     store.coverResetMarker(machine.featureLevel());
     RaftCore core =

@@ -19,12 +19,16 @@ final class RaftLog {
   }
 
   private static final long CACHE_BYTES_MAX = 8 << 20;
+  private static final int STATE_TO_CACHE_RATIO = 30;
 
   /**
    * Of a log that is being read: what stays for longer than a few megabytes are read, the collector
    * moves to where it stays for good, and a heap that is nearly full of names has no room there.
    */
   private static final long RECOVERED_BYTES_MAX = 1 << 20;
+
+  /** Replaces an evicted entry, whose payload would stay on the heap until the list shrinks. */
+  private static final Entry EVICTED = new Entry(0, 0, Entry.Kind.NOOP, new byte[0]);
 
   private final Cold cold;
 
@@ -33,6 +37,7 @@ final class RaftLog {
 
   private int head;
   private long cacheBytes;
+  private long cacheBytesMax = CACHE_BYTES_MAX;
 
   /** First index of each run of equal terms; the run of the snapshot's last entry comes first. */
   private final TreeMap<Long, Long> termStarts = new TreeMap<>();
@@ -43,6 +48,11 @@ final class RaftLog {
   RaftLog(Cold cold, SnapshotMeta base) {
     this.cold = cold;
     reset(base.getIndex(), base.getTerm());
+  }
+
+  /** Shrinks the cache on a small heap, given the size that the state may reach there. */
+  void limitCache(long stateBytesMax) {
+    cacheBytesMax = Math.min(CACHE_BYTES_MAX, stateBytesMax / STATE_TO_CACHE_RATIO);
   }
 
   /** Forgets everything: the state up to this index came as a snapshot. */
@@ -138,7 +148,7 @@ final class RaftLog {
 
   /** Lets go of cached entries that are durable, once there are too many. */
   void evict(long durableIndex) {
-    evictWhile(durableIndex, CACHE_BYTES_MAX);
+    evictWhile(durableIndex, cacheBytesMax);
   }
 
   /** Likewise, while a start reads the log. */
@@ -148,7 +158,7 @@ final class RaftLog {
 
   private void evictWhile(long index, long bytes) {
     while (cacheBytes > bytes && head < cache.size() && cache.get(head).index() <= index) {
-      cacheBytes -= cache.get(head).bytes();
+      cacheBytes -= cache.set(head, EVICTED).bytes();
       head++;
     }
     if (head > cache.size() / 2) {
