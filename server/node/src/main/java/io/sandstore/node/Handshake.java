@@ -105,8 +105,9 @@ final class Handshake {
     }
   }
 
-  /** Adds each node's client addresses, if known, followed by its peer address. */
+  /** Adds the feature level, and each node's known client addresses and its peer address. */
   private HelloReply.Builder withNodes(HelloReply.Builder reply) {
+    node.parts().ifPresent(parts -> reply.setFeatureLevel(parts.namespace().level().number()));
     node.peers()
         .addresses()
         .forEach(
