@@ -39,10 +39,11 @@ RUN --mount=type=cache,target=/root/.m2 $BUILD ${COMMIT:+-Dsandstore.commit=$COM
     && mv sandstore-cli-*.jar sandstore-cli-current.jar
 
 FROM --platform=$TARGETOS/$TARGETARCH $JDK_IMAGE AS runtime
+COPY tools/devcluster/src/main/resources/jvm-options.env /jvm-options.env
 # The JDK's own archive is made with the native access that a node has: else each start logs errors about it.
 RUN jlink --output /opt/jre --strip-java-debug-attributes --no-header-files --no-man-pages --compress zip-6 \
     --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.unsupported,jdk.jcmd,jdk.jfr \
-    && /opt/jre/bin/java -XX:+UseCompactObjectHeaders -XX:+UseG1GC --enable-native-access=ALL-UNNAMED -Xshare:dump
+    && . /jvm-options.env && /opt/jre/bin/java $jvm_archive_writer -Xshare:dump
 COPY --from=build /src/tools/cli/target/lib /opt/sandstore
 # BoringSSL where the JVM finds it even if /tmp is full, or may not hold programs, as with Compose.
 RUN library=META-INF/native/libconscrypt_openjdk_jni-linux-$(uname -m | sed s/aarch64/aarch_64/).so \
@@ -52,14 +53,16 @@ RUN mkdir /tmp/rocksdb && cd /tmp/rocksdb && set -- /opt/sandstore/rocksdbjni-*.
     && jar xf "$1" org "librocksdbjni-linux$(uname -m | sed 's/x86_64/64/; s/aarch64/-&/').so" \
     && mv ./*.so /opt/jre/lib && jar --create --date 2000-01-01T00:00:00Z --file "$1" org
 COPY --from=build /src/extensions /opt/sandstore/extensions
+# ENTRYPOINT cannot expand a variable, so it reads an argument file.
+RUN . /jvm-options.env && echo "$jvm_image" >/opt/sandstore/jvm.options && chmod 644 /opt/sandstore/jvm.options
 ARG PROFILE
 # What the profile is made of, if it is not one of those that were copied.
 ARG PROFILE_PARTS=
 # The archive of loaded classes halves the start. It is made from a class list, because one that a running
 # program writes at its exit can be corrupt. The last step checks that a node runs from it.
-RUN export SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS; \
-    check() { /opt/jre/bin/java "$@" -XX:+UseSerialGC -XX:+UseCompactObjectHeaders \
-      --enable-native-access=ALL-UNNAMED -cp "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*" \
+RUN . /jvm-options.env; export SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS; \
+    check() { /opt/jre/bin/java "$@" $jvm_archived $jvm_collector \
+      -cp "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*" \
       io.sandstore.cli.Main node --check-profile "$PROFILE"; }; \
     check -XX:DumpLoadedClassList=/tmp/classes \
     && check -Xshare:dump -Xlog:disable -XX:SharedClassListFile=/tmp/classes -XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa \
@@ -78,17 +81,10 @@ LABEL io.sandstore.profile=$PROFILE io.sandstore.sbom=/opt/sbom.cdx.json org.ope
   org.opencontainers.image.base.name=$BASE_IMAGE
 USER 10001:10001
 EXPOSE 9070 9080
-# 364 MiB of heap for a million files and 144 MiB of buffers; with what a JVM takes besides they fit
+# The heap and the buffers of jvm-options.env, with what a JVM takes besides, fit
 # into 640 MiB. A profile that keeps blocks in memory takes SANDSTORE_MEMORY_MB more, which 'make
 # k8s-deploy' adds to the pod's limit. For more than 256 of it, and for other sizes of a node, the
 # deploy sets _JAVA_OPTIONS. docs/internals/profiling.md explains the other options.
-ENTRYPOINT ["/opt/jre/bin/java", "-Xmx364m", "-Xmn32m", "-XX:MetaspaceSize=64m", \
-  "-XX:MaxDirectMemorySize=400m", \
-  "-XX:FreqInlineSize=50", "-XX:MaxInlineLevel=5", "-XX:InlineSmallCode=800", "-XX:+UseTransparentHugePages", \
-  "-XX:+UseSerialGC", "-XX:+UseCompactObjectHeaders", "-XX:+ExitOnOutOfMemoryError", \
-  "-XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa", "-Xlog:disable", \
-  "-Xlog:all=error:stderr", "-XX:-UsePerfData", "-Djdk.virtualThreadScheduler.parallelism=8", \
-  "-Dsun.net.inetaddr.ttl=5", "-Dsun.net.inetaddr.negative.ttl=0", \
-  "--enable-native-access=ALL-UNNAMED", \
+ENTRYPOINT ["/opt/jre/bin/java", "@/opt/sandstore/jvm.options", "-XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa", \
   "-cp", "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*", "io.sandstore.cli.Main"]
 CMD ["node"]

@@ -2,8 +2,10 @@
 # archive-classes.sh [DISTRIBUTION]: creates the class data sharing archives that halve the start time of nodes and
 # commands, for this checkout's jars or for the directory that 'make dist' packs. An archive that cannot be created is
 # left out: bin/sandstore works without it.
+# shellcheck disable=SC2086 # the options are words
 set -eu
 cd "$(dirname "$0")/.."
+. tools/devcluster/src/main/resources/jvm-options.env
 generators=$PWD/tools/generators/target/classes
 if [ $# -gt 0 ]; then
   home=$1 java=$1/runtime/bin/java out=$1/lib jars=$1/lib/jars
@@ -27,8 +29,8 @@ printf '{"jsonrpc":"2.0","id":1,"method":"%s","params":{%s}}\n' \
   ARCHIVE_CLASSES=yes SANDSTORE_CERTS='' "$home/bin/sandstore" mcp --allow-write >/dev/null 2>&1 || rm -f "$out/mcp.jsa"
 
 # StartUp is not shipped, so it only lists the classes. The archive is made from the shipped class path.
-set -- -XX:+UseSerialGC -XX:+UseCompactObjectHeaders --enable-native-access=ALL-UNNAMED -Xmx512m -Xlog:disable
+set -- $jvm_archived $jvm_collector $jvm_client_heap -Xlog:disable
 {
-  "$java" "$@" -XX:TieredStopAtLevel=1 "-XX:DumpLoadedClassList=$out/commands.classlist" -cp "$jar:$generators" io.sandstore.cli.StartUp &&
+  "$java" "$@" $jvm_short_lived "-XX:DumpLoadedClassList=$out/commands.classlist" -cp "$jar:$generators" io.sandstore.cli.StartUp &&
     "$java" "$@" -Xshare:dump "-XX:SharedClassListFile=$out/commands.classlist" "-XX:SharedArchiveFile=$out/commands.jsa" -cp "$jar"
 } >/dev/null 2>&1 || true

@@ -3,6 +3,7 @@
 # machine's operating system and architecture. Run it as 'make dist'.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+. tools/devcluster/src/main/resources/jvm-options.env
 jdk=$(bin/find-jdk)
 version=$(sed -n 's|^  <version>\(.*\)</version>$|\1|p' pom.xml)
 platform=$(uname -s -m | tr '[:upper:] ' '[:lower:]-' | sed 's/x86_64/amd64/; s/aarch64/arm64/')
@@ -13,6 +14,7 @@ umask 022
 rm -rf "$home" "$home.tar.gz"
 mkdir -p "$home"/{bin,lib,extensions,share/{bash-completion/completions,zsh/site-functions,systemd}}
 cp -R tools/cli/target/lib "$home/lib/jars"
+cp tools/devcluster/src/main/resources/jvm-options.env "$home/lib"
 cp -R profiles docs LICENSE CHANGELOG.md "$home"
 cp -R target/man "$home/share/man"
 cp bin/sandstore bin/mount.sandstore deploy/dist/install-service "$home/bin"
@@ -22,7 +24,8 @@ find extensions -name '*.jar' -exec cp {} "$home/extensions" \;
 # The same modules as in the image.
 "$jdk/bin/jlink" --output "$home/runtime" --strip-java-debug-attributes --no-header-files --no-man-pages \
   --add-modules "$(sed -n 's/^ *--add-modules \([a-z.,]*\).*/\1/p' Dockerfile)"
-"$home/runtime/bin/java" -XX:+UseCompactObjectHeaders -XX:+UseG1GC --enable-native-access=ALL-UNNAMED -Xshare:dump >/dev/null
+# shellcheck disable=SC2086 # the options are words
+"$home/runtime/bin/java" $jvm_archive_writer -Xshare:dump >/dev/null
 
 # RocksDB's jar has 85 MB of libraries. Only the unpacked one for this platform is needed.
 (

@@ -1,9 +1,9 @@
 package io.sandstore.cli;
 
 import io.sandstore.host.jvm.Certificates;
-import io.sandstore.testkit.JvmTuning;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.ProcessFile;
+import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -111,32 +111,15 @@ final class LocalGateway {
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
       Files.writeString(keys(), "sandstore " + HexFormat.of().formatHex(secret) + "\n");
     }
-    ProcessBuilder builder =
-        new ProcessBuilder(
-                List.of(
-                    Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                    "-Xmx512m",
-                    "-XX:+UseSerialGC",
-                    "-XX:+UseCompactObjectHeaders",
-                    "-Djdk.virtualThreadScheduler.parallelism=8",
-                    "--enable-native-access=ALL-UNNAMED",
-                    "-cp",
-                    System.getProperty("java.class.path"),
-                    Main.class.getName(),
-                    "s3",
-                    "--listen",
-                    address,
-                    "--target",
-                    seeds))
-            .redirectErrorStream(true)
-            .redirectOutput(file("log").toFile());
-    List<String> command = new ArrayList<>(builder.command());
-    command.addAll(1, JvmTuning.options());
+    List<String> command =
+        JvmOptions.command(JvmOptions.of("jvm_client_heap"), System.getProperty("java.class.path"));
+    command.addAll(List.of("s3", "--listen", address, "--target", seeds));
     command.addAll(options);
     if (!keysFromEnvironment) {
       command.addAll(List.of("--keys", keys().toString()));
     }
-    builder.command(command);
+    ProcessBuilder builder =
+        new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(file("log").toFile());
     String own = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
     builder.environment().put(Certificates.VARIABLE, own);
     Files.write(file("options"), options);

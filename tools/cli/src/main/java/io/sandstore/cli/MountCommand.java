@@ -8,13 +8,12 @@ import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.Kept;
 import io.sandstore.mount.MountPoint;
 import io.sandstore.testkit.ErrorText;
-import io.sandstore.testkit.JvmTuning;
+import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -225,19 +224,9 @@ final class MountCommand implements Callable<Integer> {
   }
 
   private List<String> command(Path mountPoint) {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(
-        List.of(
-            "-Xmx512m",
-            "-XX:+UseSerialGC",
-            "-XX:+UseCompactObjectHeaders",
-            "-XX:+ExitOnOutOfMemoryError",
-            "-Djdk.virtualThreadScheduler.parallelism=8",
-            "--enable-native-access=ALL-UNNAMED"));
-    command.addAll(JvmTuning.options());
-    command.addAll(loadedClasses());
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
+    List<String> options = JvmOptions.of("jvm_client_heap", "jvm_supervised");
+    options.addAll(loadedClasses());
+    List<String> command = JvmOptions.command(options, System.getProperty("java.class.path"));
     command.addAll(List.of("mount", "--kept", mountPoint.toString()));
     command.addAll(List.of("--target", seeds.text(), "--timeout", "" + timeoutSeconds));
     if (allowOther) {

@@ -1,7 +1,6 @@
 package io.sandstore.testkit;
 
-import io.sandstore.host.internal.Platform;
-import java.util.ArrayList;
+import io.sandstore.testkit.internal.JvmOptions;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
@@ -16,12 +15,6 @@ public final class JvmTuning {
 
   /** Returns the options for this operating system. */
   public static List<String> options() {
-    List<String> options =
-        new ArrayList<>(
-            List.of("-XX:FreqInlineSize=50", "-XX:MaxInlineLevel=5", "-XX:InlineSmallCode=800"));
-    if (Platform.usesLinuxInterfaces()) {
-      options.add("-XX:+UseTransparentHugePages");
-    }
-    return options;
+    return JvmOptions.longLived();
   }
 }

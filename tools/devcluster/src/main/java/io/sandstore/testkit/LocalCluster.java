@@ -8,6 +8,7 @@ import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Authority;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.testkit.internal.JvmOptions;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.File;
@@ -59,7 +60,7 @@ public final class LocalCluster {
   private static final String ETCD = "SANDSTORE_ETCD";
 
   /** By name: this module must not depend on the command line, which depends on it. */
-  static final String PROGRAM = "io.sandstore.cli.Main";
+  static final String PROGRAM = JvmOptions.MAIN_CLASS;
 
   private final Path directory;
   private final int basePort;
@@ -289,11 +290,9 @@ public final class LocalCluster {
    * @param options more for the JVM
    */
   public static List<String> command(String... options) {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(NODE_OPTIONS);
-    command.addAll(JvmTuning.options());
-    command.addAll(List.of(options));
+    List<String> jvm = JvmOptions.of("jvm_node", "jvm_dns");
+    jvm.add("-Xshare:auto");
+    jvm.addAll(List.of(options));
     String classPath = System.getProperty("java.class.path");
     Optional<Path> packaged =
         Arrays.stream(classPath.split(File.pathSeparator, -1))
@@ -303,31 +302,17 @@ public final class LocalCluster {
     if (packaged.isPresent()) {
       // As 'bin/sandstore' runs it: with the archive of loaded classes, which halves the start.
       Path archive = packaged.get().resolveSibling("../sandstore.jsa");
-      command.add("-XX:SharedArchiveFile=" + archive);
-      command.add("-Xlog:disable");
+      jvm.add("-XX:SharedArchiveFile=" + archive);
+      jvm.add("-Xlog:disable");
       // The JVM uses the archive only if the class path starts as it did when that was written.
       if (!classPath.startsWith(packaged.get().toString())) {
         classPath = packaged.get() + File.pathSeparator + classPath;
       }
     }
-    command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-cp", classPath));
-    command.addAll(List.of(PROGRAM, "node"));
+    List<String> command = JvmOptions.command(jvm, classPath);
+    command.add("node");
     return command;
   }
-
-  private static final List<String> NODE_OPTIONS =
-      List.of(
-          "-Xmx364m",
-          "-Xmn32m",
-          "-XX:MetaspaceSize=64m", // before that many, classes would cost a full collection
-          memory(""),
-          "-XX:+UseSerialGC",
-          "-XX:+UseCompactObjectHeaders",
-          "-XX:+ExitOnOutOfMemoryError",
-          "-Xshare:auto",
-          "-Djdk.virtualThreadScheduler.parallelism=8",
-          "-Dsun.net.inetaddr.ttl=5",
-          "-Dsun.net.inetaddr.negative.ttl=0");
 
   /**
    * The option with which a node has room outside its heap for buffers, and for the blocks of a

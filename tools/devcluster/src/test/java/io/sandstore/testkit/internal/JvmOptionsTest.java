@@ -1,0 +1,59 @@
+package io.sandstore.testkit.internal;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.testkit.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+
+class JvmOptionsTest {
+
+  private static final Path FILE = Path.of("src/main/resources/jvm-options.env");
+
+  private static List<String> find(String regex, String text) {
+    return Pattern.compile(regex).matcher(text).results().map(match -> match.group(1)).toList();
+  }
+
+  private static List<String> names() throws IOException {
+    return find("(?m)^(\\w+)=", Files.readString(FILE));
+  }
+
+  @Test
+  void shellAndJavaReadTheSameOptions() throws IOException {
+    assertThat(names()).contains("jvm_node").doesNotHaveDuplicates();
+    for (String name : names()) {
+      String script = ". %s; printf '%%s\\n' $%s".formatted(FILE, name);
+      Process shell = new ProcessBuilder("sh", "-euc", script).redirectErrorStream(true).start();
+      assertThat(new String(shell.getInputStream().readAllBytes(), UTF_8).lines())
+          .containsExactlyElementsOf(JvmOptions.of(name));
+    }
+  }
+
+  @Test
+  void scriptsUseDefinedSetsAndNoTuningOfTheirOwn() throws IOException {
+    for (String script :
+        List.of(
+            "bin/sandstore", "Dockerfile", "deploy/dist/build.sh", "tools/archive-classes.sh")) {
+      String text = Files.readString(Path.of("../..", script));
+      assertThat(find("\\$(jvm_\\w+)", text)).as(script).isNotEmpty().isSubsetOf(names());
+      assertThat(text).doesNotContainPattern("-Xm[xn]\\d|-XX:(?!Shared|DumpLoaded)");
+    }
+  }
+
+  @Test
+  void directMemoryOfANodeMatchesItsDefaultSettings() {
+    assertThat(JvmOptions.of("jvm_node")).contains(LocalCluster.memory(""));
+  }
+
+  @Test
+  void optionsOfTheCallerFollowTheDefaults() {
+    assertThat(LocalCluster.command("-Xmx2g"))
+        .containsSubsequence("-XX:+UseSerialGC", "-Xmx364m", "-Xmx2g", "-cp")
+        .endsWith(JvmOptions.MAIN_CLASS, "node");
+  }
+}
