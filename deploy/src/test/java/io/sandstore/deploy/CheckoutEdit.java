@@ -47,6 +47,7 @@ enum CheckoutEdit {
 
   private static final class Sources {
     static final String NODE = "server/node/src/main/java/io/sandstore/node/Node.java";
-    static final String NODE_COMMAND = "tools/cli/src/main/java/io/sandstore/cli/NodeCommand.java";
+    static final String NODE_COMMAND =
+        "tools/cli/src/main/java/io/sandstore/cli/internal/admin/NodeCommand.java";
   }
 }

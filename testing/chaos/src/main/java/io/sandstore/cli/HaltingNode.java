@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.cli.internal.admin.NodeCommand;
 import java.nio.file.Path;
 import java.util.Objects;
 import picocli.CommandLine;

@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.DirectoryPage;

@@ -2,6 +2,7 @@ package io.sandstore.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;

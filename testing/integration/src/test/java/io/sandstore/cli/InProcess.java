@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import picocli.CommandLine;
 
 /** Gives tests in other packages the command line, to run inside the test process. */

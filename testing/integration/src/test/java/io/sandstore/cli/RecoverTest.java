@@ -2,6 +2,7 @@ package io.sandstore.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.integration.TestCluster;
 import java.io.PrintStream;

@@ -3,6 +3,9 @@ package io.sandstore.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.ProgressBar;
+import io.sandstore.cli.internal.transfer.TreeTransfer;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
@@ -117,6 +120,19 @@ class ToolCommandsTest {
     assertThat(run("get", "/deep", local.resolve("deep").toString()).code()).isNotZero();
     done("find", "/deep", "-delete");
     assertThat(names("/")).doesNotContain("deep");
+  }
+
+  @Test
+  void releasedTreeCopyCopiesIntoWithinAndOutOfTheCluster() throws Exception {
+    Path tree = Files.createDirectory(local.resolve("tree"));
+    Files.writeString(tree.resolve("file"), "content");
+    Files.createSymbolicLink(tree.resolve("link"), Path.of("file"));
+    TreeCopy copy = new TreeCopy(client, 2);
+    copy.put(TreeCopy.plan(tree), tree, "/a", null);
+    copy.copy(copy.plan("/a"), "/a", "/b", false, null);
+    assertThat(copy.plan("/b").bytes()).isEqualTo(7);
+    copy.get(copy.plan("/b"), "/b", local.resolve("back"), null);
+    assertThat(local.resolve("back/link")).isSymbolicLink().hasContent("content");
   }
 
   // --- Patterns ---
@@ -616,14 +632,14 @@ class ToolCommandsTest {
     write("/precious", "x");
     client.mkdir("/s", 0755);
     Path tree = local.resolve("tree");
-    TreeCopy.Plan plan = TreeCopy.plan(tree);
-    for (TreeCopy.Item item : plan.files()) {
-      String begun = ".sandstore-put-" + TreeCopy.begun(item, "/s/" + item.path());
+    TreeTransfer.Plan plan = TreeTransfer.plan(tree);
+    for (TreeTransfer.Item item : plan.files()) {
+      String begun = ".sandstore-put-" + TreeTransfer.begun(item, "/s/" + item.path());
       client.symlink("/precious", "/s/" + begun);
     }
-    TreeCopy copy = new TreeCopy(client, 1, TreeCopy.Way.RESUME, false);
+    TreeTransfer copy = new TreeTransfer(client, 1, TreeTransfer.Way.RESUME, false);
     ProgressBar bar =
-        new ProgressBar(new PrintStream(OutputStream.nullOutputStream()), "put", 0, 0);
+        new ProgressBar(new PrintStream(OutputStream.nullOutputStream()), "put").of(0, 0);
     assertThatThrownBy(() -> copy.put(plan, tree, "/s", bar)).isInstanceOf(PosixException.class);
     assertThat(read("/precious")).isEqualTo("x");
   }
@@ -667,8 +683,8 @@ class ToolCommandsTest {
 
   /** Leaves what a killed copy leaves, under the name that it gave it. */
   private static String interruptedPut(Path file, long length) throws Exception {
-    TreeCopy.Item item = TreeCopy.plan(file).files().getFirst();
-    String beside = ".sandstore-put-" + TreeCopy.begun(item, "/file");
+    TreeTransfer.Item item = TreeTransfer.plan(file).files().getFirst();
+    String beside = ".sandstore-put-" + TreeTransfer.begun(item, "/file");
     byte[] bytes = Files.readAllBytes(file);
     TestCluster.write(client, "/" + beside, Arrays.copyOf(bytes, (int) length));
     return beside;
@@ -679,8 +695,8 @@ class ToolCommandsTest {
     byte[] bytes = TestCluster.content(8, 3_000_000);
     TestCluster.write(client, "/file", bytes);
     Path target = local.resolve("file");
-    TreeCopy.Item item = new TreeCopy(client, 1).plan("/file").files().getFirst();
-    Path beside = local.resolve(".sandstore-get-" + TreeCopy.begun(item, target.toString()));
+    TreeTransfer.Item item = new TreeTransfer(client, 1).plan("/file").files().getFirst();
+    Path beside = local.resolve(".sandstore-get-" + TreeTransfer.begun(item, target.toString()));
     Files.write(beside, Arrays.copyOf(bytes, 2_000_000));
     Object key = Files.getAttribute(beside, "unix:ino");
     done("get", "-q", "--resume", "/file", target.toString());

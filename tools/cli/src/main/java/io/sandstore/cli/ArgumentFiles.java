@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.cli.internal.output.Output;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.internal.ShellSyntax;
 import java.io.File;
@@ -45,10 +46,7 @@ final class ArgumentFiles {
           line ->
               !line.startsWith("#")
                   && (ShellSyntax.hasSubstitution(line) || line.matches("(.*[\\s=])?~/.*")))) {
-        System.err.println(
-            "sandstore: warning: $, ` and ~ in "
-                + Escapes.value(file.toString())
-                + " are not expanded");
+        Output.warn("$, ` and ~ in " + Escapes.value(file.toString()) + " are not expanded");
       }
     } catch (IOException | UncheckedIOException _) {
       // The argument parser reports an unreadable file.

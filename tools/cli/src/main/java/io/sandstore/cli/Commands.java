@@ -1,9 +1,44 @@
 package io.sandstore.cli;
 
+import io.sandstore.cli.internal.admin.AccountCommands;
+import io.sandstore.cli.internal.admin.CertsCommand;
+import io.sandstore.cli.internal.admin.FinalizeUpgradeCommand;
+import io.sandstore.cli.internal.admin.NodeCommand;
+import io.sandstore.cli.internal.admin.PrepareCommand;
+import io.sandstore.cli.internal.admin.ProfileCommand;
+import io.sandstore.cli.internal.admin.RecoverCommand;
+import io.sandstore.cli.internal.admin.StatusCommand;
+import io.sandstore.cli.internal.bench.BenchCommand;
+import io.sandstore.cli.internal.bench.MachineCommand;
+import io.sandstore.cli.internal.bench.RatiosCommand;
+import io.sandstore.cli.internal.bench.SmokeCommand;
+import io.sandstore.cli.internal.file.AttributeCommands;
+import io.sandstore.cli.internal.file.FileCommands;
+import io.sandstore.cli.internal.file.MakeCommands;
+import io.sandstore.cli.internal.file.QuotaCommands;
+import io.sandstore.cli.internal.file.ReadCommands;
+import io.sandstore.cli.internal.file.SnapshotCommands;
+import io.sandstore.cli.internal.file.WalkCommands;
+import io.sandstore.cli.internal.file.WatchCommand;
+import io.sandstore.cli.internal.file.WorkspaceCommands;
+import io.sandstore.cli.internal.local.ClusterCommand;
+import io.sandstore.cli.internal.local.DemoCommand;
+import io.sandstore.cli.internal.local.FailoverCommand;
+import io.sandstore.cli.internal.serve.CsiCommand;
+import io.sandstore.cli.internal.serve.McpCommand;
+import io.sandstore.cli.internal.serve.MountCommand;
+import io.sandstore.cli.internal.serve.S3Command;
+import io.sandstore.cli.internal.serve.UmountCommand;
+import io.sandstore.cli.internal.transfer.BackupCommand;
+import io.sandstore.cli.internal.transfer.CopyCommands;
+import io.sandstore.cli.internal.transfer.ImportCommands;
+import io.sandstore.cli.internal.transfer.RestoreCommand;
+import io.sandstore.cli.internal.transfer.SyncCommand;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
 /**
@@ -23,7 +58,11 @@ final class Commands {
   }
 
   /** Commands with a common purpose, listed under one heading of the help. */
-  record Group(String title, List<Entry> entries) {}
+  record Group(String title, List<Entry> entries) {
+    Group(String title, Entry... entries) {
+      this(title, List.of(entries));
+    }
+  }
 
   private Commands() {}
 
@@ -31,258 +70,238 @@ final class Commands {
       List.of(
           new Group(
               "Run a cluster",
-              List.of(
-                  new Entry(
-                      "demo",
-                      "Start three nodes, copy files, kill the primary, clean up.",
-                      "sandstore demo"),
-                  new Entry(
-                      "cluster",
-                      "Start, resize or stop a local cluster.",
-                      "sandstore cluster up",
-                      "sandstore cluster up --nodes 5"),
-                  new Entry(
-                      "prepare",
-                      "Write configuration and certificates for several machines.",
-                      "sandstore prepare prod node1,node2,node3"),
-                  new Entry(
-                      "node",
-                      "Run a node, or add, drain, remove and replace nodes.",
-                      "sandstore node --config prod/node1/node.env",
-                      "sandstore node --variables",
-                      "sandstore node add prod node4",
-                      "sandstore node remove node2"),
-                  new Entry(
-                      "status",
-                      "Show the role and health of each node.",
-                      "sandstore status --watch"),
-                  new Entry(
-                      "finalize",
-                      "Finish an upgrade now: enable new features, give up rollback.",
-                      "sandstore finalize"),
-                  new Entry(
-                      "df",
-                      "Show capacity, free space, and file and block counts.",
-                      "sandstore df"),
-                  new Entry(
-                      "profile",
-                      "List, check and compare profiles and their guarantees.",
-                      "sandstore profile explain raft ../mine.conf",
-                      "sandstore profile check mine.conf"))),
+              new Entry(
+                  "demo",
+                  "Start three nodes, copy files, kill the primary, clean up.",
+                  "sandstore demo"),
+              new Entry(
+                  "cluster",
+                  "Start, resize or stop a local cluster.",
+                  "sandstore cluster up",
+                  "sandstore cluster up --nodes 5"),
+              new Entry(
+                  "prepare",
+                  "Write configuration and certificates for several machines.",
+                  "sandstore prepare prod node1,node2,node3"),
+              new Entry(
+                  "node",
+                  "Run a node, or add, drain, remove and replace nodes.",
+                  "sandstore node --config prod/node1/node.env",
+                  "sandstore node --variables",
+                  "sandstore node add prod node4",
+                  "sandstore node remove node2"),
+              new Entry(
+                  "status", "Show the role and health of each node.", "sandstore status --watch"),
+              new Entry(
+                  "finalize",
+                  "Finish an upgrade now: enable new features, give up rollback.",
+                  "sandstore finalize"),
+              new Entry(
+                  "df", "Show capacity, free space, and file and block counts.", "sandstore df"),
+              new Entry(
+                  "profile",
+                  "List, check and compare profiles and their guarantees.",
+                  "sandstore profile explain raft ../mine.conf",
+                  "sandstore profile check mine.conf")),
           new Group(
               "Transfer files",
-              List.of(
-                  new Entry(
-                      "put",
-                      "Copy files and directories into the cluster.",
-                      "sandstore put ~/Pictures /pictures",
-                      "tar c . | sandstore put - /backup.tar"),
-                  new Entry(
-                      "get",
-                      "Copy files and directories out of the cluster.",
-                      "sandstore get /pictures /tmp/back",
-                      "sandstore get --resume /backup.tar ."),
-                  new Entry(
-                      "sync",
-                      "Synchronize a directory to or from the cluster, one way.",
-                      "sandstore sync ~/Pictures sand:/pictures",
-                      "sandstore sync --delete --dry-run sand:/pictures /tmp/back"))),
+              new Entry(
+                  "put",
+                  "Copy files and directories into the cluster.",
+                  "sandstore put ~/Pictures /pictures",
+                  "tar c . | sandstore put - /backup.tar"),
+              new Entry(
+                  "get",
+                  "Copy files and directories out of the cluster.",
+                  "sandstore get /pictures /tmp/back",
+                  "sandstore get --resume /backup.tar ."),
+              new Entry(
+                  "sync",
+                  "Synchronize a directory to or from the cluster, one way.",
+                  "sandstore sync ~/Pictures sand:/pictures",
+                  "sandstore sync --delete --dry-run sand:/pictures /tmp/back")),
           new Group(
               "Serve files",
-              List.of(
-                  new Entry(
-                      "mount",
-                      "Mount the cluster on a local directory (Linux, FUSE).",
-                      "sandstore mount /mnt/sand --target host:9070",
-                      "sandstore mount --allow-other /mnt/sand"),
-                  new Entry("umount", "Unmount a mounted cluster.", "sandstore umount /mnt/sand"),
-                  new Entry(
-                      "csi",
-                      "Run the CSI driver that gives Kubernetes pods volumes.",
-                      "sandstore csi /run/csi/csi.sock --target host:9070"),
-                  new Entry(
-                      "s3",
-                      "Run an S3 gateway that serves directories as buckets.",
-                      "sandstore s3 --keys ~/.s3-keys",
-                      "sandstore s3 --keys keys --listen 0.0.0.0:9000 --root /buckets"),
-                  new Entry(
-                      "mcp",
-                      "Run a Model Context Protocol server for an AI agent.",
-                      "sandstore mcp --certs certs/agent --root /agents/a --allow-write",
-                      "sandstore mcp --certs certs/agent --http 9100 --token-file mcp.token"))),
+              new Entry(
+                  "mount",
+                  "Mount the cluster on a local directory (Linux, FUSE).",
+                  "sandstore mount /mnt/sand --target host:9070",
+                  "sandstore mount --allow-other /mnt/sand"),
+              new Entry("umount", "Unmount a mounted cluster.", "sandstore umount /mnt/sand"),
+              new Entry(
+                  "csi",
+                  "Run the CSI driver that gives Kubernetes pods volumes.",
+                  "sandstore csi /run/csi/csi.sock --target host:9070"),
+              new Entry(
+                  "s3",
+                  "Run an S3 gateway that serves directories as buckets.",
+                  "sandstore s3 --keys ~/.s3-keys",
+                  "sandstore s3 --keys keys --listen 0.0.0.0:9000 --root /buckets"),
+              new Entry(
+                  "mcp",
+                  "Run a Model Context Protocol server for an AI agent.",
+                  "sandstore mcp --certs certs/agent --root /agents/a --allow-write",
+                  "sandstore mcp --certs certs/agent --http 9100 --token-file mcp.token")),
           new Group(
               "Read and search files",
-              List.of(
-                  new Entry(
-                      "ls",
-                      "List directories.",
-                      "sandstore ls -l /pictures",
-                      "sandstore ls '/pictures/2024-*/*.jpg'"),
-                  new Entry("stat", "Show file attributes.", "sandstore stat --json /pictures"),
-                  new Entry(
-                      "cat", "Write files to standard output.", "sandstore cat /notes | less"),
-                  new Entry("head", "Print the first lines of files.", "sandstore head -n 3 /log"),
-                  new Entry(
-                      "tail",
-                      "Print the last lines of files, or follow a file with -f.",
-                      "sandstore tail -n 100 /log",
-                      "sandstore tail -f /log"),
-                  new Entry(
-                      "find",
-                      "Find files by name, type, size and time.",
-                      "sandstore find /logs -name '*.gz' -mtime +30 -delete",
-                      "sandstore find / -type f -size +1G"),
-                  new Entry(
-                      "du", "Show the total file size of directories.", "sandstore du -h -d 1 /"),
-                  new Entry(
-                      "watch",
-                      "Print changes to a directory as they happen.",
-                      "sandstore watch -r /inbox",
-                      "sandstore watch --json --after 4711.1 /inbox"))),
+              new Entry(
+                  "ls",
+                  "List directories.",
+                  "sandstore ls -l /pictures",
+                  "sandstore ls '/pictures/2024-*/*.jpg'"),
+              new Entry("stat", "Show file attributes.", "sandstore stat --json /pictures"),
+              new Entry("cat", "Write files to standard output.", "sandstore cat /notes | less"),
+              new Entry("head", "Print the first lines of files.", "sandstore head -n 3 /log"),
+              new Entry(
+                  "tail",
+                  "Print the last lines of files, or follow a file with -f.",
+                  "sandstore tail -n 100 /log",
+                  "sandstore tail -f /log"),
+              new Entry(
+                  "find",
+                  "Find files by name, type, size and time.",
+                  "sandstore find /logs -name '*.gz' -mtime +30 -delete",
+                  "sandstore find / -type f -size +1G"),
+              new Entry("du", "Show the total file size of directories.", "sandstore du -h -d 1 /"),
+              new Entry(
+                  "watch",
+                  "Print changes to a directory as they happen.",
+                  "sandstore watch -r /inbox",
+                  "sandstore watch --json --after 4711.1 /inbox")),
           new Group(
               "Snapshots, workspaces and quotas",
-              List.of(
-                  new Entry(
-                      "snapshot",
-                      "Create, list, restore and delete snapshots of a directory.",
-                      "sandstore snapshot create /data monday --ttl 7d",
-                      "sandstore snapshot restore /data monday"),
-                  new Entry(
-                      "clone",
-                      "Create a writable copy of a directory without copying data.",
-                      "sandstore clone /repo /clones/fix --owner agent --max-bytes 1GiB"),
-                  new Entry(
-                      "diff",
-                      "List the paths that differ between two directories.",
-                      "sandstore diff /clones/fix",
-                      "sandstore diff --json /data/.snapshots/monday /data"),
-                  new Entry(
-                      "promote",
-                      "Apply the changes in a clone to its source.",
-                      "sandstore promote /clones/fix"),
-                  new Entry(
-                      "discard",
-                      "Remove a clone and its snapshots.",
-                      "sandstore discard /clones/fix"),
-                  new Entry(
-                      "quota",
-                      "Limit the bytes and files of a directory or a user.",
-                      "sandstore quota set /data --max-bytes 10GiB",
-                      "sandstore quota set --user ann --max-files 100000"))),
+              new Entry(
+                  "snapshot",
+                  "Create, list, restore and delete snapshots of a directory.",
+                  "sandstore snapshot create /data monday --ttl 7d",
+                  "sandstore snapshot restore /data monday"),
+              new Entry(
+                  "clone",
+                  "Create a writable copy of a directory without copying data.",
+                  "sandstore clone /repo /clones/fix --owner agent --max-bytes 1GiB"),
+              new Entry(
+                  "diff",
+                  "List the paths that differ between two directories.",
+                  "sandstore diff /clones/fix",
+                  "sandstore diff --json /data/.snapshots/monday /data"),
+              new Entry(
+                  "promote",
+                  "Apply the changes in a clone to its source.",
+                  "sandstore promote /clones/fix"),
+              new Entry(
+                  "discard", "Remove a clone and its snapshots.", "sandstore discard /clones/fix"),
+              new Entry(
+                  "quota",
+                  "Limit the bytes and files of a directory or a user.",
+                  "sandstore quota set /data --max-bytes 10GiB",
+                  "sandstore quota set --user ann --max-files 100000")),
           new Group(
               "Change files",
-              List.of(
-                  new Entry(
-                      "cp", "Copy files within the cluster.", "sandstore cp -r -p /pictures /copy"),
-                  new Entry("mv", "Move or rename files atomically.", "sandstore mv /draft /final"),
-                  new Entry(
-                      "rm",
-                      "Remove files, or directories with -r.",
-                      "sandstore rm -r /pictures/old",
-                      "sandstore rm '/logs/*.gz'"),
-                  new Entry("mkdir", "Create directories.", "sandstore mkdir -p /a/b/c"),
-                  new Entry(
-                      "mktemp",
-                      "Create a file or directory with a unique name.",
-                      "sandstore mktemp -d /tmp/job.XXXXXX"),
-                  new Entry(
-                      "ln",
-                      "Create hard or symbolic links.",
-                      "sandstore ln -s ../shared/config /app/config"),
-                  new Entry(
-                      "touch",
-                      "Set file timestamps, creating missing files.",
-                      "sandstore touch -d 2024-05-01 /stamp"),
-                  new Entry(
-                      "chmod",
-                      "Change file permissions.",
-                      "sandstore chmod -R u=rwX,go=rX /site",
-                      "sandstore chmod 2775 /team"),
-                  new Entry(
-                      "chown",
-                      "Change the numeric owner and group of files.",
-                      "sandstore chown -R 1000:100 /home/ann"),
-                  new Entry(
-                      "truncate",
-                      "Shrink a file or extend it with zeros.",
-                      "sandstore truncate -s 0 /log"))),
+              new Entry(
+                  "cp", "Copy files within the cluster.", "sandstore cp -r -p /pictures /copy"),
+              new Entry("mv", "Move or rename files atomically.", "sandstore mv /draft /final"),
+              new Entry(
+                  "rm",
+                  "Remove files, or directories with -r.",
+                  "sandstore rm -r /pictures/old",
+                  "sandstore rm '/logs/*.gz'"),
+              new Entry("mkdir", "Create directories.", "sandstore mkdir -p /a/b/c"),
+              new Entry(
+                  "mktemp",
+                  "Create a file or directory with a unique name.",
+                  "sandstore mktemp -d /tmp/job.XXXXXX"),
+              new Entry(
+                  "ln",
+                  "Create hard or symbolic links.",
+                  "sandstore ln -s ../shared/config /app/config"),
+              new Entry(
+                  "touch",
+                  "Set file timestamps, creating missing files.",
+                  "sandstore touch -d 2024-05-01 /stamp"),
+              new Entry(
+                  "chmod",
+                  "Change file permissions.",
+                  "sandstore chmod -R u=rwX,go=rX /site",
+                  "sandstore chmod 2775 /team"),
+              new Entry(
+                  "chown",
+                  "Change the numeric owner and group of files.",
+                  "sandstore chown -R 1000:100 /home/ann"),
+              new Entry(
+                  "truncate",
+                  "Shrink a file or extend it with zeros.",
+                  "sandstore truncate -s 0 /log")),
           new Group(
               "Back up and recover",
-              List.of(
-                  new Entry(
-                      "backup",
-                      "Write a point-in-time backup to a directory or S3 bucket.",
-                      "sandstore backup / /mnt/disk/backups",
-                      "sandstore backup --check /mnt/disk/backups"),
-                  new Entry(
-                      "restore",
-                      "Restore a backup into a cluster.",
-                      "sandstore restore /mnt/disk/backups /back"),
-                  new Entry(
-                      "import",
-                      "Copy a bucket from another S3 store.",
-                      "sandstore import s3://datasets/imagenet /imagenet"),
-                  new Entry(
-                      "prefetch",
-                      "Fill an attached bucket from its origin.",
-                      "sandstore prefetch /imagenet --prefix train/"),
-                  new Entry(
-                      "recover",
-                      "Inspect stopped nodes, or recover from a lost quorum.",
-                      "sandstore recover .cluster/sandstore-*/data"))),
+              new Entry(
+                  "backup",
+                  "Write a point-in-time backup to a directory or S3 bucket.",
+                  "sandstore backup / /mnt/disk/backups",
+                  "sandstore backup --check /mnt/disk/backups"),
+              new Entry(
+                  "restore",
+                  "Restore a backup into a cluster.",
+                  "sandstore restore /mnt/disk/backups /back"),
+              new Entry(
+                  "import",
+                  "Copy a bucket from another S3 store.",
+                  "sandstore import s3://datasets/imagenet /imagenet"),
+              new Entry(
+                  "prefetch",
+                  "Fill an attached bucket from its origin.",
+                  "sandstore prefetch /imagenet --prefix train/"),
+              new Entry(
+                  "recover",
+                  "Inspect stopped nodes, or recover from a lost quorum.",
+                  "sandstore recover .cluster/sandstore-*/data")),
           new Group(
               "Manage access",
-              List.of(
-                  new Entry(
-                      "certs",
-                      "Create, show, rotate and revoke TLS certificates.",
-                      "sandstore certs create /etc/sandstore/certs --node a,b,c --client ann",
-                      "sandstore certs rotate /etc/sandstore/certs"),
-                  new Entry(
-                      "user",
-                      "Add, list and revoke users.",
-                      "sandstore user add ann --group lab --tree /data=reader --tree "
-                          + "/home/ann=user",
-                      "sandstore user revoke ann"),
-                  new Entry("group", "Add, list and revoke groups.", "sandstore group add lab"),
-                  new Entry(
-                      "token",
-                      "Add, list and revoke access tokens.",
-                      "sandstore token add ann --days 7"),
-                  new Entry(
-                      "key",
-                      "Add, list and revoke S3 access keys.",
-                      "sandstore key add ann --keys ~/.s3-keys"))),
+              new Entry(
+                  "certs",
+                  "Create, show, rotate and revoke TLS certificates.",
+                  "sandstore certs create /etc/sandstore/certs --node a,b,c --client ann",
+                  "sandstore certs rotate /etc/sandstore/certs"),
+              new Entry(
+                  "user",
+                  "Add, list and revoke users.",
+                  "sandstore user add ann --group lab --tree /data=reader --tree "
+                      + "/home/ann=user",
+                  "sandstore user revoke ann"),
+              new Entry("group", "Add, list and revoke groups.", "sandstore group add lab"),
+              new Entry(
+                  "token",
+                  "Add, list and revoke access tokens.",
+                  "sandstore token add ann --days 7"),
+              new Entry(
+                  "key",
+                  "Add, list and revoke S3 access keys.",
+                  "sandstore key add ann --keys ~/.s3-keys")),
           new Group(
               "Test and benchmark",
-              List.of(
-                  new Entry(
-                      "smoke",
-                      "Run a smoke test against a cluster.",
-                      "sandstore smoke -t host:9070"),
-                  new Entry(
-                      "bench",
-                      "Measure a cluster's throughput and latency.",
-                      "sandstore bench --duration 10"),
-                  new Entry(
-                      "ratios",
-                      "Compare two labeled sets of benchmark results.",
-                      "sandstore ratios bench.csv --of new --over old"),
-                  new Entry(
-                      "machine",
-                      "Measure this machine's disk and loopback limits.",
-                      "sandstore machine --dir /data"),
-                  new Entry(
-                      "failover",
-                      "Measure failover and recovery times on a temporary cluster.",
-                      "sandstore failover --profile chain --times 20"))),
+              new Entry(
+                  "smoke", "Run a smoke test against a cluster.", "sandstore smoke -t host:9070"),
+              new Entry(
+                  "bench",
+                  "Measure a cluster's throughput and latency.",
+                  "sandstore bench --duration 10"),
+              new Entry(
+                  "ratios",
+                  "Compare two labeled sets of benchmark results.",
+                  "sandstore ratios bench.csv --of new --over old"),
+              new Entry(
+                  "machine",
+                  "Measure this machine's disk and loopback limits.",
+                  "sandstore machine --dir /data"),
+              new Entry(
+                  "failover",
+                  "Measure failover and recovery times on a temporary cluster.",
+                  "sandstore failover --profile chain --times 20")),
           new Group(
               "Shell",
-              List.of(
-                  new Entry(
-                      "completion",
-                      "Print a shell completion script.",
-                      "source <(sandstore completion bash)"))));
+              new Entry(
+                  "completion",
+                  "Print a shell completion script.",
+                  "source <(sandstore completion bash)")));
 
   static final List<Entry> ALL = entries();
 
@@ -387,7 +406,7 @@ final class Commands {
     CommandLine line = new CommandLine(make(entry.name));
     UsageMessageSpec usage = line.getCommandSpec().usageMessage();
     usage.header(entry.summary);
-    joinDescriptions(line);
+    completeHelp(line);
     List<String> footer = new ArrayList<>();
     footer.add(entry.examples.size() == 1 ? "%nExample:" : "%nExamples:");
     entry.examples.forEach(example -> footer.add("  " + example.replace("%", "%%")));
@@ -396,10 +415,18 @@ final class Commands {
     root.addSubcommand(entry.name, line);
   }
 
-  /** They are wrapped to the terminal as a whole, not where the lines of their source end. */
-  private static void joinDescriptions(CommandLine line) {
-    UsageMessageSpec usage = line.getCommandSpec().usageMessage();
+  /** Adds the standard options, and lets descriptions wrap to the terminal as one paragraph. */
+  private static void completeHelp(CommandLine line) {
+    CommandSpec spec = line.getCommandSpec();
+    if (spec.findOption("--help") == null) {
+      // Not picocli's mixin: added this late, it would shift the arguments of a @Command method.
+      var help = OptionSpec.builder("-h", "--help").usageHelp(true);
+      spec.addOption(help.description("Show this help message and exit.").build());
+      var version = OptionSpec.builder("-V", "--version").versionHelp(true);
+      spec.addOption(version.description("Print version information and exit.").build());
+    }
+    UsageMessageSpec usage = spec.usageMessage();
     usage.description(String.join(" ", usage.description()));
-    line.getSubcommands().values().forEach(Commands::joinDescriptions);
+    line.getSubcommands().values().forEach(Commands::completeHelp);
   }
 }

@@ -12,8 +12,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "For bash, add 'source <(sandstore completion bash)' to ~/.bashrc.",
       "For zsh, add 'source <(sandstore completion zsh)' to ~/.zshrc."
-    },
-    mixinStandardHelpOptions = true)
+    })
 final class CompletionCommand implements Callable<Integer> {
 
   /** Those we know. */

@@ -1,5 +1,10 @@
 package io.sandstore.cli;
 
+import io.sandstore.cli.internal.connection.Location;
+import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.StandardOutput;
+import io.sandstore.cli.internal.output.Version;
 import io.sandstore.host.internal.SystemError;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.text.Escapes;
@@ -66,7 +71,7 @@ public final class Main {
     if (SystemError.EPIPE.caused(failure)) {
       return ExitCode.OUTPUT_CLOSED.number();
     }
-    System.err.println("sandstore: cannot write to standard output: " + failure.getMessage());
+    Output.error("cannot write to standard output: " + failure.getMessage());
     return ExitCode.IO.number();
   }
 

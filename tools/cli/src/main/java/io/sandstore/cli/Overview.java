@@ -1,5 +1,7 @@
 package io.sandstore.cli;
 
+import io.sandstore.cli.internal.output.ExitCode;
+
 /**
  * What {@code sandstore --help} says: the table of commands and that of exit codes. Made without
  * picocli, which takes more time to start than all the rest.

@@ -18,9 +18,10 @@ class ArgumentFilesTest {
   }
 
   private static List<String> removed(String... words) {
-    FileCommands.Rm rm =
-        Main.commandLine(words).parseArgs(words).asCommandLineList().getLast().getCommand();
-    return rm.paths;
+    return Main.commandLine(words)
+        .parseArgs(words)
+        .subcommand()
+        .matchedPositionalValue(0, List.of());
   }
 
   @Test

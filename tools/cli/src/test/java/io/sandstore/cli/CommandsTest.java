@@ -2,6 +2,8 @@ package io.sandstore.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.NotCopiedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.wire.Errno;

@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.LoggingEvent;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.sandstore.cli.internal.output.EscapingPrintStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -14,6 +15,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -71,14 +73,9 @@ class EscapedOutputTest {
   @Test
   void argumentThatStartsWithAnAtSignIsAName(@TempDir Path directory) throws IOException {
     String name = "@" + Files.writeString(directory.resolve("types"), "/precious");
-    FileCommands.Rm rm =
-        Main.commandLine()
-            .parseArgs("rm", name)
-            .subcommand()
-            .commandSpec()
-            .commandLine()
-            .getCommand();
-    assertThat(rm.paths).containsExactly(name);
+    List<String> paths =
+        Main.commandLine().parseArgs("rm", name).subcommand().matchedPositionalValue(0, List.of());
+    assertThat(paths).containsExactly(name);
   }
 
   private static String errorOf(String... arguments) {

@@ -4,6 +4,7 @@ import static io.sandstore.cli.Page.code;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

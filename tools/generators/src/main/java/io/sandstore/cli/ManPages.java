@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.replication.Profile;
 import java.io.IOException;

@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import java.io.File;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -1,0 +1,268 @@
+package io.sandstore.cli.internal.admin;
+
+import io.sandstore.config.NodeConfig;
+import io.sandstore.config.TlsFiles;
+import io.sandstore.control.Metrics;
+import io.sandstore.control.NodeServices;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Disk;
+import io.sandstore.host.Host;
+import io.sandstore.host.Telemetry;
+import io.sandstore.host.jvm.Certificates;
+import io.sandstore.host.jvm.FileDisk;
+import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.kubernetes.ApiServer;
+import io.sandstore.kubernetes.MachineZone;
+import io.sandstore.node.Node;
+import io.sandstore.replication.LeftOutException;
+import io.sandstore.replication.Views;
+import io.sandstore.replication.ViewsInMemory;
+import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.NodeMemory;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Command;
+
+/** Runs a node until it is told to stop. */
+@Command(
+    name = "node",
+    subcommands = {
+      MemberCommands.Add.class,
+      MemberCommands.Drain.class,
+      MemberCommands.Remove.class,
+      MemberCommands.Replace.class,
+      MemberCommands.Voters.class,
+      MemberCommands.Wait.class,
+      MemberCommands.Scale.class
+    },
+    description =
+        "Without a command, run a node, configured by a file or environment variables. The commands change a running cluster and can be repeated after an interruption. See docs/operations/scaling.md.",
+    footer = {
+      "",
+      "Environment:",
+      "  SANDSTORE_NAME            this node's name",
+      "  SANDSTORE_MEMBERS         all nodes, as comma-separated name=host:port",
+      "  SANDSTORE_DATA_DIR        this node's data directory",
+      "  SANDSTORE_CERTS           its certificate directory; see 'sandstore certs'",
+      "  SANDSTORE_HEAP            its Java heap, such as 2GiB (default: 364MiB)",
+      "  'sandstore node --variables' lists all settings and their defaults."
+    })
+public final class NodeCommand implements Callable<Integer> {
+
+  private static final Logger log = LoggerFactory.getLogger(NodeCommand.class);
+
+  @picocli.CommandLine.Option(
+      names = "--variables",
+      description = "print all settings with their defaults, and exit")
+  boolean variables;
+
+  @picocli.CommandLine.Option(
+      names = "--check-profile",
+      paramLabel = "PROFILE",
+      description =
+          "start a temporary single node with this profile, wait until it is ready, and exit")
+  String checked = "";
+
+  @picocli.CommandLine.Option(
+      names = "--insecure",
+      description = "allow starting without certificates: anyone who can connect has full access")
+  boolean insecure;
+
+  @picocli.CommandLine.Option(
+      names = NodeConfigFile.OPTION,
+      paramLabel = "FILE",
+      description = "read settings from NAME=VALUE lines, which override the environment")
+  String configFile = "";
+
+  /** Wraps the data directory. The chaos harness injects faults here. */
+  public UnaryOperator<Disk> diskWrapper = UnaryOperator.identity();
+
+  @Override
+  public Integer call() throws Exception {
+    if (!checked.isEmpty()) {
+      checkProfile(checked);
+      return 0;
+    }
+    Map<String, String> settings = NodeConfigFile.settings(System.getenv(), configFile);
+    if (Boolean.getBoolean("sandstore.heapApplied")) {
+      settings.remove(NodeMemory.HEAP);
+    }
+    if (variables) {
+      NodeConfig.keys(NodeConfig.profile(settings))
+          .forEach(
+              key ->
+                  System.out.printf("%-26s %-14s %s%n", key.name(), key.standard(), key.meaning()));
+      return 0;
+    }
+    addZoneOfMachine(settings);
+    NodeConfig config = NodeConfig.of(settings);
+    if (config.operations().certificates().isBlank() && !insecure) {
+      throw new IllegalArgumentException(
+          "cannot start without certificates: set SANDSTORE_CERTS to this node's directory "
+              + "from 'sandstore certs create', or pass --insecure to give full access to anyone "
+              + "who can connect");
+    }
+    Path data = Path.of(config.dataDir());
+    DataDirectory.prepare(data);
+    try (RandomAccessFile file = DataDirectory.lockFile(data)) {
+      if (!DataDirectory.tryLock(file)) {
+        throw new IOException(
+            data + " is in use by another node; stop it or set another SANDSTORE_DATA_DIR");
+      }
+      run(config, settings, diskWrapper.apply(new FileDisk(data)));
+    }
+    return 0;
+  }
+
+  /** Not every Kubernetes copies a machine's zone to its pods. */
+  private static void addZoneOfMachine(Map<String, String> settings) throws InterruptedException {
+    String machine = settings.getOrDefault("SANDSTORE_HOST", "");
+    if (ApiServer.isThere()
+        && !machine.isEmpty()
+        && settings.getOrDefault("SANDSTORE_ZONE", "").isEmpty()) {
+      settings.put("SANDSTORE_ZONE", MachineZone.of(machine));
+    }
+  }
+
+  /** Shows that an image has what its profile needs, before it is pushed anywhere. */
+  private static void checkProfile(String profile) throws Exception {
+    Path data = Files.createTempDirectory("sandstore-check");
+    Map<String, String> environment =
+        Map.of(
+            "SANDSTORE_NAME", "check-0",
+            "SANDSTORE_MEMBERS", "check-0=127.0.0.1:9070",
+            "SANDSTORE_LISTEN", "127.0.0.1:9070",
+            "SANDSTORE_HTTP", "127.0.0.1:9080",
+            "SANDSTORE_DATA_DIR", data.toString(),
+            "SANDSTORE_PROFILE", profile,
+            // The image's Dockerfile says it of a profile that is not among those here.
+            "SANDSTORE_PROFILE_PARTS",
+                Objects.requireNonNullElse(System.getenv("SANDSTORE_PROFILE_PARTS"), ""));
+    NodeConfig config = NodeConfig.of(environment);
+    Metrics metrics = new Metrics(config.operations().slow());
+    Host host = JvmHost.create(config.buffers(), metrics, Optional.empty());
+    try (NodeServices services = new NodeServices(config, metrics);
+        Node node =
+            new Node(host, new FileDisk(data), config, services.discovery(), views(config))) {
+      services.attach(node);
+      node.start();
+      Deadline limit = host.clock().deadline(Duration.ofSeconds(30));
+      while (!node.status().ofThis().getReady()) {
+        if (limit.passed()) {
+          throw new IOException(
+              "profile "
+                  + profile
+                  + ": node not ready after 30 s: "
+                  + node.status().ofThis().getNotReadyList());
+        }
+        host.clock().sleep(Duration.ofMillis(20));
+      }
+    }
+    LocalCluster.wipe(data);
+    System.out.println("profile " + config.profile().name() + " works");
+  }
+
+  /** A node is whom its certificate names, and nobody else. */
+  private static Optional<Certificates> certificates(NodeConfig config, String keyFile) {
+    String directory = config.operations().certificates();
+    Optional<Certificates> certificates =
+        keyFile.isEmpty() || directory.isBlank()
+            ? Certificates.in(directory)
+            : Optional.of(new Certificates(Path.of(directory), Path.of(keyFile)));
+    certificates.ifPresentOrElse(
+        own -> {
+          if (!own.subject().isNode(config.name())) {
+            throw new IllegalArgumentException(
+                ("%s holds the certificate of %s, but SANDSTORE_NAME is %s; set "
+                        + "SANDSTORE_CERTS to this node's own directory")
+                    .formatted(config.operations().certificates(), own.subject(), config.name()));
+          }
+          log.info(
+              "TLS is enabled on all connections, as {}; the certificate expires {}",
+              own.subject(),
+              own.until());
+        },
+        () -> log.warn(Certificates.NONE));
+    return certificates;
+  }
+
+  /** A node that is alone for a moment needs no etcd to agree with itself. */
+  private static Views views(NodeConfig config) {
+    return config.profile().needsViews() ? new ViewsInMemory() : Views.none();
+  }
+
+  /** Until it is told to stop: one that the others left out begins again, as a new member. */
+  private static void run(NodeConfig config, Map<String, String> settings, Disk disk)
+      throws Exception {
+    AtomicReference<@Nullable Running> running = new AtomicReference<>();
+    Runtime.getRuntime()
+        .addShutdownHook(
+            new Thread(() -> Optional.ofNullable(running.get()).ifPresent(Running::stop)));
+    while (true) {
+      Running now = Running.begin(config, settings, disk, running::set);
+      now.leftOut.await();
+      log.warn("{} is restarting as a new member with empty state", config.name());
+      now.close();
+    }
+  }
+
+  /** A node with what is around it. */
+  private record Running(Node node, NodeServices services, CountDownLatch leftOut) {
+
+    static Running begin(
+        NodeConfig config, Map<String, String> settings, Disk disk, Consumer<Running> begun)
+        throws Exception {
+      Metrics metrics = new Metrics(config.operations().slow());
+      Telemetry telemetry = config.operations().metrics() ? metrics : Telemetry.NONE;
+      CountDownLatch leftOut = new CountDownLatch(1);
+      Host machine =
+          JvmHost.create(
+              config.buffers(), telemetry, certificates(config, TlsFiles.of(settings).keyFile()));
+      Host host =
+          machine.with(
+              (reason, cause) -> {
+                if (cause instanceof LeftOutException) {
+                  log.warn("{}", reason);
+                  leftOut.countDown();
+                } else {
+                  machine.halt().halt(reason, cause);
+                }
+              });
+      NodeServices services = new NodeServices(config, settings, metrics);
+      Node node = new Node(host, disk, config, services.discovery(), services.views());
+      Running running = new Running(node, services, leftOut);
+      begun.accept(running);
+      services.attach(node);
+      node.start();
+      return running;
+    }
+
+    void stop() {
+      try {
+        node.shutDown();
+        services.close();
+      } catch (IOException e) {
+        log.warn("shutdown failed: {}", e.getMessage());
+      }
+    }
+
+    void close() throws IOException {
+      node.close();
+      services.close();
+    }
+  }
+}

@@ -1,0 +1,235 @@
+package io.sandstore.cli.internal.admin;
+
+import io.sandstore.cli.internal.connection.Target;
+import io.sandstore.cli.internal.output.EscapingPrintStream;
+import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.control.MemberView;
+import io.sandstore.control.StatusJson;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Door;
+import io.sandstore.wire.Event;
+import io.sandstore.wire.Member;
+import io.sandstore.wire.NodeStatus;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** What every node says of itself. */
+@Command(
+    name = "status",
+    description =
+        "Show each node's role, readiness, term, log position, blocks, disk usage, "
+            + "zone and data still to move. "
+            + "Exits with 69 if there is no primary, and with 3 if the cluster is degraded: "
+            + "a node cannot store its replicas, for example because its disk is full, "
+            + "or all replicas of a block are on unresponsive nodes.")
+public final class StatusCommand implements Callable<Integer> {
+
+  @Mixin final Target target = new Target();
+
+  @Option(names = "--json", description = "print JSON")
+  boolean json;
+
+  @Option(names = "--watch", description = "refresh every second until interrupted")
+  boolean watch;
+
+  private static final Duration EVERY = Duration.ofSeconds(1);
+  private static final int EVENTS_SHOWN = 5;
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT).withZone(ZoneId.systemDefault());
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    try (SandstoreClient client = target.connect()) {
+      while (true) {
+        ClusterStatus status = ask(client);
+        if (watch && System.console() != null) {
+          EscapingPrintStream.printExactly(
+              System.out, "\033[H\033[2J"); // to the top of an empty screen
+        }
+        if (json) {
+          System.out.println(StatusJson.pretty(status));
+        } else {
+          print(status);
+        }
+        if (!watch) {
+          return exitCode(status).number();
+        }
+        Thread.sleep(EVERY);
+      }
+    }
+  }
+
+  /** A node that is down or catching up is no failure: that is normal during an update. */
+  static ExitCode exitCode(ClusterStatus all) {
+    List<NodeStatus> nodes = all.getNodesList().stream().map(n -> n.getStatus()).toList();
+    if (nodes.stream().allMatch(node -> node.getPrimary().isEmpty())) {
+      return ExitCode.UNAVAILABLE;
+    }
+    return all.getUnavailableBlocks() == 0
+            && nodes.stream().allMatch(node -> node.getDegraded().isEmpty())
+        ? ExitCode.DONE
+        : ExitCode.DEGRADED;
+  }
+
+  /** On a busy machine a JVM's first handshake takes longer than a node has for its answer. */
+  private static ClusterStatus ask(SandstoreClient client) throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      ClusterStatus status = client.status();
+      if (attempt == 3 || status.getNodesList().stream().anyMatch(n -> n.hasStatus())) {
+        return status;
+      }
+    }
+  }
+
+  private static void print(ClusterStatus all) {
+    int width = all.getNodesList().stream().mapToInt(n -> n.getAddress().length()).max().orElse(0);
+    String address = "%-" + Math.max(width, "ADDRESS".length()) + "s";
+    System.out.printf(
+        "%-12s " + address + " %-9s %-5s %6s %9s %5s %7s %7s %9s %9s  %s%n",
+        "NODE",
+        "ADDRESS",
+        "ROLE",
+        "READY",
+        "TERM",
+        "APPLIED",
+        "LAG",
+        "BLOCKS",
+        "REPAIR",
+        "USED",
+        "FREE",
+        "MEMBERS");
+    long commit =
+        all.getNodesList().stream().mapToLong(n -> n.getStatus().getCommitIndex()).max().orElse(0);
+    for (ClusterStatus.Entry node : all.getNodesList()) {
+      if (!node.hasStatus()) {
+        System.out.printf(
+            "%-12s " + address + " not responding%n", node.getName(), node.getAddress());
+        continue;
+      }
+      NodeStatus s = node.getStatus();
+      List<String> members = new ArrayList<>();
+      for (Member member : s.getMembersList()) {
+        if (!member.getStorage()) {
+          members.add(member.getName() + (member.getLearner() ? " (learner)" : ""));
+        }
+      }
+      if (members.size() < s.getMembersCount()) {
+        members.add((s.getMembersCount() - members.size()) + " storage");
+      }
+      System.out.printf(
+          "%-12s " + address + " %-9s %-5s %6d %9d %5d %7d %7d %9s %9s  %s%n",
+          s.getName(),
+          node.getAddress(),
+          s.getRole(),
+          s.getReady() ? "yes" : "no",
+          s.getTerm(),
+          s.getAppliedIndex(),
+          Math.max(0, commit - s.getAppliedIndex()),
+          s.getBlocks(),
+          s.getUnderReplicatedBlocks(),
+          Text.bytes(s.getDiskTotalBytes() - s.getDiskFreeBytes()),
+          Text.bytes(s.getDiskFreeBytes()),
+          String.join(", ", members));
+      if (!s.getReady()) {
+        System.out.printf("%-12s not ready: %s%n", "", String.join("; ", s.getNotReadyList()));
+      }
+    }
+    for (ClusterStatus.Entry node : all.getNodesList()) {
+      if (!node.getStatus().getDegraded().isEmpty()) {
+        System.out.printf("degraded: %s: %s%n", node.getName(), node.getStatus().getDegraded());
+      }
+    }
+    all.getNodesList().stream()
+        .map(node -> node.getStatus().getWarning())
+        .filter(warning -> !warning.isEmpty())
+        .distinct()
+        .forEach(warning -> System.out.println("warning: " + warning));
+    MemberTable.lines(new MemberView(all)).forEach(System.out::println);
+    printLevels(all);
+    printGeneration(all);
+    printDoors(all);
+    printLoad(all);
+  }
+
+  /** Mounts and gateways, each once: it may have spoken to several nodes. */
+  private static void printDoors(ClusterStatus all) {
+    Map<String, Integer> doors = new TreeMap<>();
+    for (ClusterStatus.Entry node : all.getNodesList()) {
+      for (Door door : node.getStatus().getDoorsList()) {
+        doors.merge(door.getKind() + " " + door.getName(), door.getClients(), Math::max);
+      }
+    }
+    doors.forEach((door, clients) -> System.out.printf("%s, clients: %d%n", door, clients));
+  }
+
+  /** The cluster's, and what each node knows while they differ. */
+  private static void printLevels(ClusterStatus all) {
+    List<NodeStatus> nodes =
+        all.getNodesList().stream()
+            .filter(ClusterStatus.Entry::hasStatus)
+            .map(ClusterStatus.Entry::getStatus)
+            .toList();
+    int level = nodes.stream().mapToInt(NodeStatus::getFeatureLevel).max().orElse(0);
+    boolean same = nodes.stream().allMatch(s -> s.getKnownLevel() == level);
+    String known =
+        nodes.stream()
+            .map(s -> s.getName() + " supports " + s.getKnownLevel())
+            .collect(Collectors.joining(", "));
+    System.out.printf("feature level %d%s%n", level, same ? "" : ": " + known);
+    nodes.stream()
+        .map(NodeStatus::getUpgrade)
+        .filter(s -> !s.isEmpty())
+        .forEach(System.out::println);
+  }
+
+  /** Of a cluster whose log is in memory, and that is not the first. */
+  private static void printGeneration(ClusterStatus all) {
+    long generation =
+        all.getNodesList().stream().mapToLong(n -> n.getStatus().getGeneration()).max().orElse(0);
+    if (generation > 1) {
+      System.out.printf(
+          "generation %d: the previous generation's data was lost when its nodes stopped%n",
+          generation);
+    }
+  }
+
+  private static void printLoad(ClusterStatus all) {
+    double rate = 0;
+    double p99 = 0;
+    List<Told> events = new ArrayList<>();
+    for (ClusterStatus.Entry node : all.getNodesList()) {
+      rate += node.getStatus().getOperationsPerSecond();
+      p99 = Math.max(p99, node.getStatus().getP99Ms());
+      node.getStatus().getEventsList().forEach(e -> events.add(new Told(node.getName(), e)));
+    }
+    System.out.printf("%.0f operations/s, p99 %.1f ms%n", rate, p99);
+    events.stream()
+        .sorted(Comparator.comparingLong((Told told) -> told.event.getTimeMs()).reversed())
+        .limit(EVENTS_SHOWN)
+        .forEach(
+            told ->
+                System.out.printf(
+                    "  %s  %-12s %s%n",
+                    TIME.format(Instant.ofEpochMilli(told.event.getTimeMs())),
+                    told.node,
+                    told.event.getText()));
+  }
+
+  private record Told(String node, Event event) {}
+}

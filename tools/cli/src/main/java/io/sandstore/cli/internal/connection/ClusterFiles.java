@@ -1,0 +1,84 @@
+package io.sandstore.cli.internal.connection;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.EnumSet;
+import java.util.Optional;
+
+/** Operations on paths and files in a cluster that several commands need. */
+public final class ClusterFiles {
+
+  /** A positional read of a local file or of one in the cluster. */
+  public interface PositionalRead {
+    int read(ByteBuffer into, long offset) throws IOException;
+  }
+
+  private ClusterFiles() {}
+
+  public static String join(String directory, String name) {
+    if (name.isEmpty()) {
+      return directory;
+    }
+    return directory.endsWith("/") ? directory + name : directory + "/" + name;
+  }
+
+  public static String name(String path) {
+    return path.substring(path.lastIndexOf('/') + 1);
+  }
+
+  /** Returns the text before the last slash, which is empty at the top level. */
+  public static String parent(String path) {
+    return path.substring(0, Math.max(0, path.lastIndexOf('/')));
+  }
+
+  /** Returns the attributes of a path, or empty on ENOENT. */
+  public static Optional<FileStat> find(SandstoreClient client, String path, boolean followLink)
+      throws IOException {
+    try {
+      return Optional.of(followLink ? client.stat(path) : client.lstat(path));
+    } catch (PosixException e) {
+      if (e.errno() == Errno.ENOENT) {
+        return Optional.empty();
+      }
+      throw e;
+    }
+  }
+
+  /** Returns true for a directory or a link to one. */
+  public static boolean isDirectory(SandstoreClient client, String path) throws IOException {
+    Optional<FileStat> stat = find(client, path, true);
+    return stat.isPresent() && stat.get().isDirectory();
+  }
+
+  public static void unlinkIfExists(SandstoreClient client, String path) throws IOException {
+    try {
+      client.unlink(path);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+    }
+  }
+
+  public static SandFile openToRead(SandstoreClient client, String path) throws IOException {
+    return client.open(path, EnumSet.of(OpenFlag.O_RDONLY), 0);
+  }
+
+  public static SandFile openOrCreate(SandstoreClient client, String path) throws IOException {
+    return client.open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644);
+  }
+
+  /** Reads from an offset into a cleared buffer, flips it, and returns the number of bytes. */
+  public static int fill(PositionalRead from, ByteBuffer buffer, long offset) throws IOException {
+    while (buffer.hasRemaining() && from.read(buffer, offset + buffer.position()) > 0) {
+      // Until the buffer is full or the file ends.
+    }
+    return buffer.flip().limit();
+  }
+}

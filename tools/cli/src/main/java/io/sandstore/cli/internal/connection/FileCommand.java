@@ -1,0 +1,93 @@
+package io.sandstore.cli.internal.connection;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Mixin;
+
+/**
+ * A command that runs with a client of one cluster. Paths in the cluster are absolute; a missing
+ * '/' in front is added.
+ */
+public abstract class FileCommand implements Callable<Integer> {
+
+  @Mixin public final Target target = new Target();
+
+  protected abstract void run(SandstoreClient client) throws IOException, InterruptedException;
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    try (SandstoreClient client = target.connect()) {
+      run(client);
+    }
+    return 0;
+  }
+
+  /**
+   * A path as the cluster knows it: absolute, with single slashes and none at its end.
+   *
+   * @throws IllegalArgumentException if nothing is named: never the root by mistake
+   */
+  public static String absolute(String path) {
+    return Location.parse(path).path();
+  }
+
+  /**
+   * Refuses a path that ends with a slash for what is no directory, as Linux does.
+   *
+   * @param text as it was said
+   * @param directory whether what has that name, or will get it, is one
+   */
+  public static void checkSlash(String text, boolean directory) throws PosixException {
+    if (!directory && text.endsWith("/")) {
+      throw new PosixException(Errno.ENOTDIR, text + " is not a directory");
+    }
+  }
+
+  public static Map<String, Object> json(String path, FileStat stat) {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("path", path);
+    fields.put("type", stat.type());
+    fields.put("size", stat.size());
+    fields.put("mode", "%04o".formatted(stat.mode()));
+    fields.put("uid", stat.uid());
+    fields.put("gid", stat.gid());
+    fields.put("links", stat.links());
+    fields.put("inode", stat.inode());
+    fields.put("mtime_ms", stat.mtimeMs());
+    fields.put("ctime_ms", stat.ctimeMs());
+    fields.put("atime_ms", stat.atimeMs());
+    return fields;
+  }
+
+  /** Rejects sources that would replace each other in one target directory. Directories merge. */
+  public static void requireDistinctNames(SandstoreClient client, List<String> sources)
+      throws IOException {
+    Map<String, String> byName = new LinkedHashMap<>();
+    for (String source : sources) {
+      String other = byName.putIfAbsent(ClusterFiles.name(source), source);
+      if (other != null && !other.equals(source) && !client.lstat(source).isDirectory()) {
+        throw new PosixException(
+            Errno.EEXIST,
+            "%s and %s have the same name and would replace each other; nothing was changed"
+                .formatted(other, source));
+      }
+    }
+  }
+
+  /** Rejects several sources for a target that is not a directory. */
+  public static void checkTarget(
+      String verb, List<String> sources, Object target, boolean directory) throws PosixException {
+    if (sources.size() > 1 && !directory) {
+      throw new PosixException(
+          Errno.ENOTDIR,
+          target + " is not a directory; " + verb + " several sources needs a target directory");
+    }
+  }
+}

@@ -1,0 +1,134 @@
+package io.sandstore.cli.internal.file;
+
+import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.connection.Patterns;
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandDirectory;
+import io.sandstore.client.SandstoreClient;
+import java.io.IOException;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Modes and owners. */
+public final class AttributeCommands {
+
+  private AttributeCommands() {}
+
+  /** Changes what is named, or with -R whole trees. */
+  abstract static class Change extends FileCommand {
+    @Parameters(
+        index = "1..*",
+        arity = "1..*",
+        paramLabel = "PATH",
+        description = "paths or patterns")
+    List<String> paths = List.of();
+
+    @Option(names = "-R", description = "change directories recursively")
+    boolean recursive;
+
+    /** Looks at the words before anything is changed. */
+    abstract void check();
+
+    abstract void change(SandDirectory parent, String path, FileStat stat, boolean below)
+        throws IOException;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      check();
+      for (String path : Patterns.expand(client, paths)) {
+        // Contents first: whoever takes away his own way into a directory is through with it.
+        Walk.below(
+            client,
+            path,
+            recursive ? Integer.MAX_VALUE : 0,
+            true,
+            found -> change(found.parent(), found.name(), found.stat(), found.depth() > 0));
+      }
+    }
+  }
+
+  @Command(
+      name = "chmod",
+      description =
+          "MODE is octal, including the setuid, setgid and sticky bits, or symbolic, such "
+              + "as u+rwx,go-w: [ugoa][-+=][rwxXst]. Without u, g, o or a (as in +w), the write "
+              + "bits of group and others are unchanged. Symbolic links given as arguments are "
+              + "followed; -R skips those inside the tree.")
+  public static final class Chmod extends Change {
+    @Parameters(
+        index = "0",
+        paramLabel = "MODE",
+        description = "octal (0 to 7777) or symbolic (u+rwx,go-w)")
+    String mode = "";
+
+    @Override
+    void check() {
+      Modes.change(mode, 0, false);
+    }
+
+    @Override
+    void change(SandDirectory parent, String path, FileStat stat, boolean below)
+        throws IOException {
+      if (stat.isSymlink() && below) {
+        return;
+      }
+      FileStat named = stat.isSymlink() ? parent.stat(path) : stat;
+      int changed = Modes.change(mode, named.mode(), named.isDirectory());
+      parent.setattr(path, AttributeChange.NONE.withMode(changed));
+    }
+  }
+
+  @Command(
+      name = "chown",
+      description =
+          "OWNER is numeric: UID, UID:GID or :GID. Symbolic links given as arguments are "
+              + "followed; -R skips those inside the tree.")
+  public static final class Chown extends Change {
+    private static final Pattern OWNER = Pattern.compile("(\\d{1,9})?(?::(\\d{1,9}))?");
+
+    @Parameters(index = "0", paramLabel = "OWNER", description = "UID, UID:GID or :GID")
+    String owner = "";
+
+    @Option(
+        names = "--no-dereference",
+        description = "change symbolic links instead of their targets")
+    boolean link;
+
+    @Override
+    void check() {
+      parts();
+    }
+
+    private Matcher parts() {
+      Matcher matcher = OWNER.matcher(owner);
+      if (!matcher.matches() || (matcher.group(1) == null && matcher.group(2) == null)) {
+        throw new IllegalArgumentException(
+            "invalid owner '" + owner + "': expected numeric UID, UID:GID or :GID");
+      }
+      return matcher;
+    }
+
+    @Override
+    void change(SandDirectory parent, String path, FileStat stat, boolean below)
+        throws IOException {
+      if (stat.isSymlink() && below && !link) {
+        return;
+      }
+      FileStat named = stat.isSymlink() && !link ? parent.stat(path) : stat;
+      Matcher parts = parts();
+      int uid = parts.group(1) == null ? named.uid() : Integer.parseInt(parts.group(1));
+      int gid = parts.group(2) == null ? named.gid() : Integer.parseInt(parts.group(2));
+      AttributeChange change = AttributeChange.NONE.withOwner(uid, gid);
+      if (link) {
+        parent.lsetattr(path, change);
+      } else {
+        parent.setattr(path, change);
+      }
+    }
+  }
+}

@@ -1,0 +1,343 @@
+package io.sandstore.cli.internal.file;
+
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.connection.Patterns;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.Quotas;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.TreeRemoval;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.testkit.ErrorText;
+import io.sandstore.text.Escapes;
+import io.sandstore.text.Units;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileSystemStats;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands that everybody knows. */
+public final class FileCommands {
+
+  private FileCommands() {}
+
+  /** Returns the letter of {@code find -type}. */
+  static char typeLetter(FileStat.Type type) {
+    return switch (type) {
+      case FILE -> 'f';
+      case DIRECTORY -> 'd';
+      case SYMLINK -> 'l';
+      case FIFO -> 'p';
+      case SOCKET -> 's';
+      case CHARACTER_DEVICE -> 'c';
+      case BLOCK_DEVICE -> 'b';
+    };
+  }
+
+  @Command(name = "ls")
+  public static final class Ls extends FileCommand {
+    private static final DateTimeFormatter TIME =
+        DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm").withZone(ZoneId.systemDefault());
+
+    @Parameters(
+        arity = "0..*",
+        paramLabel = "PATH",
+        description = "directories, files or patterns (default: /)")
+    List<String> paths = List.of("/");
+
+    @Option(
+        names = "-l",
+        description = "show permissions, link count, owner, size and modification time")
+    boolean longer;
+
+    @Option(names = "--json", description = "print one JSON object per line")
+    boolean json;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      List<String> all = Patterns.expand(client, paths);
+      for (String path : all) {
+        FileStat stat = client.stat(path);
+        if (!stat.isDirectory()) {
+          list(all.size() > 1 ? path : ClusterFiles.name(path), path, stat);
+          continue;
+        }
+        if (all.size() > 1 && !json) {
+          System.out.println(Escapes.value(path) + ":");
+        }
+        list(client, path);
+      }
+    }
+
+    private void list(SandstoreClient client, String directory) throws IOException {
+      String after = "";
+      DirectoryPage page;
+      do {
+        page = client.readdir(directory, after, 1000);
+        for (DirectoryPage.Entry entry : page.entries()) {
+          list(entry.name(), ClusterFiles.join(directory, entry.name()), entry.stat());
+          after = entry.name();
+        }
+      } while (page.more() && !System.out.checkError());
+    }
+
+    private void list(String name, String whole, FileStat stat) throws IOException {
+      if (json) {
+        Output.json(json(whole, stat));
+      } else if (longer) {
+        char type = stat.isFile() ? '-' : typeLetter(stat.type());
+        System.out.printf(
+            "%s %3d %5d %5d %12d %s %s%n",
+            Text.mode(type, stat.mode()),
+            stat.links(),
+            stat.uid(),
+            stat.gid(),
+            stat.size(),
+            TIME.format(Instant.ofEpochMilli(stat.mtimeMs())),
+            Escapes.value(name));
+      } else {
+        System.out.println(Escapes.value(name));
+      }
+    }
+  }
+
+  @Command(name = "stat")
+  public static final class Stat extends FileCommand {
+    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
+    List<String> paths = List.of();
+
+    @Option(names = "--json", description = "print one JSON object per line")
+    boolean json;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      for (String path : Patterns.expand(client, paths)) {
+        FileStat stat = client.lstat(path);
+        if (json) {
+          Output.json(json(path, stat));
+        } else {
+          json(path, stat)
+              .forEach((k, v) -> System.out.printf("%-9s %s%n", k, Escapes.value(v.toString())));
+        }
+      }
+    }
+  }
+
+  @Command(name = "cat")
+  public static final class Cat extends FileCommand {
+    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
+    List<String> paths = List.of();
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      byte[] bytes = new byte[1 << 20];
+      for (String path : Patterns.expand(client, paths)) {
+        try (SandFile file = ClusterFiles.openToRead(client, path)) {
+          int count;
+          while ((count = file.read(ByteBuffer.wrap(bytes))) >= 0) {
+            System.out.write(bytes, 0, count);
+            if (System.out.checkError()) {
+              return; // whose exit code that is: Main
+            }
+          }
+        }
+      }
+    }
+  }
+
+  @Command(name = "mkdir")
+  public static final class Mkdir extends FileCommand {
+    @Parameters(arity = "1..*", paramLabel = "PATH", description = "directories to create")
+    List<String> paths = List.of();
+
+    @Option(names = "-p", description = "create missing parents; no error if the directory exists")
+    boolean parents;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      for (String path : paths) {
+        if (parents) {
+          client.mkdirs(absolute(path));
+        } else {
+          client.mkdir(absolute(path), 0755);
+        }
+      }
+    }
+  }
+
+  @Command(
+      name = "mv",
+      description =
+          "An existing target file is replaced. If the target is a directory, the sources "
+              + "are moved into it.")
+  public static final class Mv extends FileCommand {
+    @Parameters(
+        arity = "2..*",
+        paramLabel = "PATH",
+        description = "source paths or patterns, then the target")
+    List<String> paths = List.of();
+
+    @Option(names = "-n", description = "do not replace an existing file")
+    boolean noReplace;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      String goal = absolute(paths.getLast());
+      List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
+      boolean into = ClusterFiles.isDirectory(client, goal);
+      checkTarget("moving", sources, goal, into);
+      if (!noReplace) {
+        requireDistinctNames(client, sources);
+      }
+      for (String source : sources) {
+        if (!into) {
+          checkSlash(paths.getLast(), client.lstat(source).isDirectory());
+        }
+        client.rename(
+            source, into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal, noReplace);
+      }
+    }
+  }
+
+  @Command(
+      name = "rm",
+      description = "A PATH that exists is taken literally; otherwise it is expanded as a pattern.")
+  public static final class Rm extends FileCommand {
+    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
+    List<String> paths = List.of();
+
+    @Option(names = "-r", description = "remove directories recursively")
+    boolean recursive;
+
+    @Option(names = "-f", description = "ignore missing paths")
+    boolean force;
+
+    @Option(names = "--no-preserve-root", description = "allow -r to remove everything in /")
+    boolean noPreserveRoot;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      paths.forEach(FileCommand::absolute); // nothing goes if one names nothing
+      Optional<PosixException> failure = Optional.empty();
+      for (String path : paths) {
+        try {
+          String named = absolute(path);
+          List<String> all = Patterns.expand(client, List.of(path));
+          boolean literal = all.equals(List.of(named));
+          if (recursive && !noPreserveRoot && !literal && Patterns.fitsAllOfTheRoot(named)) {
+            throw preserved();
+          }
+          for (String one : all) {
+            remove(client, one);
+          }
+        } catch (PosixException e) {
+          if (!force || e.errno() != Errno.ENOENT) {
+            // The others go all the same, as rm has it: the last of those that do not is the
+            // outcome.
+            failure.ifPresent(before -> Output.error(ErrorText.of(before)));
+            failure = Optional.of(e);
+          }
+        }
+      }
+      if (failure.isPresent()) {
+        throw failure.get();
+      }
+    }
+
+    private void remove(SandstoreClient client, String path) throws IOException {
+      if (!client.lstat(path).isDirectory()) {
+        client.unlink(path);
+        return;
+      }
+      if (!recursive) {
+        throw new PosixException(Errno.EISDIR, path + " is a directory; use -r");
+      }
+      if (path.equals("/") && !noPreserveRoot) {
+        throw preserved();
+      }
+      TreeRemoval.remove(client, path);
+    }
+
+    private static PosixException preserved() {
+      return new PosixException(
+          Errno.EINVAL, "refusing to remove everything in /; use --no-preserve-root to override");
+    }
+  }
+
+  @Command(name = "truncate")
+  public static final class Truncate extends FileCommand {
+    @Option(
+        names = {"-s", "--size"},
+        required = true,
+        description = "new size in bytes, or with a unit such as 64KiB")
+    String size = "";
+
+    @Parameters(description = "file to resize")
+    String path = "";
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      if (size.strip().startsWith("+")) { // truncate(1) would extend the file by this much
+        throw new IllegalArgumentException(
+            "--size must be the new size, not a change such as " + size);
+      }
+      client.truncate(
+          absolute(path), Units.BYTES.parse("--size", size, Long.MIN_VALUE, Long.MAX_VALUE));
+    }
+  }
+
+  @Command(name = "df")
+  public static final class Df extends FileCommand {
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "PATH",
+        description = "show the quota that applies to this path")
+    @Nullable String path;
+
+    @Option(names = "--json", description = "print JSON")
+    boolean json;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      FileSystemStats s =
+          path == null ? client.statfs() : new Quotas(client).statfs(absolute(path));
+      if (json) {
+        Map<String, Object> fields = new LinkedHashMap<>();
+        fields.put("capacity_bytes", s.getCapacityBytes());
+        fields.put("available_bytes", s.getAvailableBytes());
+        fields.put("files", s.getFiles());
+        fields.put("directories", s.getDirectories());
+        fields.put("blocks", s.getBlocks());
+        fields.put("under_replicated_blocks", s.getUnderReplicatedBlocks());
+        Output.json(fields);
+      } else {
+        System.out.printf(
+            "%10s %10s %10s %12s %10s %16s%n",
+            "SIZE", "AVAIL", "FILES", "DIRECTORIES", "BLOCKS", "UNDER-REPLICATED");
+        System.out.printf(
+            "%10s %10s %10d %12d %10d %16d%n",
+            Text.bytes(s.getCapacityBytes()),
+            Text.bytes(s.getAvailableBytes()),
+            s.getFiles(),
+            s.getDirectories(),
+            s.getBlocks(),
+            s.getUnderReplicatedBlocks());
+      }
+    }
+  }
+}

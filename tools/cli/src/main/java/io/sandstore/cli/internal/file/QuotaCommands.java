@@ -1,0 +1,194 @@
+package io.sandstore.cli.internal.file;
+
+import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.Quotas;
+import io.sandstore.client.Quotas.Quota;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.text.Escapes;
+import io.sandstore.text.Units;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code quota} and its subcommands. */
+@Command(
+    name = "quota",
+    synopsisSubcommandLabel = "(set | remove | show | list)",
+    description = {
+      "A quota limits the bytes and files below a directory or owned by a user.",
+      "Only admins change quotas. See docs/guides/quotas.md."
+    },
+    subcommands = {
+      QuotaCommands.SetLimits.class,
+      QuotaCommands.Remove.class,
+      QuotaCommands.Show.class,
+      QuotaCommands.ListAll.class
+    })
+public final class QuotaCommands {
+  /** The options that give limits. */
+  static final class LimitOptions {
+    @Option(
+        names = "--max-bytes",
+        paramLabel = "SIZE",
+        description = "limit on the total file size, such as 10GiB, or 'none'")
+    @Nullable String bytes;
+
+    @Option(
+        names = "--max-files",
+        paramLabel = "N",
+        description = "limit on the number of files and directories, or 'none'")
+    @Nullable String files;
+
+    boolean isGiven() {
+      return bytes != null || files != null;
+    }
+
+    long bytesOr(long absent) {
+      return parse(Units.BYTES, "--max-bytes", bytes, absent);
+    }
+
+    long filesOr(long absent) {
+      return parse(Units.COUNT, "--max-files", files, absent);
+    }
+
+    private static long parse(Units units, String option, @Nullable String text, long absent) {
+      if (text == null) {
+        return absent;
+      }
+      return text.equals("none") ? Quotas.UNLIMITED : units.parse(option, text, 1, 1L << 60);
+    }
+  }
+
+  abstract static class Change extends FileCommand {
+    @Parameters(arity = "0..1", paramLabel = "DIR", description = "directory in the cluster")
+    @Nullable String directory;
+
+    @Option(
+        names = "--user",
+        paramLabel = "USER",
+        description = "a user's name or uid, instead of a directory")
+    @Nullable String user;
+
+    void apply(SandstoreClient client, LimitOptions limits) throws IOException {
+      Quotas quotas = new Quotas(client);
+      if (directory != null && user == null) {
+        String path = absolute(directory);
+        long inode = client.stat(path).inode();
+        Quota now = find(quotas.at(path), quota -> quota.directory() == inode);
+        quotas.setForDirectory(
+            path, limits.bytesOr(now.bytesMax()), limits.filesOr(now.filesMax()));
+      } else if (user != null && directory == null) {
+        int uid = UserIds.parse(client, user).uid();
+        Quota now = find(quotas.list(), quota -> quota.isOfUser() && quota.uid() == uid);
+        quotas.setForUser(uid, limits.bytesOr(now.bytesMax()), limits.filesOr(now.filesMax()));
+      } else {
+        throw new IllegalArgumentException("give either a directory or --user");
+      }
+    }
+
+    private static Quota find(List<Quota> all, Predicate<Quota> wanted) {
+      return all.stream()
+          .filter(wanted)
+          .findFirst()
+          .orElse(new Quota(0, "", 0, Quotas.UNLIMITED, Quotas.UNLIMITED, 0, 0));
+    }
+  }
+
+  @Command(name = "set", description = "Set limits. A limit that is not given stays as it is.")
+  static final class SetLimits extends Change {
+    @Mixin final LimitOptions limits = new LimitOptions();
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      if (!limits.isGiven()) {
+        throw new IllegalArgumentException("give --max-bytes, --max-files or both");
+      }
+      apply(client, limits);
+    }
+  }
+
+  @Command(name = "remove", description = "Remove both limits.")
+  static final class Remove extends Change {
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      LimitOptions none = new LimitOptions();
+      none.bytes = "none";
+      none.files = "none";
+      apply(client, none);
+    }
+  }
+
+  abstract static class Report extends FileCommand {
+    @Option(names = "--json", description = "print JSON; a limit of 0 means none")
+    boolean json;
+
+    void report(List<Quota> quotas) throws IOException {
+      if (json) {
+        Output.json(quotas.stream().map(Report::fields).toList());
+        return;
+      }
+      row("SIZE", "MAX SIZE", "FILES", "MAX FILES", "QUOTA");
+      for (Quota quota : quotas) {
+        row(
+            Text.bytes(quota.bytes()),
+            quota.bytesMax() == Quotas.UNLIMITED ? "none" : Text.bytes(quota.bytesMax()),
+            Long.toString(quota.files()),
+            quota.filesMax() == Quotas.UNLIMITED ? "none" : Long.toString(quota.filesMax()),
+            quota.isOfUser()
+                ? "uid " + Integer.toUnsignedString(quota.uid())
+                : Escapes.value(quota.path()));
+      }
+    }
+
+    private static void row(Object... columns) {
+      System.out.printf("%10s %10s %10s %10s  %s%n", columns);
+    }
+
+    private static Map<String, Object> fields(Quota quota) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      if (quota.isOfUser()) {
+        fields.put("uid", Integer.toUnsignedLong(quota.uid()));
+      } else {
+        fields.put("path", quota.path());
+      }
+      fields.put("bytes", quota.bytes());
+      fields.put("max_bytes", quota.bytesMax());
+      fields.put("files", quota.files());
+      fields.put("max_files", quota.filesMax());
+      return fields;
+    }
+  }
+
+  @Command(
+      name = "show",
+      description = "Show the quotas that limit you at a path, with their usage.")
+  static final class Show extends Report {
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "PATH",
+        description = "path in the cluster (default: /)")
+    String path = "/";
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      report(new Quotas(client).at(absolute(path)));
+    }
+  }
+
+  @Command(name = "list", description = "List all quotas with their usage.")
+  static final class ListAll extends Report {
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      report(new Quotas(client).list());
+    }
+  }
+}

@@ -1,0 +1,130 @@
+package io.sandstore.cli.internal.file;
+
+import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.connection.Quantity;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.text.Escapes;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code snapshot} and its subcommands. */
+@Command(
+    name = "snapshot",
+    synopsisSubcommandLabel = "(create | list | restore | delete)",
+    description = {
+      "A snapshot is an atomic, read-only copy of a directory that shares its blocks.",
+      "Read it at DIR/.snapshots/NAME. See docs/guides/snapshots.md."
+    },
+    subcommands = {
+      SnapshotCommands.Create.class,
+      SnapshotCommands.Show.class,
+      SnapshotCommands.Restore.class,
+      SnapshotCommands.Delete.class
+    })
+public final class SnapshotCommands {
+  abstract static class OnDirectory extends FileCommand {
+    @Parameters(index = "0", paramLabel = "DIR", description = "directory in the cluster")
+    String directory = "";
+  }
+
+  abstract static class OnSnapshot extends OnDirectory {
+    @Parameters(index = "1", paramLabel = "NAME", description = "name of the snapshot")
+    String name = "";
+  }
+
+  @Command(name = "create", description = "Create a snapshot and print its path.")
+  static final class Create extends OnSnapshot {
+    @Option(
+        names = "--ttl",
+        paramLabel = "TIME",
+        converter = Quantity.Seconds.class,
+        description = "delete it after this time, such as 12h or 7d (default: never)")
+    @Nullable Integer ttl;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      if (ttl == null) {
+        new Snapshots(client).create(absolute(directory), name);
+      } else {
+        new Snapshots(client).create(absolute(directory), name, Duration.ofSeconds(ttl));
+      }
+      System.out.println(Escapes.value(Snapshots.path(absolute(directory), name)));
+    }
+  }
+
+  @Command(name = "list", description = "List the snapshots of a directory, oldest first.")
+  static final class Show extends OnDirectory {
+    @Option(names = "--json", description = "print JSON")
+    boolean json;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      List<Snapshots.Snapshot> all = new Snapshots(client).list(absolute(directory));
+      if (json) {
+        Output.json(all.stream().map(Show::fields).toList());
+        return;
+      }
+      row("CREATED", "EXPIRES", "SIZE", "FILES", "NAME");
+      for (Snapshots.Snapshot each : all) {
+        row(
+            time(each.created()),
+            each.expires().map(Show::time).orElse("never"),
+            Text.bytes(each.bytes()),
+            Long.toString(each.files()),
+            Escapes.value(each.name()));
+      }
+    }
+
+    private static void row(Object... columns) {
+      System.out.printf("%-20s  %-20s %10s %7s  %s%n", columns);
+    }
+
+    private static String time(Instant time) {
+      return time.truncatedTo(ChronoUnit.SECONDS).toString();
+    }
+
+    private static Map<String, Object> fields(Snapshots.Snapshot snapshot) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      fields.put("name", snapshot.name());
+      fields.put("created_ms", snapshot.created().toEpochMilli());
+      snapshot.expires().ifPresent(time -> fields.put("expires_ms", time.toEpochMilli()));
+      fields.put("creator_uid", Integer.toUnsignedLong(snapshot.creator()));
+      fields.put("bytes", snapshot.bytes());
+      fields.put("files", snapshot.files());
+      return fields;
+    }
+  }
+
+  @Command(
+      name = "restore",
+      description = {
+        "Return a directory to the state of a snapshot, atomically.",
+        "Later changes are lost, unless another snapshot has them."
+      })
+  static final class Restore extends OnSnapshot {
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      new Snapshots(client).restore(absolute(directory), name);
+    }
+  }
+
+  @Command(name = "delete", description = "Delete a snapshot.")
+  static final class Delete extends OnSnapshot {
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      new Snapshots(client).delete(absolute(directory), name);
+    }
+  }
+}

@@ -1,0 +1,280 @@
+package io.sandstore.cli.internal.file;
+
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.connection.Patterns;
+import io.sandstore.cli.internal.output.EscapingPrintStream;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** What goes through trees. */
+public final class WalkCommands {
+
+  private WalkCommands() {}
+
+  @Command(
+      name = "find",
+      description =
+          "Print the paths that match all conditions, sorted by name, each directory "
+              + "before its contents. For numbers, N means exactly N, +N more than N, and -N "
+              + "less than N.")
+  public static final class Find extends FileCommand {
+    private static final Pattern NUMBER = Pattern.compile("([-+]?)(\\d{1,18})([ckMG]?)");
+
+    @Parameters(
+        arity = "0..*",
+        paramLabel = "PATH",
+        description = "starting paths or patterns (default: /; required with -delete)")
+    List<String> paths = List.of();
+
+    @Option(
+        names = {"-name", "--name"},
+        paramLabel = "PATTERN",
+        description = "file name matches PATTERN: *, ?, [a-z], [!a-z]")
+    @Nullable String name;
+
+    @Option(
+        names = {"-type", "--type"},
+        paramLabel = "TYPE",
+        description =
+            "f: file, d: directory, l: symbolic link, p: FIFO, s: socket, c: character "
+                + "device, b: block device")
+    @Nullable String type;
+
+    @Option(
+        names = {"-size", "--size"},
+        paramLabel = "N[ckMG]",
+        description = "file size in bytes, or rounded up to KiB (k), MiB (M) or GiB (G)")
+    @Nullable String size;
+
+    @Option(
+        names = {"-mtime", "--mtime"},
+        paramLabel = "N",
+        description = "whole days since the last modification, by this machine's clock")
+    @Nullable String mtime;
+
+    @Option(
+        names = {"-newer", "--newer"},
+        paramLabel = "PATH",
+        description = "modified more recently than PATH")
+    @Nullable String newer;
+
+    @Option(
+        names = {"-empty", "--empty"},
+        description = "empty file or directory")
+    boolean empty;
+
+    @Option(
+        names = {"-mindepth", "--mindepth"},
+        paramLabel = "LEVELS",
+        description = "skip paths fewer than LEVELS below the starting path")
+    int minDepth;
+
+    @Option(
+        names = {"-maxdepth", "--maxdepth"},
+        paramLabel = "LEVELS",
+        description = "descend at most LEVELS below the starting path")
+    int maxDepth = Integer.MAX_VALUE;
+
+    @Option(
+        names = {"-print0", "--print0"},
+        description = "end each path with a NUL byte, for xargs -0")
+    boolean print0;
+
+    @Option(
+        names = {"-delete", "--delete"},
+        description =
+            "delete matches instead of printing them, contents first; a directory must be empty")
+    boolean delete;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      if (minDepth < 0 || maxDepth < 0) {
+        throw new IllegalArgumentException("-mindepth and -maxdepth must not be negative");
+      }
+      if (delete && paths.isEmpty()) {
+        throw new IllegalArgumentException("-delete needs an explicit path: find PATH... -delete");
+      }
+      List<Predicate<Walk.Found>> conditions = conditions(client);
+      List<String> all = Patterns.expand(client, paths.isEmpty() ? List.of("/") : paths);
+      if (delete && conditions.isEmpty() && !empty && minDepth < 2 && all.contains("/")) {
+        throw new PosixException(
+            Errno.EINVAL,
+            "refusing to remove everything in /; to do that, use rm -r --no-preserve-root /");
+      }
+      for (String path : all) {
+        Walk.below(
+            client,
+            path,
+            maxDepth,
+            delete,
+            found -> {
+              if (found.depth() >= minDepth
+                  && conditions.stream().allMatch(c -> c.test(found))
+                  && (!empty || isEmpty(client, found))) {
+                found(found);
+              }
+            });
+      }
+    }
+
+    private void found(Walk.Found found) throws IOException {
+      if (!delete && print0) {
+        EscapingPrintStream.printExactly(System.out, found.path() + "\0");
+      } else if (!delete) {
+        System.out.println(Escapes.value(found.path()));
+      } else if (!found.stat().isDirectory()) {
+        found.parent().unlink(found.name());
+      } else if (!found.path().equals("/")) {
+        found.parent().rmdir(found.name());
+      }
+    }
+
+    private static boolean isEmpty(SandstoreClient client, Walk.Found found) throws IOException {
+      return switch (found.stat().type()) {
+        case FILE -> found.stat().size() == 0;
+        case DIRECTORY -> client.directory(found.stat().inode()).readdir("", 1).entries().isEmpty();
+        default -> false;
+      };
+    }
+
+    private List<Predicate<Walk.Found>> conditions(SandstoreClient client) throws IOException {
+      List<Predicate<Walk.Found>> all = new ArrayList<>();
+      if (name != null) {
+        Pattern pattern = Patterns.compile(name);
+        all.add(f -> pattern.matcher(ClusterFiles.name(f.path())).matches());
+      }
+      if (type != null) {
+        if (!type.matches("[fdlpscb]")) {
+          throw new IllegalArgumentException(
+              "-type must be f, d, l, p, s, c or b, not '" + type + "'");
+        }
+        char wanted = type.charAt(0);
+        all.add(f -> FileCommands.typeLetter(f.stat().type()) == wanted);
+      }
+      if (size != null) {
+        Matcher number = number("-size", size, true);
+        long unit =
+            switch (number.group(3)) {
+              case "k" -> 1L << 10;
+              case "M" -> 1L << 20;
+              case "G" -> 1L << 30;
+              default -> 1;
+            };
+        all.add(f -> f.stat().isFile() && holds(number, Math.ceilDiv(f.stat().size(), unit)));
+      }
+      if (mtime != null) {
+        Matcher number = number("-mtime", mtime, false);
+        long now = System.currentTimeMillis();
+        all.add(
+            f -> holds(number, Math.floorDiv(now - f.stat().mtimeMs(), TimeUnit.DAYS.toMillis(1))));
+      }
+      if (newer != null) {
+        long than = client.stat(absolute(newer)).mtimeMs();
+        all.add(f -> f.stat().mtimeMs() > than);
+      }
+      return all;
+    }
+
+    private static Matcher number(String option, String text, boolean units) {
+      Matcher matcher = NUMBER.matcher(text);
+      if (!matcher.matches() || (!units && !matcher.group(3).isEmpty())) {
+        throw new IllegalArgumentException(
+            option
+                + " must be N, +N or -N"
+                + (units ? ", optionally with k, M or G" : "")
+                + ", not "
+                + text);
+      }
+      return matcher;
+    }
+
+    private static boolean holds(Matcher number, long value) {
+      long than = Long.parseLong(number.group(2));
+      return switch (number.group(1)) {
+        case "+" -> value > than;
+        case "-" -> value < than;
+        default -> value == than;
+      };
+    }
+  }
+
+  @Command(
+      name = "du",
+      description =
+          "Sum the apparent size of the files below each directory, in bytes. Replicas are "
+              + "not counted, and a file with several hard links is counted once.")
+  public static final class Du extends FileCommand {
+    @Parameters(arity = "0..*", paramLabel = "PATH", description = "paths or patterns (default: /)")
+    List<String> paths = List.of("/");
+
+    @Option(names = "-s", description = "print only a total for each path")
+    boolean sumOnly;
+
+    @Option(
+        names = {"-d", "--max-depth"},
+        paramLabel = "LEVELS",
+        description = "print totals only for directories at most LEVELS deep")
+    int maxDepth = Integer.MAX_VALUE;
+
+    @Option(names = "-h", description = "print sizes in KiB, MiB, GiB and so on")
+    boolean human;
+
+    @Option(names = "--help", usageHelp = true, description = "Show this help message and exit.")
+    boolean help;
+
+    /** Inodes of several names that were counted. */
+    private final Set<Long> counted = new HashSet<>();
+
+    /** Sums of the directory that is walked and those above it, by depth. */
+    private final List<Long> sums = new ArrayList<>();
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      if (maxDepth < 0 || (sumOnly && maxDepth != Integer.MAX_VALUE)) {
+        throw new IllegalArgumentException(
+            "-s and -d cannot be combined, and -d must not be negative");
+      }
+      for (String path : Patterns.expand(client, paths)) {
+        sums.clear();
+        Walk.below(client, path, Integer.MAX_VALUE, true, this::add);
+      }
+    }
+
+    private void add(Walk.Found found) {
+      int depth = found.depth();
+      while (sums.size() <= depth + 1) {
+        sums.add(0L);
+      }
+      FileStat stat = found.stat();
+      long bytes = 0;
+      if (stat.isDirectory()) {
+        bytes = sums.set(depth + 1, 0L); // contents came first
+      } else if (stat.links() < 2 || counted.add(stat.inode())) {
+        bytes = stat.size();
+      }
+      sums.set(depth, sums.get(depth) + bytes);
+      if (depth == 0 || (stat.isDirectory() && !sumOnly && depth <= maxDepth)) {
+        System.out.printf(
+            "%-10s %s%n", human ? Text.bytes(bytes) : bytes, Escapes.value(found.path()));
+      }
+    }
+  }
+}

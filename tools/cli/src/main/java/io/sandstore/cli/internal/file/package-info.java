@@ -1,0 +1,5 @@
+/** Commands that read and change files, snapshots, clones and quotas. */
+@NullMarked
+package io.sandstore.cli.internal.file;
+
+import org.jspecify.annotations.NullMarked;

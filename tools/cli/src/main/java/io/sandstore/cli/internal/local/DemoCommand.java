@@ -1,0 +1,285 @@
+package io.sandstore.cli.internal.local;
+
+import io.sandstore.cli.internal.bench.SmokeCommand;
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.ProgressBar;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.cli.internal.transfer.TreeTransfer;
+import io.sandstore.cli.internal.transfer.TreeTransfer.Item;
+import io.sandstore.cli.internal.transfer.TreeTransfer.Plan;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.replication.Profile;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.testkit.ErrorText;
+import io.sandstore.testkit.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
+import org.HdrHistogram.Histogram;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Shows the whole thing on real files, on this machine, and leaves nothing behind. */
+@Command(
+    name = "demo",
+    description =
+        "Start three nodes, copy a directory tree in and out, and verify every byte. Then "
+            + "kill the primary during a second copy, verify again, and delete everything.")
+public final class DemoCommand implements Callable<Integer> {
+
+  /** What a node of a profile in memory is given unasked. */
+  private static final long MEMORY_MB_MAX = 1024;
+
+  @Option(
+      names = "--tree",
+      description = "directory to copy (default: the JDK that runs this command)")
+  Path tree = Path.of(System.getProperty("java.home"));
+
+  @Option(
+      names = "--port",
+      description =
+          "port of the S3 gateway; the nodes use the next three (default: ${DEFAULT-VALUE})")
+  int port = 9170;
+
+  @Option(names = LocalNodes.OPTION, description = LocalNodes.DESCRIPTION, defaultValue = "raft")
+  String profile = "raft";
+
+  @Option(names = "--keep", description = "keep data and logs afterwards")
+  boolean keep;
+
+  private final StringBuilder table = new StringBuilder();
+
+  @Override
+  public Integer call() throws Exception {
+    Profile chosen = Profile.named(profile);
+    if (!chosen.parts().isEmpty() && chosen.mayLose(3) == 0) {
+      throw new IllegalArgumentException(
+          "the demo kills a node, which loses data in profile %s: use another profile"
+              .formatted(chosen.name()));
+    }
+    // Two copies, and the blocks that the kill leaves without a file.
+    long megabytes = Math.min(MEMORY_MB_MAX, 3 * (TreeTransfer.plan(tree).bytes() >> 20));
+    Map<String, String> environment = LocalNodes.environment(profile, megabytes);
+    Path work = Files.createTempDirectory("sandstore-demo");
+    LocalCluster cluster =
+        LocalNodes.complete(new LocalCluster(work.resolve("cluster"), port, environment), profile);
+    DemoDoors doors = new DemoDoors(work.resolve("cluster"));
+    Thread cleaner = new Thread(() -> clean(cluster, doors, work));
+    Runtime.getRuntime().addShutdownHook(cleaner);
+    boolean same;
+    try {
+      same = run(cluster, doors, work);
+    } finally {
+      Runtime.getRuntime().removeShutdownHook(cleaner);
+      clean(cluster, doors, work);
+    }
+    System.out.println(
+        Files.exists(work) ? "data and logs: " + work : "nothing is left running or on disk");
+    return same ? 0 : ExitCode.DATA.number();
+  }
+
+  private void clean(LocalCluster cluster, DemoDoors doors, Path work) {
+    try {
+      try {
+        doors.close();
+      } finally {
+        cluster.stopAll();
+      }
+      if (!keep) {
+        LocalCluster.wipe(work);
+      }
+    } catch (IOException e) {
+      System.err.println("cannot clean up " + work + ": " + ErrorText.of(e));
+    }
+  }
+
+  private boolean run(LocalCluster cluster, DemoDoors doors, Path work) throws Exception {
+    say("Start three nodes with mutual TLS");
+    long begin = System.nanoTime();
+    cluster.secure();
+    cluster.startAll();
+    String primary = cluster.awaitPrimary(3, Duration.ofSeconds(60));
+    double upSeconds = (System.nanoTime() - begin) / 1e9;
+    System.out.printf("%s is the primary after %.1f s%n", primary, upSeconds);
+    row("three nodes up and ready", "%.1f s", upSeconds);
+
+    try (SandstoreClient client = cluster.client()) {
+      say("Smoke test");
+      if (!SmokeCommand.run(client, false, Optional.empty())) {
+        return false;
+      }
+      TreeTransfer copy = new TreeTransfer(client, 8);
+      Plan plan = TreeTransfer.plan(tree);
+      say("Copy %s: %d files, %s".formatted(tree, plan.files().size(), Text.bytes(plan.bytes())));
+      measuredPut(copy, plan, "/first", "into the cluster");
+      Path out = work.resolve("out");
+      measuredGet(copy, "/first", out);
+      if (!matches("", item -> sameLocally(item, out))) {
+        return false;
+      }
+      say("Metadata: create, stat and remove 500 files");
+      measureMetadata(client);
+
+      say("Copy a file through a mount and through the S3 gateway");
+      doors.copyByMount(client);
+      doors.copyByS3(client, "127.0.0.1:" + port, cluster.seeds());
+
+      say("Copy again, and kill the primary halfway through");
+      boolean survived = copyAndKill(cluster, client, copy, plan);
+      if (!survived) {
+        return false;
+      }
+    }
+    System.out.println();
+    System.out.print(table);
+    return true;
+  }
+
+  private void measuredPut(TreeTransfer copy, Plan plan, String target, String what)
+      throws Exception {
+    try (ProgressBar bar =
+        new ProgressBar(System.out, "put").of(plan.bytes(), plan.files().size())) {
+      copy.put(plan, tree, target, bar);
+      row(what + ", durable on three nodes", "%.0f MB/s", plan.bytes() / 1e6 / bar.seconds());
+    }
+  }
+
+  private void measuredGet(TreeTransfer copy, String source, Path out) throws Exception {
+    Plan plan = copy.plan(source);
+    try (ProgressBar bar =
+        new ProgressBar(System.out, "get").of(plan.bytes(), plan.files().size())) {
+      copy.get(plan, source, out, bar);
+      row("out of the cluster", "%.0f MB/s", plan.bytes() / 1e6 / bar.seconds());
+    }
+  }
+
+  private void measureMetadata(SandstoreClient client) throws IOException {
+    client.mkdir("/many", 0755);
+    Histogram creates = new Histogram(3);
+    Histogram stats = new Histogram(3);
+    long begin = System.nanoTime();
+    for (int i = 0; i < 500; i++) {
+      long at = System.nanoTime();
+      ClusterFiles.openOrCreate(client, "/many/" + i).close();
+      creates.recordValue((System.nanoTime() - at) / 1000);
+    }
+    double rate = 500 / ((System.nanoTime() - begin) / 1e9);
+    for (int i = 0; i < 500; i++) {
+      long at = System.nanoTime();
+      client.stat("/many/" + i);
+      stats.recordValue((System.nanoTime() - at) / 1000);
+    }
+    for (int i = 0; i < 500; i++) {
+      client.unlink("/many/" + i);
+    }
+    client.rmdir("/many");
+    row("durable creates, one client", "%.0f ops/s", rate);
+    percentiles("durable create", creates);
+    percentiles("linearizable stat", stats);
+    System.out.println("done");
+  }
+
+  private void percentiles(String what, Histogram histogram) {
+    row(
+        what + " p50 / p99",
+        "%.2f / %.2f ms",
+        histogram.getValueAtPercentile(50) / 1e3,
+        histogram.getValueAtPercentile(99) / 1e3);
+  }
+
+  private boolean copyAndKill(
+      LocalCluster cluster, SandstoreClient client, TreeTransfer copy, Plan plan) throws Exception {
+    AtomicReference<Exception> failure = new AtomicReference<>();
+    ProgressBar bar = new ProgressBar(System.out, "put").of(plan.bytes(), plan.files().size());
+    Thread copier =
+        Thread.ofVirtual()
+            .start(
+                () -> {
+                  try (bar) {
+                    copy.put(plan, tree, "/second", bar);
+                  } catch (IOException | InterruptedException e) {
+                    failure.set(e);
+                  }
+                });
+    while (bar.share() < 0.5 && copier.isAlive()) {
+      Thread.sleep(5);
+    }
+    // On an overloaded machine, a chain may have dropped its other members.
+    String primary = cluster.awaitPrimary(3, Duration.ofSeconds(60));
+    cluster.kill(primary);
+    long killed = System.nanoTime();
+    System.out.printf("%nkilled %s (kill -9), the primary%n", primary);
+    ClusterFiles.openOrCreate(client, "/after-the-kill").close();
+    double gapMillis = (System.nanoTime() - killed) / 1e6;
+    row("first write after the primary was killed", "%.0f ms", gapMillis);
+    System.out.printf("the next write succeeded %.0f ms later%n", gapMillis);
+    copier.join();
+    if (failure.get() != null) {
+      System.out.println("the copy failed: " + ErrorText.of(failure.get()));
+      return false;
+    }
+    System.out.println("the copy completed on two nodes; reading it back");
+    boolean whole =
+        matches("/first: ", item -> sameInCluster(client, copy, item, "/first"))
+            && matches("/second: ", item -> sameInCluster(client, copy, item, "/second"));
+    cluster.start(primary);
+    cluster.awaitPrimary(3, Duration.ofSeconds(60));
+    System.out.printf("%s is back, caught up and ready%n", primary);
+    return whole;
+  }
+
+  /** Compares every file of the tree with its copy, and prints the result after a label. */
+  private boolean matches(String label, TreeTransfer.Comparison comparison) throws IOException {
+    List<Item> files = TreeTransfer.plan(tree).files();
+    for (Item item : files) {
+      String problem;
+      try {
+        problem = comparison.same(item) ? "" : "content differs";
+      } catch (PosixException | NoSuchFileException e) {
+        problem = ErrorText.of(e);
+      }
+      if (!problem.isEmpty()) {
+        System.out.printf("DIFFERENT: %s%s: %s%n", label, item.path(), problem);
+        return false;
+      }
+    }
+    System.out.printf("%s%d files compared, every byte is the same%n", label, files.size());
+    return true;
+  }
+
+  private boolean sameInCluster(SandstoreClient client, TreeTransfer copy, Item item, String root)
+      throws IOException {
+    String path = ClusterFiles.join(root, item.path());
+    FileStat stat = client.lstat(path);
+    return stat.isSymlink()
+        ? client.readlink(path).equals(item.linkTarget())
+        : stat.size() == item.size() && copy.same(tree.resolve(item.path()), path, item.size());
+  }
+
+  private boolean sameLocally(Item item, Path root) throws IOException {
+    Path copy = root.resolve(item.path());
+    return item.linkTarget().isEmpty()
+        ? Files.mismatch(tree.resolve(item.path()), copy) < 0
+        : Files.readSymbolicLink(copy).toString().equals(item.linkTarget());
+  }
+
+  private static void say(String what) {
+    System.out.printf("%n== %s%n", what);
+  }
+
+  private void row(String what, String format, Object... values) {
+    table.append(
+        String.format(
+            Locale.ROOT, "  %-48s %s%n", what, String.format(Locale.ROOT, format, values)));
+  }
+}

@@ -1,0 +1,249 @@
+package io.sandstore.cli.internal.serve;
+
+import io.sandstore.cli.internal.connection.Location;
+import io.sandstore.cli.internal.connection.Quantity;
+import io.sandstore.cli.internal.connection.Seeds;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.client.ClientConfig;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
+import io.sandstore.host.jvm.Certificates;
+import io.sandstore.mount.FuseMount;
+import io.sandstore.mount.Kept;
+import io.sandstore.mount.MountPoint;
+import io.sandstore.testkit.ErrorText;
+import io.sandstore.testkit.internal.JvmOptions;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+    name = "mount",
+    description =
+        "Mount the cluster with FUSE and return when the mount is ready. A background "
+            + "process serves it until 'sandstore umount DIR' and is restarted if it is killed. "
+            + "Requires Linux, and fusermount3 unless run as root. See docs/guides/mount.md.")
+public final class MountCommand implements Callable<Integer> {
+
+  private static final Duration LOOK_EVERY = Duration.ofMillis(20);
+
+  /** A node is asked as long as one operation may take; then this for what is around it. */
+  private static final Duration STARTS_WITHIN = Duration.ofSeconds(30);
+
+  /** What is left of this process when it is told to end must not take longer than that. */
+  private static final Duration ENDS_WITHIN = Duration.ofSeconds(5);
+
+  /** Keeps the cluster busy while a commit holds up the writing program. */
+  private static final int BLOCKS_IN_FLIGHT = 8;
+
+  @Mixin final Seeds seeds = new Seeds();
+
+  @Parameters(
+      paramLabel = "DIR",
+      description = "mount point: an existing directory, preferably empty")
+  String directory = "";
+
+  @Option(
+      names = "--timeout",
+      paramLabel = "SECONDS",
+      converter = Quantity.Seconds.class,
+      description =
+          "seconds that a system call waits for an unresponsive cluster before it fails "
+              + "with EIO (default: 60)")
+  int timeoutSeconds = 60;
+
+  @Option(
+      names = "--foreground",
+      description = "serve in this process, without automatic restart, until Ctrl-C or umount")
+  boolean foreground;
+
+  @Option(names = "--allow-other", description = "allow other users to access the mount")
+  boolean allowOther;
+
+  @Option(names = "--read-only", description = "mount read-only; writes fail with EROFS")
+  boolean readOnly;
+
+  @Option(
+      names = "--cache",
+      description =
+          "use the page cache also for files that are open for writing; shared writable mmap "
+              + "needs this before Linux 6.6")
+  boolean cache;
+
+  @Option(
+      names = "--writeback",
+      description =
+          "complete creates, small writes, attribute changes, renames and removals locally and "
+              + "commit them in batches; they are durable after fsync, or within a second")
+  boolean writeBack;
+
+  @Option(
+      names = "--log",
+      paramLabel = "FILE",
+      description = "log file of the background process (default: a temporary file)")
+  String log = "";
+
+  @Option(
+      names = "--kept",
+      hidden = true,
+      description = "internal: started by the mount's supervisor")
+  boolean kept;
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    MountPoint point = mountPoint();
+    if (foreground || kept) {
+      serve(point);
+    } else {
+      startInBackground(point);
+    }
+    return 0;
+  }
+
+  private MountPoint mountPoint() throws IOException {
+    try {
+      return MountPoint.of(Location.local(directory));
+    } catch (NoSuchFileException e) {
+      throw new NoSuchFileException(
+          directory, null, "no such directory; create the mount point with mkdir -p");
+    }
+  }
+
+  private void serve(MountPoint point) throws IOException, InterruptedException {
+    ClientConfig config =
+        ClientConfig.of(seeds.text())
+            .withTimeout(Duration.ofSeconds(timeoutSeconds))
+            .withBlocksInFlight(BLOCKS_IN_FLIGHT);
+    FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
+    Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
+    Host host = seeds.host(32);
+    try (SandstoreClient client =
+        keeps.isPresent()
+            ? SandstoreClient.continued(host, config, keeps.get().handover())
+            : new SandstoreClient(host, config)) {
+      // Registered first: a signal may arrive as soon as the mount is visible.
+      CompletableFuture<FuseMount> mounted = new CompletableFuture<>();
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted), "end"));
+      FuseMount mount;
+      try {
+        mount =
+            keeps.isPresent()
+                ? FuseMount.mount(client, point, options, writeBack, keeps.get())
+                : FuseMount.mount(client, point, options, writeBack);
+        mounted.complete(mount);
+      } finally {
+        mounted.cancel(false);
+      }
+      Doors.show(client, "mount", point.directory(), () -> 1);
+      mount.awaitEnd();
+    }
+  }
+
+  /** Told to stop: whoever serves has a little time to write what it has. */
+  private static void end(Future<FuseMount> mounted) {
+    try {
+      FuseMount mount = mounted.get(ENDS_WITHIN.toSeconds(), TimeUnit.SECONDS);
+      mount.close();
+      mount.awaitEnd(ENDS_WITHIN);
+    } catch (IOException e) {
+      Output.error(ErrorText.of(e));
+    } catch (CancellationException | ExecutionException | TimeoutException e) {
+      // Nothing was mounted.
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void startInBackground(MountPoint point) throws IOException, InterruptedException {
+    OptionalLong before = point.mounted();
+    Path output =
+        log.isEmpty()
+            ? Files.createTempFile("sandstore-mount-", ".log")
+            : Path.of(log).toAbsolutePath();
+    ProcessBuilder keeper =
+        new ProcessBuilder(Kept.keeper(command(point.directory())))
+            .redirectErrorStream(true)
+            .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()));
+    seeds
+        .certificates()
+        .ifPresent(
+            own ->
+                keeper.environment().put(Certificates.VARIABLE, own.toAbsolutePath().toString()));
+    Process process = keeper.start();
+    process.getOutputStream().close();
+    try {
+      awaitMounted(point, before, process, output);
+    } catch (IOException | InterruptedException e) {
+      process.destroy();
+      throw e;
+    }
+    Files.isDirectory(point.directory()); // waits until the first answer
+    System.out.println(
+        "%s mounted on %s, supervised by process %d, log in %s"
+            .formatted(seeds.text(), point.directory(), process.pid(), output));
+  }
+
+  private void awaitMounted(MountPoint point, OptionalLong before, Process process, Path output)
+      throws IOException, InterruptedException {
+    Duration limit = STARTS_WITHIN.plusSeconds(timeoutSeconds);
+    long begin = System.nanoTime();
+    while (point.mounted().equals(before) || point.mounted().isEmpty()) {
+      if (process.waitFor(LOOK_EVERY)) {
+        throw new IOException("mount failed: " + Files.readString(output).strip());
+      }
+      if (System.nanoTime() - begin > limit.toNanos()) {
+        throw new IOException(
+            "mount on %s timed out after %d s; see %s"
+                .formatted(point.directory(), limit.toSeconds(), output));
+      }
+    }
+  }
+
+  /** The archive with which this process began, if it did: programs wait for the next one. */
+  private static List<String> loadedClasses() {
+    String[] arguments = ProcessHandle.current().info().arguments().orElse(new String[0]);
+    return Arrays.stream(arguments)
+        .filter(
+            argument ->
+                argument.startsWith("-XX:SharedArchiveFile=") || argument.equals("-Xlog:disable"))
+        .toList();
+  }
+
+  private List<String> command(Path mountPoint) {
+    List<String> options = JvmOptions.of("jvm_client_heap", "jvm_supervised");
+    options.addAll(loadedClasses());
+    List<String> command = JvmOptions.command(options, System.getProperty("java.class.path"));
+    command.addAll(List.of("mount", "--kept", mountPoint.toString()));
+    command.addAll(List.of("--target", seeds.text(), "--timeout", "" + timeoutSeconds));
+    if (allowOther) {
+      command.add("--allow-other");
+    }
+    if (readOnly) {
+      command.add("--read-only");
+    }
+    if (cache) {
+      command.add("--cache");
+    }
+    if (writeBack) {
+      command.add("--writeback");
+    }
+    return command;
+  }
+}

@@ -1,0 +1,200 @@
+package io.sandstore.cli.internal.transfer;
+
+import io.sandstore.backup.Backup;
+import io.sandstore.backup.BackupPlace;
+import io.sandstore.backup.Backups;
+import io.sandstore.cli.internal.output.NotCopiedException;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.ProgressBar;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.text.Escapes;
+import java.io.IOException;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Creates, lists and verifies backups. */
+@Command(
+    name = "backup",
+    description =
+        "Write a point-in-time copy of the cluster directory SOURCE (/ for everything) to "
+            + "PLACE, a local directory or s3://BUCKET/PREFIX. Clients can keep writing. Later "
+            + "backups to the same PLACE add only what is new, or what --check found corrupt. "
+            + "An interrupted backup resumes. "
+            + "Taking the snapshot pauses the cluster for about 4 ms per 1,000 files.")
+public final class BackupCommand extends BackupPlaces {
+
+  @Parameters(
+      arity = "1..2",
+      paramLabel = "PATH",
+      description = "SOURCE and PLACE; only PLACE with --check or --list")
+  List<String> paths = List.of();
+
+  @Option(
+      names = "--check",
+      description = "read everything in PLACE, verify its checksums and mark corrupt packs there")
+  boolean check;
+
+  @Option(
+      names = {"-l", "--list"},
+      description = "list the backups in PLACE")
+  boolean list;
+
+  @Option(
+      names = "--large",
+      description =
+          "allow a tree of more than about 100,000 files, up to 800,000; can pause other "
+              + "clients for seconds; not for profile chain")
+  boolean large;
+
+  @Option(names = "--anew", description = "copy every block again, even if PLACE already has it")
+  boolean anew;
+
+  @Option(
+      names = "--verify",
+      description =
+          "read the data that is reused from PLACE and compare it with the cluster's, instead of "
+              + "comparing their recorded checksums")
+  boolean verify;
+
+  @Option(
+      names = "--accounts",
+      description = "include the users, groups and S3 keys; secrets and tokens are never included")
+  boolean accounts;
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    if (!check && !list) {
+      requirePaths(2);
+      return super.call();
+    }
+    requirePaths(1);
+    BackupPlace place = place(paths.getFirst());
+    List<String> unreadable = new ArrayList<>();
+    if (list) {
+      for (Backups.Summary backup : Backups.list(place, unreadable::add)) {
+        System.out.printf(
+            "%s  %s  %d entries  %s%n",
+            Escapes.value(backup.name()),
+            backup.time(),
+            backup.names(),
+            Escapes.value(backup.source()));
+      }
+    }
+    if (check) {
+      check(place);
+    } else if (!unreadable.isEmpty()) {
+      unreadable.forEach(BackupPlaces::fail);
+      throw new NotCopiedException(
+          paths.getFirst(), "has corrupt or missing manifests; run 'sandstore backup --check'");
+    }
+    return 0;
+  }
+
+  private void requirePaths(int count) {
+    if (paths.size() != count) {
+      throw new IllegalArgumentException(
+          count == 1
+              ? "--check and --list take one argument, PLACE"
+              : "backup takes two arguments, SOURCE and PLACE");
+    }
+  }
+
+  private void check(BackupPlace place) throws IOException {
+    Backups.Verification result;
+    try (ProgressBar bar = bar("check")) {
+      result = Backups.verify(place, bar);
+    }
+    List<String> problems = result.problems();
+    if (json) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      fields.put("backups", result.backups());
+      fields.put("restorable", result.restorable());
+      fields.put("packs", result.packs());
+      fields.put("bytes", result.bytes());
+      fields.put("problems", problems);
+      Output.json(fields);
+    } else {
+      problems.forEach(problem -> System.out.println(Escapes.value(problem)));
+      System.out.printf(
+          "checked %s and %s (%s): %s%n",
+          count(result.backups(), "backup"),
+          count(result.packs(), "pack"),
+          Text.bytes(result.bytes()),
+          problems.isEmpty()
+              ? "no problems found"
+              : "%s found, %s fully restorable"
+                  .formatted(
+                      count(problems.size(), "problem"), count(result.restorable(), "backup")));
+    }
+    if (!problems.isEmpty()) {
+      throw new NotCopiedException(
+          paths.getFirst(),
+          "backup is corrupt or incomplete; see the problems listed on standard output. A new "
+              + "backup copies corrupt data again");
+    }
+  }
+
+  @Override
+  protected void run(SandstoreClient client) throws IOException, InterruptedException {
+    Backup.Settings settings =
+        new Backup.Settings(
+            parallel,
+            Backup.PACK_BYTES,
+            large,
+            anew,
+            InstantSource.system(),
+            ThreadLocalRandom.current());
+    Set<Backup.Option> options = EnumSet.noneOf(Backup.Option.class);
+    if (verify) {
+      options.add(Backup.Option.VERIFY);
+    }
+    if (accounts) {
+      options.add(Backup.Option.ACCOUNTS);
+    }
+    String source = absolute(paths.getFirst());
+    Backup.Report report;
+    try (ProgressBar bar = bar("backup")) {
+      report = new Backup(client, place(paths.getLast()), settings).run(source, options, bar);
+    }
+    report.warnings().forEach(BackupPlaces::warn);
+    report
+        .incomplete()
+        .forEach(file -> fail("not backed up: " + file + ": the cluster cannot read it"));
+    summarize(source, report);
+    report.requireComplete();
+  }
+
+  void summarize(String source, Backup.Report report) throws IOException {
+    Backup.Done done = report.done();
+    if (json) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      fields.put("name", done.name());
+      fields.put("files", done.files());
+      fields.put("bytes", done.totalBytes());
+      fields.put("new_bytes", done.bytes());
+      fields.put("accounts", report.accounts());
+      fields.put("incomplete", report.incomplete());
+      Output.json(fields);
+    } else {
+      System.out.printf(
+          "created %sbackup %s of %s: %s, %s (%s new)%s%n",
+          report.incomplete().isEmpty() ? "" : "incomplete ",
+          done.name(),
+          Escapes.value(source),
+          count(done.files(), "file"),
+          Text.bytes(done.totalBytes()),
+          Text.bytes(done.bytes()),
+          accounts ? ", " + count(report.accounts(), "account") : "");
+    }
+  }
+}

@@ -1,0 +1,124 @@
+package io.sandstore.cli.internal.transfer;
+
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.ProgressBar;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.s3.Attachment;
+import io.sandstore.s3.BucketImport;
+import io.sandstore.s3.Origin;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands that copy objects from another S3-compatible store. */
+public abstract class ImportCommands extends BackupPlaces {
+
+  private static final String ACCESS =
+      "AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY select the other store. Current copies are skipped, so the same command resumes or updates a copy.";
+
+  @Option(
+      names = "--prefix",
+      paramLabel = "TEXT",
+      description = "copy only the keys that start with this")
+  String prefix = "";
+
+  @Option(
+      names = "--list",
+      paramLabel = "FILE",
+      description =
+          "copy only the keys in this file, one per line and taken literally; at most 64 MiB")
+  Optional<Path> list = Optional.empty();
+
+  void copy(SandstoreClient client, String url, String directory, String title)
+      throws IOException, InterruptedException {
+    checkParallel();
+    if (list.isPresent() && !prefix.isEmpty()) {
+      throw new IllegalArgumentException("give either --prefix or --list, not both");
+    }
+    Origin origin = Origin.of(System.getenv(), url);
+    BucketImport.Report report;
+    try (ProgressBar bar = bar(title)) {
+      BucketImport run =
+          new BucketImport(
+              client, origin, directory, parallel, bar, failure -> fail("not copied: " + failure));
+      report = list.isPresent() ? run.copyKeys(KeyList.read(list.get())) : run.copyPrefix(prefix);
+    }
+    if (json) {
+      Output.json(
+          Map.of(
+              "copied",
+              report.copied(),
+              "bytes",
+              report.bytes(),
+              "current",
+              report.current(),
+              "failed",
+              report.failed()));
+    } else {
+      System.out.printf(
+          "copied %s, %s; %d already current%n",
+          count(report.copied(), "object"), Text.bytes(report.bytes()), report.current());
+    }
+    if (report.failed() > 0) {
+      throw new IOException(
+          count(report.failed(), "object")
+              + " could not be copied; to retry, run the same command again");
+    }
+  }
+
+  @Command(
+      name = "import",
+      description =
+          "Copy a bucket or a prefix from another store into a directory, replacing files that differ. "
+              + ACCESS)
+  public static final class Import extends ImportCommands {
+    @Parameters(
+        index = "0",
+        paramLabel = "ORIGIN",
+        description = "s3://BUCKET or s3://BUCKET/PREFIX")
+    String from = "";
+
+    @Parameters(index = "1", paramLabel = "TARGET", description = "directory in the cluster")
+    String to = "";
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException, InterruptedException {
+      String directory = absolute(to);
+      for (String above = directory; !above.isEmpty(); above = ClusterFiles.parent(above)) {
+        if (Attachment.originOf(client, above).isPresent()) {
+          throw new IllegalArgumentException(
+              above + " is an attached bucket, whose files can be evicted: use prefetch");
+        }
+      }
+      copy(client, from, directory, "import");
+    }
+  }
+
+  @Command(
+      name = "prefetch",
+      description =
+          "Fill a bucket that was attached with 'sandstore s3 --attach' from its origin. " + ACCESS)
+  public static final class Prefetch extends ImportCommands {
+    @Parameters(paramLabel = "BUCKET", description = "the bucket's directory in the cluster")
+    String bucket = "";
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException, InterruptedException {
+      String directory = absolute(bucket);
+      String url =
+          Attachment.originOf(client, directory)
+              .orElseThrow(
+                  () ->
+                      new IllegalArgumentException(
+                          directory
+                              + " is not an attached bucket: see 'sandstore s3 --attach'; for part of one, use --prefix"));
+      copy(client, url, directory, "prefetch");
+    }
+  }
+}

@@ -1,0 +1,173 @@
+package io.sandstore.cli.internal.transfer;
+
+import io.sandstore.cli.internal.output.ProgressBar;
+import io.sandstore.client.SandFile;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+
+/**
+ * Copies bytes between this machine and a cluster. Long runs of zeros are not written: they become
+ * holes, as they were in most files that have any.
+ */
+final class SparseCopy {
+
+  /** Files of /proc say that they are empty. */
+  private static final int COPY_BYTES_MIN = 64 << 10;
+
+  private static final int COPY_BYTES_MAX = 4 << 20;
+
+  /** Shorter runs are written: in the cluster each hole makes one more extent to keep. */
+  private static final int HOLE_BYTES = 1 << 20;
+
+  private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(HOLE_BYTES).asReadOnlyBuffer();
+
+  private SparseCopy() {}
+
+  /** What is read from its position on. */
+  interface Source {
+    int read(ByteBuffer into) throws IOException;
+
+    /** Passes zeros that are there without having been written; how many. */
+    long skipHole() throws IOException;
+  }
+
+  /** What is written from its position on. Nothing is behind that. */
+  interface Sink {
+    /** All of it. */
+    void write(ByteBuffer from) throws IOException;
+
+    /** Passes bytes that are to be zeros; false if they have to be written. */
+    boolean skip(long count) throws IOException;
+
+    /** Makes the last bytes part of the file that were passed. */
+    void endAtPosition() throws IOException;
+  }
+
+  static Source from(FileChannel file) {
+    return new Source() {
+      @Override
+      public int read(ByteBuffer into) throws IOException {
+        return file.read(into);
+      }
+
+      @Override
+      public long skipHole() {
+        return 0; // the JDK does not say where a file has holes
+      }
+    };
+  }
+
+  static Source from(SandFile file) {
+    return new Source() {
+      @Override
+      public int read(ByteBuffer into) throws IOException {
+        return file.read(into);
+      }
+
+      @Override
+      public long skipHole() throws IOException {
+        long at = file.position();
+        long end;
+        try {
+          end = file.seekData(at);
+        } catch (PosixException e) {
+          if (e.errno() != Errno.ENXIO) {
+            throw e;
+          }
+          end = Math.max(at, file.stat().size());
+        }
+        file.seek(end);
+        return end - at;
+      }
+    };
+  }
+
+  static Sink to(SandFile file) {
+    return new Sink() {
+      @Override
+      public void write(ByteBuffer from) throws IOException {
+        file.write(from);
+      }
+
+      @Override
+      public boolean skip(long count) throws IOException {
+        file.seek(file.position() + count);
+        return true;
+      }
+
+      @Override
+      public void endAtPosition() throws IOException {
+        file.truncate(file.position());
+      }
+    };
+  }
+
+  /**
+   * @param regular false: a pipe or device, in which nothing can be passed
+   */
+  static Sink to(FileChannel file, boolean regular) {
+    return new Sink() {
+      @Override
+      public void write(ByteBuffer from) throws IOException {
+        while (from.hasRemaining()) {
+          file.write(from);
+        }
+      }
+
+      @Override
+      public boolean skip(long count) throws IOException {
+        if (regular) {
+          file.position(file.position() + count);
+        }
+        return regular;
+      }
+
+      @Override
+      public void endAtPosition() throws IOException {
+        file.write(ByteBuffer.allocate(1), file.position() - 1);
+      }
+    };
+  }
+
+  /**
+   * Copies what is left of one to the other.
+   *
+   * @param size how much that is, as far as is known
+   */
+  static void copy(Source in, Sink out, long size, ProgressBar bar) throws IOException {
+    ByteBuffer buffer = ByteBuffer.allocateDirect(Math.clamp(size, COPY_BYTES_MIN, COPY_BYTES_MAX));
+    boolean hole = false;
+    while (fill(in, buffer.clear())) {
+      bar.bytes(buffer.remaining());
+      while (buffer.hasRemaining()) {
+        int count = Math.min(buffer.remaining(), HOLE_BYTES);
+        ByteBuffer piece = buffer.slice(buffer.position(), count);
+        hole = count == HOLE_BYTES && ZEROS.mismatch(piece) < 0 && out.skip(count);
+        if (!hole) {
+          out.write(piece);
+        }
+        buffer.position(buffer.position() + count);
+      }
+      if (hole) {
+        long more = in.skipHole();
+        out.skip(more);
+        bar.bytes(more);
+      }
+    }
+    if (hole) {
+      out.endAtPosition();
+    }
+  }
+
+  /** False at the end. */
+  private static boolean fill(Source in, ByteBuffer buffer) throws IOException {
+    int count = 0;
+    while (buffer.hasRemaining() && count >= 0) {
+      count = in.read(buffer);
+    }
+    return buffer.flip().hasRemaining();
+  }
+}

@@ -1,0 +1,76 @@
+package io.sandstore.cli.internal.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.sandstore.config.NodeConfig;
+import io.sandstore.host.jvm.Certificates;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class PrepareCommandTest {
+
+  @TempDir Path directory;
+
+  private void prepare(String profile, String machines) throws IOException {
+    PrepareCommand command = new PrepareCommand();
+    command.directory = directory.resolve("prod");
+    command.profile = profile;
+    command.machines = List.of(machines.split(" ", -1));
+    command.call();
+  }
+
+  @Test
+  void machineDirectoryWorksWhereverItIsCopied() throws IOException {
+    prepare("flash", "a=192.0.2.1:7000");
+    Path moved = Files.move(directory.resolve("prod/a"), directory.resolve("elsewhere"));
+    NodeConfig config =
+        NodeConfig.of(
+            NodeConfigFile.settings(
+                Map.of("SANDSTORE_NAME", "overridden"), moved.resolve("node.env").toString()));
+    assertThat(config.profile().name()).isEqualTo("flash");
+    assertThat(config.addressing().members()).isEqualTo(Map.of("a", "192.0.2.1:7000"));
+    assertThat(config.listen()).isEqualTo("0.0.0.0:7000");
+    assertThat(config.dataDir()).isEqualTo(moved.resolve("data").toString());
+    assertThat(new Certificates(Path.of(config.operations().certificates())).subject().isNode("a"))
+        .isTrue();
+    assertThatIOException()
+        .isThrownBy(() -> prepare("raft", "b"))
+        .withMessageContaining("is not empty");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "raft, a b a, repeats a name",
+    "raft, a=x b=x, repeats a name or an address",
+    "raft, root@a, must be [NAME=]HOST[:PORT]",
+    "raft, a:70000, must be from 1 to 65525",
+    "raft, admin, cannot be a node's name",
+    "raft, ../a=b, cannot be a node's name",
+    "chain, a b c, needs etcd"
+  })
+  void invalidInputCreatesNothing(String profile, String machines, String message) {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> prepare(profile, machines))
+        .withMessageContaining(message);
+    assertThat(directory).isEmptyDirectory();
+  }
+
+  @Test
+  void configFileWithAnotherProgramsVariableIsRejected() throws IOException {
+    Path file =
+        Files.writeString(
+            directory.resolve("node.env"), "SANDSTORE_NAME=a\nexport SANDSTORE_HEAP=1G\n");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> NodeConfigFile.settings(Map.of(), file.toString()))
+        .withMessageContaining("line 2");
+  }
+}
