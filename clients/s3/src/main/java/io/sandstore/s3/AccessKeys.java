@@ -2,7 +2,6 @@ package io.sandstore.s3;
 
 import io.sandstore.client.AccountBook;
 import io.sandstore.text.TextFile;
-import io.sandstore.wire.Account;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,7 +12,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
-import java.util.regex.Pattern;
 
 /**
  * Who may use a gateway. Its own keys may do what it may. Keys of users are accounts of the
@@ -29,11 +27,6 @@ public final class AccessKeys {
           PosixFilePermission.OTHERS_READ,
           PosixFilePermission.OTHERS_WRITE);
 
-  /** Of users' keys, before 16 hexadecimal digits. */
-  private static final String PREFIX = "SAND";
-
-  private static final Pattern USER_KEY = Pattern.compile(PREFIX + "[0-9A-F]{16}");
-
   /** Who has a key could try out shorter secrets for that which it is computed from. */
   private static final int UNDER_LENGTH_MIN = 20;
 
@@ -48,11 +41,9 @@ public final class AccessKeys {
   }
 
   private final SequencedMap<String, String> secrets;
-  private final Optional<AccountBook> accounts;
 
-  private AccessKeys(SequencedMap<String, String> secrets, Optional<AccountBook> accounts) {
+  private AccessKeys(SequencedMap<String, String> secrets) {
     this.secrets = secrets;
-    this.accounts = accounts;
   }
 
   /**
@@ -82,15 +73,10 @@ public final class AccessKeys {
    */
   public static AccessKeys parse(Collection<String> lines, String source) throws IOException {
     try {
-      return new AccessKeys(KeyFile.parse(lines, source), Optional.empty());
+      return new AccessKeys(KeyFile.parse(lines, source));
     } catch (IllegalArgumentException e) {
       throw new IOException(e.getMessage(), e);
     }
-  }
-
-  /** With those of a cluster's users. */
-  AccessKeys with(AccountBook book) {
-    return new AccessKeys(secrets, Optional.of(book));
   }
 
   /**
@@ -105,40 +91,14 @@ public final class AccessKeys {
           "secret of access key %s is too short: use at least %d random characters"
               .formatted(under.getKey(), UNDER_LENGTH_MIN));
     }
-    String name = PREFIX + "%016X".formatted(new SecureRandom().nextLong());
+    String name = KeyRing.PREFIX + "%016X".formatted(new SecureRandom().nextLong());
     book.addKey(name, user, under.getKey());
-    return derived(under.getValue(), name, user);
+    return new Key(name, KeyRing.derive(under.getValue(), name, user), user);
   }
 
-  /** By a key that signs no request, whose scopes have four parts. */
-  private static Key derived(String under, String name, String user) {
-    byte[] secret = Seal.hmac(Seal.keyOf(under, "keys of users"), name + " " + user);
-    return new Key(name, Seal.hex(secret).substring(0, 40), user);
-  }
-
-  /**
-   * @throws S3Exception InvalidAccessKeyId
-   */
-  Key require(String name) throws S3Exception {
-    return find(name).orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("unknown access key"));
-  }
-
-  /** The cluster is asked each time for that of a user: revoked is refused at once. */
-  Optional<Key> find(String name) throws S3Exception {
-    String own = secrets.get(name);
-    if (own != null || accounts.isEmpty() || !USER_KEY.matcher(name).matches()) {
-      return Optional.ofNullable(own).map(secret -> new Key(name, secret, ""));
-    }
-    try {
-      Optional<Account> found = accounts.get().find(Account.KindCase.KEY, name);
-      return found
-          .map(account -> secrets.get(account.getKey().getUnder()))
-          .map(under -> derived(under, name, found.get().getOwner()));
-    } catch (IOException e) {
-      throw S3Error.SLOW_DOWN.with(
-          "cannot look up the access key: the cluster is unavailable,"
-              + " or the gateway lacks the admin role");
-    }
+  /** Returns these keys and those of a cluster's users. */
+  KeyRing with(Optional<AccountBook> accounts) {
+    return new KeyRing(secrets, accounts);
   }
 
   @Override

@@ -1,11 +1,12 @@
 package io.sandstore.s3;
 
+import static io.sandstore.s3.Attributes.PUBLIC_READ;
+
 import io.sandstore.s3.BucketSettings.Kind;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 
 /**
  * Implements the canned ACLs {@code private} and {@code public-read}. ACLs only concern anonymous
@@ -15,32 +16,9 @@ import java.util.TreeMap;
  * Object ACLs count only while the bucket is {@code public-read}, so that a user who can write to a
  * bucket cannot publish objects without its owner's consent.
  */
-final class Acls {
-
-  static final String HEADER = "x-amz-acl";
-  static final String PUBLIC_READ = "public-read";
+record Acls(BucketSettings settings, PublicAccess access) {
 
   private static final String EVERYONE = "http://acs.amazonaws.com/groups/global/AllUsers";
-  private static final int DOCUMENT_BYTES_MAX = 64 << 10;
-
-  private final BucketSettings settings;
-  private final PublicAccess access;
-
-  Acls(BucketSettings settings, PublicAccess access) {
-    this.settings = settings;
-    this.access = access;
-  }
-
-  static boolean isPublic(StoredObject object) {
-    return PUBLIC_READ.equals(object.attributes().headers().get(HEADER));
-  }
-
-  /** Returns the headers of a copy's source with the ACL of the request: ACLs are not copied. */
-  static Map<String, String> forCopy(Attributes source, Attributes given) {
-    Map<String, String> headers = new TreeMap<>(source.headers());
-    headers.compute(HEADER, (_, _) -> given.headers().get(HEADER));
-    return headers;
-  }
 
   /** Rejects a canned ACL that would not have its effect. A private one costs no round trip. */
   void requireSupported(Operation operation, Exchange exchange) throws IOException {
@@ -52,8 +30,7 @@ final class Acls {
   }
 
   private static String canned(Exchange exchange) {
-    List<String> values = exchange.message().headers().values(HEADER);
-    return values.isEmpty() ? "" : String.join(",", values);
+    return String.join(",", exchange.message().values(Attributes.ACL));
   }
 
   private void requireSupported(Exchange exchange, String acl) throws IOException {
@@ -115,15 +92,15 @@ final class Acls {
     if (exchange.key().isEmpty()) {
       view.requireBucket(exchange.bucket());
     } else {
-      marked = isPublic(view.require(exchange.bucket(), exchange.key()));
+      marked = view.require(exchange.bucket(), exchange.key()).isPublic();
     }
-    Xml xml = Buckets.owner(Xml.document("AccessControlPolicy"), "Owner").open("AccessControlList");
+    Xml xml = Xml.document("AccessControlPolicy").owner("Owner").open("AccessControlList");
     if (marked && access.current(exchange.bucket()).acl().isPresent()) {
       grantee(xml, "Group").element("URI", EVERYONE).close().element("Permission", "READ").close();
     }
     grantee(xml, "CanonicalUser")
-        .element("ID", Buckets.OWNER)
-        .element("DisplayName", Buckets.OWNER)
+        .element("ID", Xml.OWNER)
+        .element("DisplayName", Xml.OWNER)
         .close();
     exchange.answer(200, xml.element("Permission", "FULL_CONTROL"));
   }
@@ -137,7 +114,7 @@ final class Acls {
   void put(Exchange exchange, ObjectStore view, String user) throws IOException {
     String acl = canned(exchange);
     if (acl.isEmpty()) {
-      acl = asCanned(exchange.body().readAll(DOCUMENT_BYTES_MAX));
+      acl = asCanned(exchange.body().readSmall());
     } else {
       exchange.body().discard();
     }
@@ -161,13 +138,10 @@ final class Acls {
 
   private static void setOnObject(ObjectStore view, StoredObject object, boolean isPublic)
       throws IOException {
-    if (isPublic != isPublic(object)) {
-      Map<String, String> headers = new TreeMap<>(object.attributes().headers());
-      headers.compute(HEADER, (_, _) -> isPublic ? PUBLIC_READ : null);
-      view.client()
-          .inode(object.file().inode())
-          .xattrs()
-          .set(Attributes.HEADERS, Attributes.value(object.attributes().storedHeaders(headers)));
+    if (isPublic != object.isPublic()) {
+      Attributes old = object.attributes();
+      view.setAttribute(
+          object, Attributes.HEADERS, old.storedHeaders(old.headersWithAcl(isPublic)));
     }
   }
 
@@ -175,7 +149,7 @@ final class Acls {
   private static String asCanned(byte[] document) throws S3Exception {
     List<Xml.Element> grants = new ArrayList<>();
     Xml.parse(document, "AccessControlPolicy", child -> grants.addAll(child.all("Grant")));
-    long owner = count(grants, "ID", Buckets.OWNER, "FULL_CONTROL");
+    long owner = count(grants, "ID", Xml.OWNER, "FULL_CONTROL");
     long everyone = count(grants, "URI", EVERYONE, "READ");
     if (owner == 0 || owner + everyone != grants.size()) {
       throw S3Error.NOT_IMPLEMENTED.with(

@@ -5,8 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
-import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 
 /** Answers requests for attached buckets. A cache hit costs no extra request. Thread-safe. */
@@ -17,14 +15,10 @@ final class AttachedBuckets {
     void answer() throws IOException;
   }
 
-  private final Map<String, OriginCache> caches = new HashMap<>();
+  private final Map<String, OriginCache> caches;
 
-  AttachedBuckets(ObjectStore store, List<Attachment> attachments, int bucketMode)
-      throws IOException {
-    for (Attachment attachment : attachments) {
-      attachment.prepare(store, bucketMode);
-      caches.put(attachment.bucket(), new OriginCache(store, attachment));
-    }
+  AttachedBuckets(Map<String, OriginCache> caches) {
+    this.caches = Map.copyOf(caches);
   }
 
   boolean contains(String bucket) {
@@ -51,13 +45,12 @@ final class AttachedBuckets {
   /** Answers any request, also one that involves no attached bucket. */
   void answer(Operation operation, Exchange exchange, ObjectStore caller, Local local)
       throws IOException {
-    String method = exchange.message().method();
-    if (!method.equals("GET") && !method.equals("HEAD")) {
+    if (!exchange.message().isRead()) {
       requireWritable(exchange.bucket());
       loadCopySource(exchange, caller);
       local.answer();
     } else if (contains(exchange.bucket()) && operation == Operation.LIST_OBJECTS) {
-      new ObjectLists(open(caller, exchange.bucket()).origin()).list(exchange);
+      open(caller, exchange.bucket()).relay().list(exchange);
     } else if (contains(exchange.bucket()) && !exchange.key().isEmpty()) {
       read(operation == Operation.GET_OBJECT, exchange, caller, local);
     } else {
@@ -67,7 +60,7 @@ final class AttachedBuckets {
 
   private void loadCopySource(Exchange exchange, ObjectStore caller) throws IOException {
     if (!caches.isEmpty() && !exchange.header("x-amz-copy-source").isEmpty()) {
-      ObjectCopies.Name source = ObjectCopies.sourceName(exchange);
+      Target source = ObjectCopies.sourceName(exchange);
       if (contains(source.bucket()) && !source.key().isEmpty()) {
         open(caller, source.bucket()).load(source.key());
       }

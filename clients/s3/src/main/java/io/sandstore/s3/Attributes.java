@@ -31,7 +31,9 @@ record Attributes(
     long overwrites,
     Optional<Instant> arrived) {
 
-  static final String META = "x-amz-meta-";
+  static final String META = Message.META;
+  static final String ACL = "x-amz-acl";
+  static final String PUBLIC_READ = "public-read";
 
   /** Kept as they come, beside those of users. */
   static final Set<String> KEPT =
@@ -42,7 +44,7 @@ record Attributes(
           "content-language",
           "cache-control",
           "expires",
-          Acls.HEADER,
+          ACL,
           "x-amz-website-redirect-location");
 
   static final String HEADERS = "user.s3.headers";
@@ -122,6 +124,13 @@ record Attributes(
     StringBuilder text = new StringBuilder();
     lines.forEach((name, value) -> text.append(name).append(": ").append(value).append('\n'));
     return text.toString().getBytes(StandardCharsets.UTF_8);
+  }
+
+  /** Returns the headers with or without the public-read ACL. */
+  Map<String, String> headersWithAcl(boolean isPublic) {
+    Map<String, String> changed = new TreeMap<>(headers);
+    changed.compute(ACL, (_, _) -> isPublic ? PUBLIC_READ : null);
+    return changed;
   }
 
   /** Returns the lines of {@link #HEADERS} that give this object some headers. */

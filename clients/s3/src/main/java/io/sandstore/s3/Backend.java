@@ -1,10 +1,7 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.AccountBook;
-import io.sandstore.client.SandstoreClient;
-import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 
 /** The parts of a gateway that belong to one cluster, with all their caches. */
 record Backend(
@@ -17,22 +14,17 @@ record Backend(
     WorkspaceRoutes workspaces,
     Sweeper sweeper) {
 
-  /** Creates the root directory and the attached buckets, and starts the periodic cleanup. */
+  /** Builds the request handlers, and starts the periodic cleanup. */
   static Backend start(
-      SandstoreClient client,
-      AccessKeys keys,
-      Gateway.Options options,
+      ObjectStore store,
+      KeyRing keys,
+      AttachedBuckets attached,
       int bucketMode,
-      List<Attachment> attachments)
-      throws IOException {
-    client.mkdirs(options.root());
-    ObjectStore store = new ObjectStore(client, options.root());
-    Buckets.markRoot(store);
-    AttachedBuckets attached = new AttachedBuckets(store, attachments, bucketMode);
-    Signatures signatures = new Signatures(keys.with(new AccountBook(client)), Instant::now);
+      Duration uploadsKept) {
+    Signatures signatures = new Signatures(keys, Instant::now);
     BucketSettings settings = new BucketSettings(store);
     Dispatcher dispatcher = new Dispatcher(store, settings, bucketMode, attached);
-    Sweeper sweeper = new Sweeper(store, dispatcher.lifecycles(), options.uploadsKept());
+    Sweeper sweeper = new Sweeper(store, dispatcher.lifecycles(), uploadsKept);
     sweeper.start();
     return new Backend(
         store,
@@ -40,9 +32,13 @@ record Backend(
         new Cors(settings),
         dispatcher,
         new FormUploads(signatures, dispatcher),
-        new Batches(store, attached),
-        new WorkspaceRoutes(store, settings, bucketMode, attached),
+        new Batches(attached),
+        new WorkspaceRoutes(settings, bucketMode, attached),
         sweeper);
+  }
+
+  ObjectStore view(String user) {
+    return new UserStores(store).of(user);
   }
 
   void stop() {

@@ -12,6 +12,9 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.AwsCredentials;
+import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
 
 /** A backup repository in a bucket of any S3-compatible store. */
 public final class BackupBucket implements BackupPlace {
@@ -58,6 +61,14 @@ public final class BackupBucket implements BackupPlace {
           environment.getOrDefault("AWS_SESSION_TOKEN", ""));
     }
 
+    BucketClient connect(String bucket, Duration timeout, String caBundle) {
+      AwsCredentials credentials =
+          token.isEmpty()
+              ? AwsBasicCredentials.create(key, secret)
+              : AwsSessionCredentials.create(key, secret, token);
+      return new BucketClient(endpoint, region, credentials, bucket, timeout, caBundle);
+    }
+
     @Override
     public String toString() {
       return endpoint + " as " + key;
@@ -84,7 +95,7 @@ public final class BackupBucket implements BackupPlace {
    * @param place {@code BUCKET} or {@code BUCKET/PREFIX}
    */
   public BackupBucket(Access access, String place) {
-    this(access, place, REQUEST_LIMIT);
+    this(access, place, REQUEST_LIMIT, "");
   }
 
   /**
@@ -101,14 +112,8 @@ public final class BackupBucket implements BackupPlace {
         environment.getOrDefault("AWS_CA_BUNDLE", ""));
   }
 
-  /**
-   * @param limit for a request with its answer
-   */
-  BackupBucket(Access access, String place, Duration limit) {
-    this(access, place, limit, "");
-  }
-
-  private BackupBucket(Access access, String place, Duration limit, String caBundle) {
+  /** The limit is for a request and its response. */
+  BackupBucket(Access access, String place, Duration limit, String caBundle) {
     int slash = place.indexOf('/');
     String bucket = slash < 0 ? place : place.substring(0, slash);
     String rest = slash < 0 ? "" : place.substring(slash).replaceAll("^/+|/+$", "");
@@ -117,7 +122,7 @@ public final class BackupBucket implements BackupPlace {
       throw new IllegalArgumentException(
           "the backup location has no bucket: use s3://BUCKET/PREFIX");
     }
-    this.client = new BucketClient(access, bucket, limit, caBundle);
+    this.client = access.connect(bucket, limit, caBundle);
   }
 
   @Override

@@ -9,7 +9,6 @@ import io.sandstore.client.ShardIndex;
 import io.sandstore.host.BufferPool;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.BatchRequest.Item;
-import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
@@ -143,11 +142,7 @@ final class BatchDownload {
   }
 
   private static boolean isMissing(BatchEntry entry) {
-    return entry.error().filter(BatchDownload::isMissing).isPresent();
-  }
-
-  private static boolean isMissing(PosixException e) {
-    return ObjectStore.isMissing(e) || e.errno() == Errno.EISDIR || e.errno() == Errno.ENXIO;
+    return entry.error().filter(Errnos.NO_FILE::has).isPresent();
   }
 
   private static void add(TarResponse tar, BatchRequest request, Item item, BatchEntry entry)
@@ -169,7 +164,7 @@ final class BatchDownload {
   }
 
   private static S3Exception error(String name, PosixException e) {
-    if (isMissing(e)) {
+    if (Errnos.NO_FILE.has(e)) {
       return S3Error.NO_SUCH_KEY.with(name + " does not exist");
     }
     S3Error error =
@@ -193,7 +188,7 @@ final class BatchDownload {
               .orElseThrow(() -> S3Error.NO_SUCH_KEY.with(key + " does not exist"));
       return ShardIndex.of(store.client(), copy.path());
     } catch (PosixException e) {
-      if (!OriginCache.isFull(e) && !isMissing(e)) {
+      if (!OriginCache.isFull(e) && !Errnos.NO_FILE.has(e)) {
         throw e;
       }
       return cache.relay().index(key);

@@ -101,7 +101,7 @@ record BatchRequest(List<Item> items, boolean continueOnError, boolean omitBucke
     requireFields(item, ITEM_FIELDS);
     String bucket = text(item, "bucket").isEmpty() ? defaultBucket : text(item, "bucket");
     String key = text(item, "objname");
-    if (key.isEmpty() || !Buckets.isName(bucket)) {
+    if (key.isEmpty() || !Target.isBucketName(bucket)) {
       throw invalid("an objname and a valid bucket are required");
     }
     long start = number(item, "start");

@@ -52,11 +52,11 @@ final class BatchUpload {
   }
 
   void receive(Exchange exchange) throws IOException {
-    for (String header : exchange.message().headers().names()) {
+    for (String header : exchange.message().headers().keySet()) {
       if (header.startsWith("if-")
           || header.startsWith(Attributes.META)
           || header.equals("x-amz-tagging")
-          || header.equals(Acls.HEADER)) {
+          || header.equals(Attributes.ACL)) {
         throw S3Error.NOT_IMPLEMENTED.with(header + " is not supported in a batch: use PutObject");
       }
     }
@@ -108,8 +108,7 @@ final class BatchUpload {
         return;
       } catch (BatchWriter.RejectedException e) {
         Errno errno = e.reason().errno();
-        if (attempt == ATTEMPTS_MAX
-            || !(errno == Errno.EISDIR || ObjectStore.isMissing(e.reason()))) {
+        if (attempt == ATTEMPTS_MAX || !(errno == Errno.EISDIR || Errnos.MISSING.has(e.reason()))) {
           pruneDirectories();
           throw rejection(List.copyOf(uploads.values()).get(e.index()), e.reason());
         }

@@ -8,6 +8,7 @@ import java.time.Duration;
 /** Routes the requests below {@code /v1/ml/}, and bounds their memory. Thread-safe. */
 final class Batches {
 
+  static final String PREFIX = "ml/";
   private static final int MEMORY_BYTES = 144 << 20;
 
   enum Action {
@@ -40,42 +41,24 @@ final class Batches {
                 throw S3Error.NOT_IMPLEMENTED.with(
                     "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET or GET /v1/ml/members/BUCKET/KEY");
           };
-      if (action != Action.GET || !target.bucket().isEmpty()) {
-        requireBucketName(target.bucket());
+      boolean needsBucket = action != Action.GET || !target.bucket().isEmpty();
+      if (needsBucket && !Target.isBucketName(target.bucket())) {
+        throw S3Error.INVALID_BUCKET_NAME.with("invalid bucket name '" + target.bucket() + "'");
       }
       return new Route(action, target);
     }
   }
 
-  private final ObjectStore store;
-  private final UserStores users;
   private final AttachedBuckets attached;
   private final ObjectBuffers buffers = new ObjectBuffers();
   private final Documents memory = new Documents(MEMORY_BYTES, Duration.ofSeconds(10));
 
-  Batches(ObjectStore store, AttachedBuckets attached) {
+  Batches(AttachedBuckets attached) {
     this.attached = attached;
-    this.store = store;
-    this.users = new UserStores(store);
   }
 
-  /** These paths hide no object, because {@code v1} is too short for a bucket. */
-  static boolean isAddressed(Target target) {
-    return !target.hosted() && target.bucket().equals("v1") && target.key().startsWith("ml/");
-  }
-
-  private static void requireBucketName(String bucket) throws S3Exception {
-    if (!Buckets.isName(bucket)) {
-      throw S3Error.INVALID_BUCKET_NAME.with("invalid bucket name '" + bucket + "'");
-    }
-  }
-
-  /**
-   * @param user the owner of the access key, or empty for one of the gateway's own keys
-   */
-  void answer(Action action, Exchange exchange, String user) throws IOException {
+  void answer(Action action, Exchange exchange, ObjectStore view) throws IOException {
     UnsupportedFeatures.reject(exchange);
-    ObjectStore view = user.isEmpty() ? store : users.of(user);
     try (var _ = memory.reserve(action.memoryBytes)) {
       switch (action) {
         case GET -> new BatchDownload(view, buffers, attached).send(exchange);

@@ -20,8 +20,11 @@ import java.util.Set;
  */
 final class Body {
 
-  /** The longest body that an operation without use for one accepts. */
-  private static final int DISCARDED_MAX = 64 << 10;
+  /** The size limit of an object. */
+  static final long BYTES_MAX = 5L << 40;
+
+  /** The size limit of a configuration document, and of a body that is not used. */
+  private static final int SMALL_BYTES_MAX = 64 << 10;
 
   /** Headers that start like those of checksums but carry none. */
   private static final Set<String> OPTIONS =
@@ -47,31 +50,21 @@ final class Body {
   private long count;
   private boolean verified;
 
-  private Body(InputStream in, Optional<ChunkedBody> chunked, OptionalLong length, String hash) {
-    this.in = in;
-    this.chunked = chunked;
-    this.length = length;
-    this.hash = hash;
-  }
-
   /**
    * @param in what follows the headers
    * @throws S3Exception if it does not say what is needed
    */
-  static Body of(Signatures.Message message, Seal seal, InputStream in) throws S3Exception {
+  Body(Message message, Seal seal, InputStream in) throws S3Exception {
     String kind = message.header("x-amz-content-sha256");
     boolean streaming = kind.startsWith("STREAMING-");
-    Optional<ChunkedBody> chunked = Optional.empty();
-    if (streaming) {
-      boolean trailers = kind.endsWith("-TRAILER");
-      boolean signed = kind.startsWith("STREAMING-AWS4-HMAC-SHA256-PAYLOAD");
-      if (!signed && !kind.equals("STREAMING-UNSIGNED-PAYLOAD-TRAILER")) {
-        throw S3Error.NOT_IMPLEMENTED.with(
-            "x-amz-content-sha256 value " + kind + " is not supported");
-      }
-      chunked =
-          Optional.of(new ChunkedBody(in, signed ? Optional.of(seal) : Optional.empty(), trailers));
+    boolean signed = kind.startsWith("STREAMING-AWS4-HMAC-SHA256-PAYLOAD");
+    if (streaming && !signed && !kind.equals("STREAMING-UNSIGNED-PAYLOAD-TRAILER")) {
+      throw S3Error.NOT_IMPLEMENTED.with(
+          "x-amz-content-sha256 value " + kind + " is not supported");
     }
+    Optional<Seal> chunks = signed ? Optional.of(seal) : Optional.empty();
+    boolean trailers = kind.endsWith("-TRAILER");
+    chunked = streaming ? Optional.of(new ChunkedBody(in, chunks, trailers)) : Optional.empty();
     String said = message.header(streaming ? "x-amz-decoded-content-length" : "content-length");
     boolean none = said.isEmpty() && message.header("transfer-encoding").isEmpty();
     boolean open = said.isEmpty() && !none && !streaming;
@@ -81,29 +74,24 @@ final class Body {
               + " x-amz-decoded-content-length if streamed");
     }
     boolean hashed = !streaming && !kind.isEmpty() && !kind.equals("UNSIGNED-PAYLOAD");
-    Body body =
-        new Body(
-            chunked.isPresent() ? chunked.get() : in,
-            chunked,
-            open ? OptionalLong.empty() : OptionalLong.of(none ? 0 : Long.parseLong(said)),
-            hashed ? kind.toLowerCase(Locale.ROOT) : "");
+    this.in = chunked.isPresent() ? chunked.get() : in;
+    this.length = open ? OptionalLong.empty() : OptionalLong.of(none ? 0 : Long.parseLong(said));
+    this.hash = hashed ? kind.toLowerCase(Locale.ROOT) : "";
     if (hashed) {
-      body.digests.put(Sum.SHA256, Sum.SHA256.begin());
+      digests.put(Sum.SHA256, Sum.SHA256.begin());
     }
-    body.readClaims(message);
-    return body;
+    readClaims(message);
   }
 
-  private void readClaims(Signatures.Message message) throws S3Exception {
+  private void readClaims(Message message) throws S3Exception {
     // The checksums of CompleteMultipartUpload describe the object, and are verified against it.
     boolean completes =
-        message.method().equals("POST")
-            && Uris.parameters(message.query()).stream().anyMatch(p -> p.name().equals("uploadId"));
-    for (String name : message.headers().names()) {
+        message.method().equals("POST") && Uris.has(Uris.parameters(message.query()), "uploadId");
+    for (String name : message.headers().keySet()) {
       if (name.equals(Sum.MD5.header())
           || (name.startsWith(Sum.PREFIX) && !OPTIONS.contains(name))) {
         Sum sum = supported(name);
-        List<String> values = message.headers().values(name);
+        List<String> values = message.values(name);
         if (values.size() > 1) {
           throw S3Error.INVALID_REQUEST.with("the header " + name + " must occur only once");
         }
@@ -113,7 +101,7 @@ final class Body {
         }
       }
     }
-    for (String name : String.join(",", message.headers().values("x-amz-trailer")).split(",", -1)) {
+    for (String name : String.join(",", message.values("x-amz-trailer")).split(",", -1)) {
       if (!name.isBlank()) {
         Sum sum = supported(name);
         digests.computeIfAbsent(sum, Sum::begin);
@@ -141,7 +129,7 @@ final class Body {
   /** Verifies the body of an operation that has no use for it, if the client sent any checksum. */
   void discard() throws IOException {
     if (!verified && (!digests.isEmpty() || chunked.isPresent())) {
-      readAll(DISCARDED_MAX);
+      readSmall();
     }
   }
 
@@ -153,18 +141,16 @@ final class Body {
   /** The number of bytes, or -1 at the end. */
   int read(byte[] bytes, int offset, int most) throws IOException {
     int read;
-    long begin = System.nanoTime();
     try {
-      read = in.read(bytes, offset, most);
+      read = pace.read(in, bytes, offset, most);
     } catch (EOFException e) {
       throw S3Error.INCOMPLETE_BODY.with("the request body is shorter than its declared length");
     }
     if (read > 0) {
-      pace.add(System.nanoTime() - begin, read);
       count += read;
-      if (count > length.orElse(Objects.BYTES_MAX)) {
+      if (count > length.orElse(BYTES_MAX)) {
         throw length.isEmpty()
-            ? tooLarge(Objects.BYTES_MAX)
+            ? tooLarge(BYTES_MAX)
             : S3Error.INCOMPLETE_BODY.with("the request body is longer than its declared length");
       }
       for (Sum.Digest digest : digests.values()) {
@@ -185,6 +171,10 @@ final class Body {
       at += read;
     }
     return at;
+  }
+
+  byte[] readSmall() throws IOException {
+    return readAll(SMALL_BYTES_MAX);
   }
 
   /** All of a short one, which is verified then. */

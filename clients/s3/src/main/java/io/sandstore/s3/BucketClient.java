@@ -18,9 +18,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.TrustManager;
-import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
-import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
@@ -73,10 +71,16 @@ final class BucketClient {
    * @param timeout for one attempt, including the response body
    * @param caBundle PEM file of the CAs to trust for HTTPS; empty: those of the Java runtime
    */
-  BucketClient(BackupBucket.Access access, String bucket, Duration timeout, String caBundle) {
-    this.endpoint = access.endpoint();
+  BucketClient(
+      URI endpoint,
+      String region,
+      AwsCredentials credentials,
+      String bucket,
+      Duration timeout,
+      String caBundle) {
+    this.endpoint = endpoint;
     this.bucket = bucket;
-    this.configuredRegion = access.region().isBlank() ? "us-east-1" : access.region();
+    this.configuredRegion = region.isBlank() ? "us-east-1" : region;
     if (endpoint.getHost() == null || !String.valueOf(endpoint.getScheme()).matches("(?i)https?")) {
       throw new IllegalArgumentException(
           "AWS_ENDPOINT_URL must be http://HOST[:PORT] or https://HOST[:PORT], not " + endpoint);
@@ -100,7 +104,7 @@ final class BucketClient {
             .disableS3ExpressSessionAuth(true)
             .authSchemeProvider(parameters -> List.of(signing()))
             .region(Region.of(configuredRegion))
-            .credentialsProvider(StaticCredentialsProvider.create(credentials(access)))
+            .credentialsProvider(StaticCredentialsProvider.create(credentials))
             .defaultsMode(DefaultsMode.STANDARD) // AUTO would query instance metadata
             // Many S3-compatible stores reject chunked uploads and checksum trailers.
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
@@ -150,12 +154,6 @@ final class BucketClient {
         .putSignerProperty(AwsV4HttpSigner.NORMALIZE_PATH, false)
         .putSignerProperty(AwsV4HttpSigner.PAYLOAD_SIGNING_ENABLED, true)
         .build();
-  }
-
-  private static AwsCredentials credentials(BackupBucket.Access access) {
-    return access.token().isEmpty()
-        ? AwsBasicCredentials.create(access.key(), access.secret())
-        : AwsSessionCredentials.create(access.key(), access.secret(), access.token());
   }
 
   /** Adds the endpoint's path after signing, because a reverse proxy removes it again. */

@@ -17,7 +17,7 @@ record BucketDirectory(String bucket, List<String> names) {
   /** Parses {@code BUCKET} or {@code BUCKET/PREFIX}, with or without a slash at the end. */
   static BucketDirectory parse(String text) throws S3Exception {
     Target target = Target.of("", "", "/" + text);
-    if (!Buckets.isName(target.bucket())) {
+    if (!Target.isBucketName(target.bucket())) {
       throw S3Error.INVALID_BUCKET_NAME.with(
           "invalid directory '" + text + "': expected BUCKET or BUCKET/PREFIX");
     }
@@ -34,7 +34,7 @@ record BucketDirectory(String bucket, List<String> names) {
     int depth = root.size();
     return all.size() > depth
             && all.subList(0, depth).equals(root)
-            && Buckets.isName(all.get(depth))
+            && Target.isBucketName(all.get(depth))
         ? Optional.of(new BucketDirectory(all.get(depth), all.subList(depth + 1, all.size())))
         : Optional.empty();
   }
@@ -56,7 +56,7 @@ record BucketDirectory(String bucket, List<String> names) {
   String require(ObjectStore store) throws IOException {
     int found = inodes(store).size();
     if (found == 0) {
-      throw S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist");
+      throw S3Exception.noSuchBucket(bucket);
     }
     if (found <= names.size()) {
       throw S3Error.NO_SUCH_KEY.with("directory " + this + " does not exist");

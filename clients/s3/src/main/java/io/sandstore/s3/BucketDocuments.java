@@ -4,27 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.s3.BucketSettings.Kind;
 import java.io.IOException;
+import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.TreeMap;
 
 /**
  * Answers the requests that get, put and delete a bucket's policy, public access block, CORS rules
  * and tags. {@link BucketSettings} checks that the user is the owner or an admin.
  */
-final class BucketDocuments {
+record BucketDocuments(BucketSettings settings, PublicAccess access) {
 
-  static final int TAGS_MAX = 50;
-
-  private static final int REQUEST_BYTES_MAX = 64 << 10;
   private static final String XML = "application/xml";
-
-  private final BucketSettings settings;
-  private final PublicAccess access;
-
-  BucketDocuments(BucketSettings settings, PublicAccess access) {
-    this.settings = settings;
-    this.access = access;
-  }
 
   void getPolicy(Exchange exchange, String user) throws IOException {
     byte[] policy = stored(exchange, Kind.POLICY, user, S3Error.NO_SUCH_BUCKET_POLICY, "policy");
@@ -54,7 +43,7 @@ final class BucketDocuments {
   }
 
   void putPublicAccessBlock(Exchange exchange, String user) throws IOException {
-    Xml block = PublicAccessBlock.parse(exchange.body().readAll(REQUEST_BYTES_MAX)).xml();
+    Xml block = PublicAccessBlock.parse(exchange.body().readSmall()).xml();
     settings.put(exchange.bucket(), Kind.PUBLIC_ACCESS_BLOCK, user, block.bytes());
     exchange.answer(200);
   }
@@ -65,7 +54,7 @@ final class BucketDocuments {
   }
 
   void putCors(Exchange exchange, String user) throws IOException {
-    Xml rules = CorsRule.xml(CorsRule.parse(exchange.body().readAll(REQUEST_BYTES_MAX)));
+    Xml rules = CorsRule.xml(CorsRule.parse(exchange.body().readSmall()));
     settings.put(exchange.bucket(), Kind.CORS, user, rules.bytes());
     exchange.answer(200);
   }
@@ -74,15 +63,15 @@ final class BucketDocuments {
   void getTags(Exchange exchange, String user) throws IOException {
     byte[] stored = stored(exchange, Kind.TAGS, user, S3Error.NO_SUCH_TAG_SET, "tags");
     String[] lines = new String(stored, UTF_8).split("\n", -1);
-    Xml xml = Xml.document("Tagging").open("TagSet");
+    Map<String, String> tags = new LinkedHashMap<>();
     for (int i = 0; i + 1 < lines.length; i += 2) {
-      xml.open("Tag").element("Key", lines[i]).element("Value", lines[i + 1]).close();
+      tags.put(lines[i], lines[i + 1]);
     }
-    exchange.answer(200, xml);
+    exchange.answer(200, Tags.xml(tags));
   }
 
   void putTags(Exchange exchange, String user) throws IOException {
-    byte[] tags = storedForm(parseTags(exchange.body().readAll(REQUEST_BYTES_MAX)));
+    byte[] tags = storedForm(Tags.OF_BUCKET.parse(exchange.body().readSmall(), "Tagging"));
     if (tags.length == 0) {
       settings.delete(exchange.bucket(), Kind.TAGS, user);
     } else {
@@ -96,9 +85,9 @@ final class BucketDocuments {
    * settings have no effect, so a body without tags is not parsed.
    */
   static byte[] initialTags(Exchange exchange) throws IOException {
-    byte[] body = exchange.body().readAll(REQUEST_BYTES_MAX);
+    byte[] body = exchange.body().readSmall();
     boolean tagged = new String(body, UTF_8).contains("Tags");
-    return storedForm(tagged ? parseTags(body, "CreateBucketConfiguration") : Map.of());
+    return storedForm(tagged ? Tags.OF_BUCKET.parse(body, "CreateBucketConfiguration") : Map.of());
   }
 
   private static byte[] storedForm(Map<String, String> tags) throws S3Exception {
@@ -107,33 +96,6 @@ final class BucketDocuments {
     byte[] stored = lines.toString().getBytes(UTF_8);
     Kind.TAGS.requireFits(stored);
     return stored;
-  }
-
-  /** Parses a Tagging document of up to {@link #TAGS_MAX} tags. */
-  static Map<String, String> parseTags(byte[] document) throws S3Exception {
-    return parseTags(document, "Tagging");
-  }
-
-  private static Map<String, String> parseTags(byte[] document, String root) throws S3Exception {
-    Map<String, String> tags = new TreeMap<>();
-    Xml.parse(
-        document,
-        root,
-        4 * TAGS_MAX,
-        child -> {
-          for (Xml.Element tag : child.all("Tag")) {
-            String key = tag.child("Key");
-            String value = tag.child("Value");
-            boolean fits = !key.isEmpty() && key.length() <= 128 && value.length() <= 256;
-            boolean plain = (key + value).chars().noneMatch(c -> c < ' ');
-            if (!fits || !plain || tags.size() == TAGS_MAX || tags.put(key, value) != null) {
-              throw S3Error.INVALID_TAG.with(
-                  "invalid tags: use at most 50, with unique keys of 1 to 128 characters"
-                      + " and values of at most 256, without control characters");
-            }
-          }
-        });
-    return tags;
   }
 
   void delete(Exchange exchange, Kind kind, String user) throws IOException {

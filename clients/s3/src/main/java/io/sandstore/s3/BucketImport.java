@@ -31,9 +31,8 @@ public final class BucketImport {
     void run(List<ObjectPage.Entry> objects) throws IOException, InterruptedException;
   }
 
-  private final Origin origin;
-  private final ObjectStore store;
-  private final String bucket;
+  private final OriginBucket origin;
+  private final OriginDirectory target;
   private final int parallel;
   private final Progress progress;
   private final Consumer<String> failures;
@@ -59,9 +58,9 @@ public final class BucketImport {
       throw new IllegalArgumentException(
           "cannot import into '" + directory + "': name a directory such as /data");
     }
-    this.origin = origin;
-    this.store = new ObjectStore(client, directory.substring(0, slash), directory);
-    this.bucket = directory.substring(slash + 1);
+    ObjectStore store = new ObjectStore(client, directory.substring(0, slash), directory);
+    this.origin = origin.remote;
+    this.target = new OriginDirectory(origin.remote, store, directory.substring(slash + 1));
     this.parallel = parallel;
     this.progress = progress;
     this.failures = failures;
@@ -74,34 +73,34 @@ public final class BucketImport {
     if (sizes.getCount() == 0) {
       throw new PosixException(Errno.ENOENT, "no key starts with " + origin.url() + prefix);
     }
-    OriginDownload download = begin(sizes.getSum(), sizes.getCount());
+    boolean attached = begin(sizes.getSum(), sizes.getCount());
     forEachPage(
         prefix,
         objects ->
             Parallel.forEach(
                 parallel,
                 objects,
-                object -> copy(download, object.key(), Optional.of(object.etag()))));
+                object -> copy(attached, object.key(), Optional.of(object.etag()))));
     return report();
   }
 
   public Report copyKeys(List<String> keys) throws IOException, InterruptedException {
-    OriginDownload download = begin(0, keys.size());
+    boolean attached = begin(0, keys.size());
     for (int from = 0; from < keys.size(); from += PAGE_KEYS) {
       Parallel.forEach(
           parallel,
           keys.subList(from, Math.min(from + PAGE_KEYS, keys.size())),
-          key -> copy(download, key, Optional.empty()));
+          key -> copy(attached, key, Optional.empty()));
     }
     return report();
   }
 
-  private OriginDownload begin(long totalBytes, long objects) throws IOException {
-    Attachment.requireEndpoint(store.client(), store.path(bucket), origin);
-    store.client().mkdirs(store.path(bucket));
+  /** Creates the directory, and returns whether it is an attached bucket. */
+  private boolean begin(long totalBytes, long objects) throws IOException {
+    target.requireEndpoint();
+    target.store().client().mkdirs(target.path());
     progress.begins(totalBytes, objects);
-    boolean attached = Attachment.originOf(store.client(), store.path(bucket)).isPresent();
-    return new OriginDownload(origin, store, bucket, attached);
+    return OriginDirectory.originOf(target.store().client(), target.path()).isPresent();
   }
 
   private Report report() {
@@ -125,22 +124,21 @@ public final class BucketImport {
         : "";
   }
 
-  private void copy(OriginDownload download, String key, Optional<String> listedEtag)
-      throws IOException {
+  private void copy(boolean attached, String key, Optional<String> listedEtag) throws IOException {
     if (failedInARow.get() >= FAILURES_MAX) {
       throw new IOException(
           "stopped after %d failures in a row; to resume, run the same command again"
               .formatted(FAILURES_MAX));
     }
     try {
-      Optional<StoredObject> old = store.find(bucket, key);
+      Optional<StoredObject> old = target.store().find(target.bucket(), key);
       if (old.isPresent()
           && OriginVersion.isCopy(
               old.get(), listedEtag.isPresent() ? listedEtag.get() : origin.head(key).etag())) {
         progress.bytes(old.get().file().size());
         current.increment();
       } else {
-        bytes.add(download.copy(key, progress::bytes).file().size());
+        bytes.add(target.copy(key, attached, progress::bytes).file().size());
         copied.increment();
       }
       progress.file();

@@ -3,7 +3,6 @@ package io.sandstore.s3;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.client.AccountBook;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -84,7 +83,6 @@ final class BucketSettings {
 
   private final ObjectStore own;
   private final UserStores users;
-  private final AccountBook accounts;
   private final LongSupplier nanos;
   private final AtomicLong generation = new AtomicLong();
 
@@ -98,7 +96,6 @@ final class BucketSettings {
   BucketSettings(ObjectStore own, LongSupplier nanos) {
     this.own = own;
     this.users = new UserStores(own);
-    this.accounts = new AccountBook(own.client());
     this.nanos = nanos;
   }
 
@@ -152,11 +149,7 @@ final class BucketSettings {
     FileStat directory = requireDirectory(bucket);
     requireOwner(directory, user);
     try {
-      xattrs(directory).remove(kind.attribute());
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENODATA) {
-        throw e;
-      }
+      Errnos.of(Errno.ENODATA).tolerate(() -> xattrs(directory).remove(kind.attribute()));
     } finally {
       invalidate();
     }
@@ -170,7 +163,8 @@ final class BucketSettings {
     if (document.author.isEmpty()) {
       return Optional.of(own);
     }
-    return account(document.author)
+    return users
+        .find(document.author)
         .filter(account -> Integer.toUnsignedLong(account.getUid()) == document.uid)
         .map(_ -> users.of(document.author));
   }
@@ -201,15 +195,12 @@ final class BucketSettings {
   }
 
   private Optional<Document> read(FileStat directory, Kind kind) throws IOException {
-    byte[] value;
-    try {
-      value = xattrs(directory).get(kind.attribute());
-    } catch (PosixException e) {
-      if (e.errno() == Errno.ENODATA || e.errno() == Errno.ESTALE) {
-        return Optional.empty();
-      }
-      throw e;
+    Optional<byte[]> stored =
+        Errnos.of(Errno.ENODATA, Errno.ESTALE).get(() -> xattrs(directory).get(kind.attribute()));
+    if (stored.isEmpty()) {
+      return Optional.empty();
     }
+    byte[] value = stored.get();
     Matcher header = HEADER.matcher(new String(value, ISO_8859_1));
     if (!header.lookingAt()) {
       throw S3Error.INTERNAL.with(
@@ -229,8 +220,7 @@ final class BucketSettings {
     if (user.isEmpty()) {
       return 0;
     }
-    Account.User account =
-        account(user).orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("unknown access key"));
+    Account.User account = users.require(user);
     if (!account.getRole().equals("admin")) {
       if (account.getUid() != directory.uid()) {
         throw S3Error.ACCESS_DENIED.with(
@@ -241,10 +231,6 @@ final class BucketSettings {
     return account.getUid();
   }
 
-  private Optional<Account.User> account(String user) throws IOException {
-    return accounts.find(Account.KindCase.USER, user).map(Account::getUser);
-  }
-
   private Optional<FileStat> directory(String bucket) throws IOException {
     return own.files()
         .findNoFollow(own.path(bucket)) // A link must not revive a moved bucket's policy.
@@ -253,8 +239,7 @@ final class BucketSettings {
   }
 
   private FileStat requireDirectory(String bucket) throws IOException {
-    return directory(bucket)
-        .orElseThrow(() -> S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist"));
+    return directory(bucket).orElseThrow(() -> S3Exception.noSuchBucket(bucket));
   }
 
   private ExtendedAttributes xattrs(FileStat directory) {

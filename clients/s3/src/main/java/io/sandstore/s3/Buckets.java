@@ -2,53 +2,27 @@ package io.sandstore.s3;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
-import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Handles the requests that list, create and describe buckets. */
-final class Buckets {
+/** Handles the requests that list, create, describe and delete buckets. */
+record Buckets(ObjectStore store) {
 
   private static final Logger log = LoggerFactory.getLogger(Buckets.class);
 
   private static final String ROOT_MARK = "user.sandstore.buckets";
   private static final String REGION = "us-east-1";
   private static final int BUCKETS_MAX = 10_000;
-  static final String OWNER = "sandstore";
-  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
-  private static final Pattern INVALID_DOTS =
-      Pattern.compile(".*(\\.\\.|\\.-|-\\.).*|[0-9]+(\\.[0-9]+){3}");
 
-  private final ObjectStore store;
-
-  Buckets(ObjectStore store) {
-    this.store = store;
-  }
-
-  /** Also a host's, but not its address. */
-  static boolean isName(String bucket) {
-    return NAME.matcher(bucket).matches()
-        && (bucket.indexOf('.') < 0 || !INVALID_DOTS.matcher(bucket).matches());
-  }
-
-  static String iso(Instant time) {
-    return time.truncatedTo(ChronoUnit.MILLIS).toString().replaceFirst("(:\\d\\d)Z$", "$1.000Z");
-  }
-
-  static Xml owner(Xml xml, String name) {
-    return xml.open(name).element("ID", OWNER).element("DisplayName", OWNER).close();
-  }
+  /** Entries in memory for each level of directories. */
+  private static final int PAGE = 32;
 
   /**
    * @param onlyAccessible omits the buckets that the caller cannot enter, at one request per bucket
@@ -59,18 +33,18 @@ final class Buckets {
       throw S3Error.INVALID_ARGUMENT.with("max-buckets must be at least 1");
     }
     String prefix = exchange.parameter("prefix");
-    String after = decoded(exchange.parameter("continuation-token"));
+    String after = Uris.fromToken(exchange.parameter("continuation-token"));
     String region = exchange.parameter("bucket-region");
     List<Described> found =
         region.isEmpty() || region.equals(REGION)
-            ? page(store, prefix, after, most + 1, onlyAccessible)
+            ? page(prefix, after, most + 1, onlyAccessible)
             : List.of();
     List<Described> shown = found.subList(0, Math.min(most, found.size()));
-    Xml xml = owner(Xml.document("ListAllMyBucketsResult"), "Owner").open("Buckets");
+    Xml xml = Xml.document("ListAllMyBucketsResult").owner("Owner").open("Buckets");
     for (Described entry : shown) {
       xml.open("Bucket")
           .element("Name", entry.name())
-          .element("CreationDate", iso(created(entry.stat())))
+          .element("CreationDate", Xml.time(created(entry.stat())))
           .element("BucketRegion", REGION)
           .close();
     }
@@ -79,49 +53,33 @@ final class Buckets {
       xml.element("Prefix", prefix);
     }
     if (shown.size() < found.size()) {
-      xml.element("ContinuationToken", encoded(shown.getLast().name()));
+      xml.element("ContinuationToken", Uris.toToken(shown.getLast().name()));
     }
     exchange.answer(200, xml);
   }
 
   /** Returns at most {@code limit} buckets that have a prefix and follow a name, in order. */
-  static List<Described> page(ObjectStore store, String prefix, String after, int limit)
-      throws IOException {
-    return page(store, prefix, after, limit, false);
-  }
-
-  private static List<Described> page(
-      ObjectStore store, String prefix, String after, int limit, boolean onlyAccessible)
+  List<Described> page(String prefix, String after, int limit, boolean onlyAccessible)
       throws IOException {
     List<Described> buckets = new ArrayList<>();
-    WholeFiles.Page page;
-    String last = after;
-    do {
-      page = store.files().list(store.root(), last, 0);
-      for (Described entry : page.entries()) {
-        last = entry.name();
-        if (buckets.size() < limit
-            && entry.stat().isDirectory()
-            && isName(last)
-            && last.startsWith(prefix)
-            && (!onlyAccessible || canEnter(store, last))) {
-          buckets.add(entry);
-        }
-      }
-    } while (page.more() && buckets.size() < limit);
+    KeyDirectories.Visitor collect =
+        entry -> {
+          if (entry.stat().isDirectory()
+              && Target.isBucketName(entry.name())
+              && entry.name().startsWith(prefix)
+              && (!onlyAccessible || canEnter(entry.name()))) {
+            buckets.add(entry);
+          }
+          return buckets.size() < limit;
+        };
+    store.directories().scan(store.root(), after, 0, collect);
     return buckets;
   }
 
-  private static boolean canEnter(ObjectStore store, String bucket) throws IOException {
-    try {
-      store.client().access(store.path(bucket), SandstoreClient.EXECUTE);
-      return true;
-    } catch (PosixException e) {
-      if (e.errno() == Errno.EACCES || ObjectStore.isMissing(e)) {
-        return false;
-      }
-      throw e;
-    }
+  private boolean canEnter(String bucket) throws IOException {
+    Errnos closed = Errnos.MISSING.or(Errno.EACCES);
+    return closed.tolerate(
+        () -> store.client().access(store.path(bucket), SandstoreClient.EXECUTE));
   }
 
   /** Neither reads nor new entries change a directory's access time. */
@@ -150,36 +108,28 @@ final class Buckets {
 
   /** Creates the bucket, or returns false if it exists. The caller sends the response. */
   boolean create(Exchange exchange, int mode) throws IOException {
-    if (!isName(exchange.bucket())) {
+    if (!Target.isBucketName(exchange.bucket())) {
       throw S3Error.INVALID_BUCKET_NAME.with(
           "invalid bucket name: use 3 to 63 lower-case letters, digits, dots and hyphens");
     }
     String path = store.path(exchange.bucket());
     exchange.set("Location", "/" + exchange.bucket());
-    try {
-      store.client().mkdir(path, mode);
-      return true;
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EEXIST) {
-        throw e;
-      }
+    boolean created = Errnos.of(Errno.EEXIST).tolerate(() -> store.client().mkdir(path, mode));
+    if (!created) {
       requireWritableBucket(exchange.bucket()); // creating it again succeeds, as in us-east-1
-      return false;
     }
+    return created;
   }
 
   private void requireWritableBucket(String bucket) throws IOException {
     String path = store.path(bucket);
-    if (store.files().find(path).filter(found -> found.stat().isDirectory()).isEmpty()) {
+    if (store.findBucket(bucket).isEmpty()) {
       throw S3Error.BUCKET_EXISTS.with(
           "cannot create bucket " + bucket + ": a file with that name exists");
     }
-    try {
-      store.client().access(path, SandstoreClient.WRITE);
-    } catch (PosixException e) {
-      throw e.errno() == Errno.EACCES
-          ? S3Error.BUCKET_EXISTS.with("cannot create bucket " + bucket + ": another user has it")
-          : e;
+    if (!Errnos.of(Errno.EACCES)
+        .tolerate(() -> store.client().access(path, SandstoreClient.WRITE))) {
+      throw S3Error.BUCKET_EXISTS.with("cannot create bucket " + bucket + ": another user has it");
     }
   }
 
@@ -191,26 +141,63 @@ final class Buckets {
     exchange.answer(200);
   }
 
-  void location(Exchange exchange) throws IOException {
+  /** Sends the empty document of a setting that has one value: the location or versioning. */
+  void getDefault(Exchange exchange, String root) throws IOException {
     store.requireBucket(exchange.bucket());
-    exchange.answer(200, Xml.document("LocationConstraint"));
+    exchange.answer(200, Xml.document(root));
   }
 
-  /** There are none. */
-  void versioning(Exchange exchange) throws IOException {
-    store.requireBucket(exchange.bucket());
-    exchange.answer(200, Xml.document("VersioningConfiguration"));
-  }
-
-  static String encoded(String key) {
-    return Base64.getUrlEncoder().encodeToString(key.getBytes(StandardCharsets.UTF_8));
-  }
-
-  static String decoded(String token) throws S3Exception {
+  /**
+   * Deletes a bucket that contains nothing but {@link KeyDirectories#isPlain plain} directories.
+   *
+   * @throws S3Exception NoSuchBucket, or BucketNotEmpty with the name of an obstacle
+   */
+  void remove(String bucket) throws IOException {
+    store.requireBucket(bucket);
+    String path = store.path(bucket);
     try {
-      return new String(Base64.getUrlDecoder().decode(token), StandardCharsets.UTF_8);
-    } catch (IllegalArgumentException e) {
-      throw S3Error.INVALID_ARGUMENT.with("invalid continuation token: restart the listing");
+      FileStat directory = store.client().lstat(path);
+      if (directory.isSymlink()) {
+        throw S3Error.INVALID_REQUEST.with(
+            "cannot delete bucket " + bucket + ": it is a symbolic link");
+      }
+      walk(path, directory, false); // a refusal must remove nothing
+      walk(path, directory, true);
+    } catch (PosixException e) {
+      if (Errnos.MISSING.has(e)) {
+        store.requireBucket(bucket);
+      } else if (e.errno() != Errno.ENOTEMPTY) {
+        throw e;
+      }
+      throw S3Error.BUCKET_NOT_EMPTY.with("cannot delete the bucket: its directory is not empty");
     }
+  }
+
+  private void walk(String path, FileStat directory, boolean removes) throws IOException {
+    if (!removes && SnapshotKeys.existIn(store, path)) {
+      throw S3Error.BUCKET_NOT_EMPTY.with(
+          "cannot delete the bucket: %s has snapshots; delete them first"
+              .formatted(path.substring(store.path("").length())));
+    }
+    KeyDirectories.Visitor descend =
+        entry -> {
+          String child = path + "/" + entry.name();
+          Errnos.of(Errno.ENOENT, Errno.ESTALE)
+              .tolerate(() -> walk(child, requirePlain(child, entry.stat(), directory), removes));
+          return true;
+        };
+    store.directories().scan(path, "", PAGE, descend);
+    if (removes) {
+      store.client().rmdir(path);
+    }
+  }
+
+  private FileStat requirePlain(String path, FileStat entry, FileStat parent) throws IOException {
+    if (!entry.isDirectory() || !store.directories().isPlain(entry, parent)) {
+      String name = path.substring(store.path("").length()) + (entry.isDirectory() ? "/" : "");
+      throw S3Error.BUCKET_NOT_EMPTY.with(
+          "cannot delete the bucket: it contains " + name + "; delete that first");
+    }
+    return entry;
   }
 }

@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Handles DeleteObjects. Each key succeeds or fails alone. */
-final class BulkDelete {
+record BulkDelete(ObjectStore store, Documents documents) {
 
   private static final Logger log = LoggerFactory.getLogger(BulkDelete.class);
 
@@ -32,14 +32,6 @@ final class BulkDelete {
           object.child("Size").strip(),
           object.child("LastModifiedTime").strip());
     }
-  }
-
-  private final ObjectStore store;
-  private final Documents documents;
-
-  BulkDelete(ObjectStore store, Documents documents) {
-    this.store = store;
-    this.documents = documents;
   }
 
   void handle(Exchange exchange) throws IOException {
@@ -96,9 +88,7 @@ final class BulkDelete {
       if (item.key.isEmpty()) {
         throw S3Error.INVALID_ARGUMENT.with("the key must not be empty");
       }
-      if (!item.version.isEmpty() && !item.version.equals("null")) {
-        throw S3Error.NOT_IMPLEMENTED.with("object versions are not supported");
-      }
+      UnsupportedFeatures.rejectVersion(item.version);
       store.deleteIf(bucket, item.key, object -> check(item, object));
       return Optional.empty();
     } catch (S3Exception e) {

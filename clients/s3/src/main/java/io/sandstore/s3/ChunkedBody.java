@@ -4,7 +4,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -23,7 +22,7 @@ final class ChunkedBody extends InputStream {
   private final InputStream in;
   private final Optional<Seal> seal;
   private final boolean hasTrailers;
-  private final MessageDigest chunkHash = Seal.sha256();
+  private final Sum.Digest chunkHash = Sum.SHA256.begin();
   private final Map<String, String> trailers = new LinkedHashMap<>();
   private String before;
   private String claimed = "";
@@ -106,7 +105,7 @@ final class ChunkedBody extends InputStream {
 
   private void verifyChunk() throws S3Exception {
     if (seal.isPresent()) {
-      String hash = Seal.hex(chunkHash.digest());
+      String hash = Seal.hex(chunkHash.done()); // Also resets the digest.
       verify("AWS4-HMAC-SHA256-PAYLOAD", claimed, Seal.EMPTY_HASH, hash);
     }
   }

@@ -93,7 +93,7 @@ final class CloneRequests {
                             .map(BucketDirectory::toString)
                             .orElse(null))
                     .put("source_version", origin.sourceVersion())
-                    .put("created", Buckets.iso(origin.created()))
+                    .put("created", Xml.time(origin.created()))
                     .put("bytes", origin.bytes())
                     .put("files", origin.files()));
   }
@@ -113,7 +113,7 @@ final class CloneRequests {
             store.client(),
             source(path, "base"),
             path,
-            Buckets.decoded(exchange.parameter("continuation-token")));
+            Uris.fromToken(exchange.parameter("continuation-token")));
     List<TreeDiff.Entry> found = List.of();
     while (found.isEmpty() && diff.hasMore()) {
       found = diff.nextPage();
@@ -123,9 +123,7 @@ final class CloneRequests {
     page.forEach(entry -> describe(entry, diff.attributes(entry), changes));
     result.put(
         "next",
-        diff.hasMore() || page.size() < found.size()
-            ? Buckets.encoded(page.getLast().path())
-            : null);
+        diff.hasMore() || page.size() < found.size() ? Uris.toToken(page.getLast().path()) : null);
   }
 
   private static void describe(TreeDiff.Entry entry, List<String> attributes, ArrayNode changes) {

@@ -47,20 +47,30 @@ record Conditions(
    * @throws S3Exception NotModified or PreconditionFailed
    */
   void requireToRead(StoredObject object) throws S3Exception {
+    requireUnchanged(object, "");
+    Optional<String> header = notModified(object);
+    if (header.isPresent()) {
+      throw S3Error.NOT_MODIFIED.with(header.get());
+    }
+  }
+
+  private void requireUnchanged(StoredObject object, String prefix) throws S3Exception {
     if (!match.isEmpty()) {
       if (!lists(match, object.etag())) {
-        throw failed("If-Match");
+        throw failed(prefix + "If-Match");
       }
     } else if (time(unmodifiedSince).filter(object.modified()::isAfter).isPresent()) {
-      throw failed("If-Unmodified-Since");
+      throw failed(prefix + "If-Unmodified-Since");
     }
-    if (!noneMatch.isEmpty()) {
-      if (lists(noneMatch, object.etag())) {
-        throw S3Error.NOT_MODIFIED.with("If-None-Match");
-      }
-    } else if (time(modifiedSince).filter(t -> !object.modified().isAfter(t)).isPresent()) {
-      throw S3Error.NOT_MODIFIED.with("If-Modified-Since");
-    }
+  }
+
+  /** Returns the header by which the client already has this version, if there is one. */
+  private Optional<String> notModified(StoredObject object) {
+    return noneMatch.isEmpty()
+        ? time(modifiedSince)
+            .filter(t -> !object.modified().isAfter(t))
+            .map(_ -> "If-Modified-Since")
+        : Optional.of("If-None-Match").filter(_ -> lists(noneMatch, object.etag()));
   }
 
   /**
@@ -72,9 +82,7 @@ record Conditions(
       if (object.isEmpty()) {
         throw S3Error.NO_SUCH_KEY.with("If-Match was given, but the object does not exist");
       }
-      if (!lists(match, object.get().etag())) {
-        throw failed("If-Match");
-      }
+      requireUnchanged(object.get(), "");
     }
     if (object.isPresent() && !noneMatch.isEmpty() && lists(noneMatch, object.get().etag())) {
       throw failed("If-None-Match");
@@ -90,10 +98,10 @@ record Conditions(
 
   /** Like {@link #requireToRead}, but every failure is a 412 that names a header of the copy. */
   void requireToCopy(StoredObject source) throws S3Exception {
-    try {
-      requireToRead(source);
-    } catch (S3Exception e) {
-      throw failed("x-amz-copy-source-" + e.details().getOrDefault("Condition", e.message()));
+    requireUnchanged(source, "x-amz-copy-source-");
+    Optional<String> header = notModified(source);
+    if (header.isPresent()) {
+      throw failed("x-amz-copy-source-" + header.get());
     }
   }
 

@@ -1,7 +1,6 @@
 package io.sandstore.s3;
 
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -27,7 +26,7 @@ final class Cors {
   }
 
   /** Sets the headers of the response to an OPTIONS request, which needs no signature. */
-  void preflight(String bucket, Signatures.Message message, Response response) throws IOException {
+  void preflight(String bucket, Message message, Response response) throws IOException {
     if (message.header("origin").isEmpty() || message.header(METHOD).isEmpty()) {
       throw S3Error.INVALID_REQUEST.with(
           "a preflight request needs the headers Origin and Access-Control-Request-Method");
@@ -45,17 +44,16 @@ final class Cors {
    *
    * @return whether a rule matched
    */
-  boolean addHeaders(String bucket, Signatures.Message message, Response response)
-      throws IOException {
+  boolean addHeaders(String bucket, Message message, Response response) throws IOException {
     String origin = message.header("origin");
-    if (origin.isEmpty() || !Buckets.isName(bucket)) {
+    if (origin.isEmpty() || !Target.isBucketName(bucket)) {
       return false;
     }
     String method = message.header(METHOD).isEmpty() ? message.method() : message.header(METHOD);
     List<String> requested =
-        message.headers().values(HEADERS).stream()
-            .flatMap(value -> Arrays.stream(value.split(",", -1)))
-            .map(name -> name.strip().toLowerCase(Locale.ROOT))
+        message
+            .elements(HEADERS)
+            .map(name -> name.toLowerCase(Locale.ROOT))
             .filter(name -> !name.isEmpty())
             .toList();
     HttpFields.Mutable headers = response.getHeaders();

@@ -4,9 +4,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.BucketSettings.Kind;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.random.RandomGenerator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +28,6 @@ final class Dispatcher {
   private final Acls acls;
   private final AttachedBuckets attached;
   private final Lifecycles lifecycles;
-  private final RandomGenerator random = new SecureRandom();
   private final Documents documents = new Documents(DOCUMENT_BYTES_MAX, Duration.ofSeconds(10));
 
   Dispatcher(ObjectStore store, BucketSettings settings, int bucketMode, AttachedBuckets attached) {
@@ -40,7 +37,7 @@ final class Dispatcher {
     this.bucketMode = bucketMode;
     this.attached = attached;
     this.lifecycles = new Lifecycles(settings);
-    this.own = new Objects(store, lifecycles.header()::set);
+    this.own = new Objects(store, new ObjectBuffers(), lifecycles.header()::set);
     this.users = new UserStores(store);
     this.configuration = new BucketDocuments(settings, publicAccess);
     this.publicReads = new PublicReads(store, settings, publicAccess, own);
@@ -103,16 +100,13 @@ final class Dispatcher {
   /** Frees the caller's uploads in a deleted bucket. The {@link Sweeper} frees all others. */
   private void removeUploads(String bucket, String user) {
     try {
-      new Uploads(view(user, Operation.ABORT_MULTIPART_UPLOAD), random).removeOrphaned(bucket);
+      new Uploads(view(user, Operation.ABORT_MULTIPART_UPLOAD)).removeOrphaned(bucket);
     } catch (IOException e) {
       log.debug("cannot remove the uploads of bucket {}; will retry: {}", bucket, e.getMessage());
     }
   }
 
   private ObjectStore view(String user, Operation operation) throws IOException {
-    if (user.isEmpty()) {
-      return store;
-    }
     return switch (operation) {
       case PUT_OBJECT,
           COPY_OBJECT,
@@ -135,8 +129,7 @@ final class Dispatcher {
       throws IOException {
     Buckets buckets = new Buckets(view);
     Objects objects = own.of(view);
-    Uploads uploads = new Uploads(view, random);
-    Parts parts = new Parts(view, objects, uploads, documents);
+    Parts parts = new Parts(view, documents);
     switch (operation) {
       case LIST_BUCKETS -> buckets.list(exchange, !user.isEmpty() && createsPrivateBuckets());
       case CREATE_BUCKET -> {
@@ -151,15 +144,15 @@ final class Dispatcher {
         exchange.answer(200);
       }
       case DELETE_BUCKET -> {
-        new BucketRemoval(view).remove(exchange.bucket());
+        buckets.remove(exchange.bucket());
         lifecycles.header().forget(exchange.bucket());
         settings.invalidate();
         exchange.answer(204);
         removeUploads(exchange.bucket(), user);
       }
       case HEAD_BUCKET -> buckets.head(exchange);
-      case GET_BUCKET_LOCATION -> buckets.location(exchange);
-      case GET_BUCKET_VERSIONING -> buckets.versioning(exchange);
+      case GET_BUCKET_LOCATION -> buckets.getDefault(exchange, "LocationConstraint");
+      case GET_BUCKET_VERSIONING -> buckets.getDefault(exchange, "VersioningConfiguration");
       case GET_BUCKET_POLICY -> configuration.getPolicy(exchange, user);
       case PUT_BUCKET_POLICY -> configuration.putPolicy(exchange, user);
       case DELETE_BUCKET_POLICY -> configuration.delete(exchange, Kind.POLICY, user);
@@ -181,20 +174,20 @@ final class Dispatcher {
       case PUT_ACL -> acls.put(exchange, view, user);
       case LIST_OBJECTS -> new ObjectLists(view, true).list(exchange);
       case DELETE_OBJECTS -> new BulkDelete(view, documents).handle(exchange);
-      case GET_OBJECT -> objects.get(exchange);
+      case GET_OBJECT -> objects.get(exchange, _ -> true);
       case PUT_OBJECT -> objects.put(exchange);
       case COPY_OBJECT -> new ObjectCopies(view, publicReads::copySource).copy(exchange);
       case DELETE_OBJECT -> objects.delete(exchange);
-      case GET_OBJECT_ATTRIBUTES -> new ObjectSummaries(view).get(exchange);
-      case GET_OBJECT_TAGGING -> new ObjectTags(view).get(exchange);
-      case PUT_OBJECT_TAGGING -> new ObjectTags(view).put(exchange);
-      case DELETE_OBJECT_TAGGING -> new ObjectTags(view).delete(exchange);
+      case GET_OBJECT_ATTRIBUTES -> new ObjectMetadata(view).getAttributes(exchange);
+      case GET_OBJECT_TAGGING -> new ObjectMetadata(view).getTags(exchange);
+      case PUT_OBJECT_TAGGING -> new ObjectMetadata(view).putTags(exchange);
+      case DELETE_OBJECT_TAGGING -> new ObjectMetadata(view).deleteTags(exchange);
       case CREATE_MULTIPART_UPLOAD -> parts.begin(exchange);
       case UPLOAD_PART -> parts.put(exchange, new ObjectCopies(view, publicReads::copySource));
       case COMPLETE_MULTIPART_UPLOAD -> parts.complete(exchange);
       case ABORT_MULTIPART_UPLOAD -> parts.abort(exchange);
       case LIST_PARTS -> parts.listParts(exchange);
-      case LIST_MULTIPART_UPLOADS -> new UploadListing(uploads).list(exchange);
+      case LIST_MULTIPART_UPLOADS -> new UploadListing(new Uploads(view)).list(exchange);
     }
   }
 }

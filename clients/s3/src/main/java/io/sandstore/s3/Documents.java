@@ -39,31 +39,23 @@ final class Documents {
    */
   Room read(Body body, String root, Xml.Reader reader) throws IOException {
     int length = (int) Math.min(BYTES_MAX, body.length().orElse(BYTES_MAX));
-    int taken = length <= SMALL_BYTES ? 0 : length;
-    take(taken);
-    boolean read = false;
+    Room room = reserve(length <= SMALL_BYTES ? 0 : length);
     try {
       Xml.parse(body.readAll(BYTES_MAX), root, reader);
-      read = true;
-      return () -> bytes.release(taken);
-    } finally {
-      if (!read) {
-        bytes.release(taken);
-      }
+      return room;
+    } catch (IOException | RuntimeException | Error e) {
+      room.close();
+      throw e;
     }
   }
 
   /** Reserves memory for a request that is not XML, and waits as {@link #read} does. */
   Room reserve(int count) throws S3Exception {
-    take(count);
-    return () -> bytes.release(count);
-  }
-
-  private void take(int count) throws S3Exception {
     try {
       if (count > 0 && !bytes.tryAcquire(count, patience.toMillis(), TimeUnit.MILLISECONDS)) {
         throw S3Error.SLOW_DOWN.with("too many large requests are in flight: retry later");
       }
+      return () -> bytes.release(count);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw S3Error.SLOW_DOWN.with("the gateway is shutting down: retry later");

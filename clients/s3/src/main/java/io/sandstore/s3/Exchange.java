@@ -20,7 +20,7 @@ import org.eclipse.jetty.server.Response;
  * @param parameters of the query
  */
 record Exchange(
-    Signatures.Message message,
+    Message message,
     String bucket,
     String key,
     Map<String, String> parameters,
@@ -70,10 +70,6 @@ record Exchange(
 
   void set(String name, String value) {
     response.getHeaders().put(name, value);
-  }
-
-  void setDate(HttpHeader name, Instant time) {
-    set(name.asString(), date(time));
   }
 
   static String date(Instant time) {

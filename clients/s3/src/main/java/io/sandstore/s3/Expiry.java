@@ -1,6 +1,5 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
@@ -8,10 +7,8 @@ import io.sandstore.client.WholeFiles;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.BucketSettings.Document;
 import io.sandstore.s3.BucketSettings.Kind;
-import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -83,7 +80,7 @@ final class Expiry {
     try {
       for (LifecycleRule rule : rules) {
         if (rule.expiresObjects() && rule.date().filter(now::isBefore).isEmpty()) {
-          expireObjects(rule);
+          countIfDenied(() -> expireObjects(rule));
         }
       }
       if (rules.stream().anyMatch(rule -> rule.enabled() && rule.abortDays() > 0)) {
@@ -120,22 +117,15 @@ final class Expiry {
   private void expireObjects(LifecycleRule rule) throws IOException {
     Optional<String> next = Optional.of("");
     while (next.isPresent()) {
-      Listing page;
-      try {
-        Listing.Query query =
-            new Listing.Query(rule.filter().prefix(), next.get(), "", PAGE, false);
-        page = Listing.of(author, bucket, query, Attributes.TAGS, WholeFiles.ARRIVED);
-      } catch (PosixException e) {
-        countIfDenied(e);
-        return;
-      }
+      Listing.Query query = new Listing.Query(rule.filter().prefix(), next.get(), "", PAGE, false);
+      Listing page = Listing.of(author, bucket, query, Attributes.TAGS, WholeFiles.ARRIVED);
       for (KeyStream.Found found : page.objects()) {
         StoredObject object = StoredObject.of(found.path(), found.file());
         if (isDue(rule.expiry(found.from(), object))) {
           if (!rulesAreUnchanged()) {
             return;
           }
-          delete(rule, found.from(), object.file());
+          countIfDenied(() -> delete(rule, found.from(), object.file()));
         }
       }
       next = page.next();
@@ -159,8 +149,8 @@ final class Expiry {
     } catch (S3Exception e) {
       // It has changed, or its path is too long for a key.
     } catch (PosixException e) {
-      if (!ObjectStore.isMissing(e) && e.errno() != Errno.ESTALE) {
-        countIfDenied(e);
+      if (!Errnos.MISSING.has(e) && e.errno() != Errno.ESTALE) {
+        throw e;
       }
     }
   }
@@ -177,46 +167,26 @@ final class Expiry {
     return directory.lstat(names.getLast());
   }
 
-  private void countIfDenied(PosixException e) throws PosixException {
-    if (e.errno() != Errno.EACCES && e.errno() != Errno.EPERM) {
-      throw e;
+  private void countIfDenied(Errnos.Action action) throws IOException {
+    if (!Errnos.of(Errno.EACCES, Errno.EPERM).tolerate(action)) {
+      denied++;
     }
-    denied++;
   }
 
   /** An admin's rules cover everyone's uploads, and a user's only that user's. */
   private void abortUploads(List<LifecycleRule> rules) throws IOException {
     UserStores users = new UserStores(own);
     List<String> uploaders = new ArrayList<>(List.of(document.author()));
-    if (authorIsAdmin()) {
+    if (document.author().isEmpty()
+        || users.find(document.author()).filter(u -> u.getRole().equals("admin")).isPresent()) {
       uploaders.addAll(users.uploaders());
     }
+    Uploads.Selector<Uploads.Upload> due =
+        upload ->
+            rules.stream().anyMatch(r -> isDue(r.abortTime(upload.key(), upload.stat().mtime())))
+                && rulesAreUnchanged();
     for (String user : uploaders) {
-      try {
-        abortUploads(user.isEmpty() ? own : users.forUploads(user), rules);
-      } catch (PosixException e) {
-        countIfDenied(e);
-      }
+      countIfDenied(() -> uploads += new Uploads(users.forUploads(user)).removeIf(bucket, due));
     }
-  }
-
-  private boolean authorIsAdmin() throws IOException {
-    return document.author().isEmpty()
-        || new AccountBook(own.client())
-            .find(Account.KindCase.USER, document.author())
-            .filter(account -> account.getUser().getRole().equals("admin"))
-            .isPresent();
-  }
-
-  private void abortUploads(ObjectStore view, List<LifecycleRule> rules) throws IOException {
-    uploads +=
-        new Uploads(view, new SecureRandom())
-            .removeIf(
-                bucket,
-                upload ->
-                    rules.stream()
-                            .anyMatch(
-                                rule -> isDue(rule.abortTime(upload.key(), upload.stat().mtime())))
-                        && rulesAreUnchanged());
   }
 }

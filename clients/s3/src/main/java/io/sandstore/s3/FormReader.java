@@ -162,12 +162,10 @@ final class FormReader {
       System.arraycopy(buffer, start, buffer, 0, end - start);
       end -= start;
       start = 0;
-      long begin = System.nanoTime();
-      int count = in.read(buffer, end, buffer.length - end);
+      int count = pace.read(in, buffer, end, buffer.length - end);
       if (count < 0) {
         return false;
       }
-      pace.add(System.nanoTime() - begin, count);
       end += count;
     }
     return true;

@@ -4,7 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.URL;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -13,21 +15,13 @@ import org.eclipse.jetty.http.HttpURI;
 import org.eclipse.jetty.server.Response;
 
 /** Answers PostObject, the upload from a signed HTML form, by turning it into a PutObject. */
-final class FormUploads {
+record FormUploads(Signatures signatures, Dispatcher dispatcher) {
 
   private static final int NAME_CHARS_MAX = 1024;
   private static final String FORM = "multipart/form-data";
   private static final Pattern URL = Pattern.compile("(?i)https?://[!-~]{1,2048}");
 
-  private final Signatures signatures;
-  private final Dispatcher dispatcher;
-
-  FormUploads(Signatures signatures, Dispatcher dispatcher) {
-    this.signatures = signatures;
-    this.dispatcher = dispatcher;
-  }
-
-  static boolean isForm(Signatures.Message message, Target target, List<Uris.Parameter> query) {
+  static boolean isForm(Message message, Target target, List<Uris.Parameter> query) {
     return message.method().equals("POST")
         && !target.bucket().isEmpty()
         && target.key().isEmpty()
@@ -35,7 +29,7 @@ final class FormUploads {
         && message.header("content-type").regionMatches(true, 0, FORM, 0, FORM.length());
   }
 
-  void upload(Signatures.Message request, Target target, InputStream in, Response response)
+  void upload(Message request, Target target, InputStream in, Response response)
       throws IOException {
     FormReader form = new FormReader(request.header("content-type"), in);
     Map<String, String> fields = form.fields();
@@ -48,8 +42,8 @@ final class FormUploads {
     fields.put("bucket", target.bucket());
     FormPolicy.SizeRange sizes = FormPolicy.check(fields, Instant.now());
     target.requireValidBucket(request.method());
-    Signatures.Message put = new Signatures.Message("PUT", request.path(), "", headers(fields));
-    Body body = Body.of(put, seal, form.file(sizes.min(), sizes.max()));
+    Message put = asPut(request.path(), fields);
+    Body body = new Body(put, seal, form.file(sizes.min(), sizes.max()));
     Exchange exchange = new Exchange(put, target.bucket(), key, Map.of(), body, response);
     String etag = '"' + dispatcher.upload(exchange, seal.user()).etag() + '"';
     String path = (target.hosted() ? "/" : "/" + target.bucket() + "/") + Uris.encode(key, true);
@@ -66,26 +60,26 @@ final class FormUploads {
     return template.replace("${filename}", filename);
   }
 
-  private static RequestHeaders headers(Map<String, String> fields) throws S3Exception {
-    RequestHeaders headers = new RequestHeaders();
-    headers.addText("transfer-encoding", "chunked"); // The size of the file is not known.
+  private static Message asPut(String path, Map<String, String> fields) throws S3Exception {
+    Message put = new Message("PUT", path, "", new HashMap<>());
+    put.addText("transfer-encoding", "chunked"); // The size of the file is not known.
     for (Map.Entry<String, String> field : fields.entrySet()) {
       String name = field.getKey();
       if (name.equals("acl")) {
-        headers.addText(Acls.HEADER, field.getValue());
+        put.addText(Attributes.ACL, field.getValue());
       } else if (name.equals("tagging")) {
-        headers.addText("x-amz-tagging", asQuery(field.getValue()));
+        put.addText("x-amz-tagging", asQuery(field.getValue()));
       } else if (name.startsWith("x-amz-")
           || name.equals("content-md5")
           || Attributes.isKept(name)) {
-        headers.addText(name, field.getValue());
+        put.addText(name, field.getValue());
       }
     }
-    return headers;
+    return put;
   }
 
   private static String asQuery(String tagging) throws S3Exception {
-    return BucketDocuments.parseTags(tagging.getBytes(UTF_8)).entrySet().stream()
+    return Tags.OF_BUCKET.parse(tagging.getBytes(UTF_8), "Tagging").entrySet().stream()
         .map(tag -> Uris.encode(tag.getKey(), false) + "=" + Uris.encode(tag.getValue(), false))
         .collect(Collectors.joining("&"));
   }

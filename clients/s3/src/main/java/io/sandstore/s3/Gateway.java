@@ -1,5 +1,6 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.jvm.ServerCertificate;
@@ -131,10 +132,18 @@ public final class Gateway implements Closeable {
     server.addConnector(connector);
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
     ClusterTracker.Operation<SandstoreClient, Backend> start =
-        connected -> Backend.start(connected, keys, options, bucketMode, attachments);
+        connected -> {
+          connected.mkdirs(options.root());
+          ObjectStore store = new ObjectStore(connected, options.root());
+          Buckets.markRoot(store);
+          KeyRing ring = keys.with(Optional.of(new AccountBook(connected)));
+          AttachedBuckets attached = Attachment.attachAll(attachments, store, bucketMode);
+          return Backend.start(store, ring, attached, bucketMode, options.uploadsKept());
+        };
     ClusterTracker<Backend> cluster =
         new ClusterTracker<>(client, start.apply(client), start, Backend::stop);
-    DrainingHandler handler = new DrainingHandler(new S3Handler(cluster, options));
+    DrainingHandler handler =
+        new DrainingHandler(new S3Handler(cluster, options.domain(), options.requestsMax()));
     server.setHandler(handler);
     Gateway gateway = new Gateway(server, connector, handler, cluster);
     try {

@@ -22,6 +22,10 @@ final class KeyDirectories {
   private static final int MODE = 0755;
   private static final int SET_GID = 02000;
 
+  /** The errors for a file that another request has replaced or moved. */
+  private static final Errnos OVERTAKEN =
+      Errnos.MISSING.or(Errno.EEXIST, Errno.EPERM, Errno.EISDIR);
+
   private final SandstoreClient client;
   private final WholeFiles files;
   private final ImplicitDirectories implicit;
@@ -35,7 +39,7 @@ final class KeyDirectories {
   /** Makes what is missing of a chain of directories; objects in its way go beside it. */
   void create(String above, List<String> names) throws IOException {
     int known = names.size();
-    while (known > 0 && !isDirectory(above + "/" + String.join("/", names.subList(0, known)))) {
+    while (known > 0 && find(above + "/" + String.join("/", names.subList(0, known))).isEmpty()) {
       known--;
     }
     for (int i = known; i < names.size(); i++) {
@@ -46,7 +50,7 @@ final class KeyDirectories {
       } catch (PosixException e) {
         if (e.errno() == Errno.EEXIST) {
           moveBeside(directory, names.get(i));
-        } else if (!ObjectStore.isMissing(e)) {
+        } else if (!Errnos.MISSING.has(e)) {
           throw e;
         }
         return; // something else is there than before: whoever needs the directories asks again
@@ -54,8 +58,30 @@ final class KeyDirectories {
     }
   }
 
-  private boolean isDirectory(String path) throws IOException {
-    return files.find(path).filter(found -> found.stat().isDirectory()).isPresent();
+  /** Returns the directory at a path, which may be a link to it. */
+  Optional<FileStat> find(String path) throws IOException {
+    return files.find(path).map(Described::stat).filter(FileStat::isDirectory);
+  }
+
+  interface Visitor {
+    /** Returns false to end the scan. */
+    boolean visit(Described entry) throws IOException;
+  }
+
+  /** Visits the entries of a directory that follow a name, with one page in memory. */
+  void scan(String path, String after, int pageSize, Visitor visitor, String... xattrs)
+      throws IOException {
+    String last = after;
+    WholeFiles.Page page;
+    do {
+      page = files.list(path, last, pageSize, xattrs);
+      for (Described entry : page.entries()) {
+        last = entry.name();
+        if (!visitor.visit(entry)) {
+          return;
+        }
+      }
+    } while (page.more());
   }
 
   /**
@@ -77,45 +103,25 @@ final class KeyDirectories {
           "a prefix of the key is a symbolic link or a special file, not a directory");
     }
     create(directory, names.subList(0, names.size() - 1));
-    try {
-      if (older.isPresent() && older.get().stat().inode() != found.get().inode()) {
-        files.unlink(beside, new Condition.Unchanged(older.get().stat())); // the plain one counts
-      }
-      client.link(path, beside);
-    } catch (PosixException e) {
-      if (!isOvertaken(e)) {
-        throw e;
-      }
-    }
-    try {
-      if (isNamed(beside, found.get())) {
-        files.unlink(path, new Condition.Unchanged(found.get()));
-      }
-    } catch (PosixException e) {
-      if (!isOvertaken(e)) {
-        throw e;
-      }
-    }
-  }
-
-  /** It is another one by now, or a directory, or moved by somebody else. */
-  private static boolean isOvertaken(PosixException e) {
-    return ObjectStore.isMissing(e)
-        || e.errno() == Errno.EEXIST
-        || e.errno() == Errno.EPERM
-        || e.errno() == Errno.EISDIR;
+    OVERTAKEN.tolerate(
+        () -> {
+          if (older.isPresent() && older.get().stat().inode() != found.get().inode()) {
+            files.unlink(
+                beside, new Condition.Unchanged(older.get().stat())); // the plain one counts
+          }
+          client.link(path, beside);
+        });
+    OVERTAKEN.tolerate(
+        () -> {
+          if (isNamed(beside, found.get())) {
+            files.unlink(path, new Condition.Unchanged(found.get()));
+          }
+        });
   }
 
   /** What has a name, be it a link. */
   Optional<FileStat> lstat(String path) throws IOException {
-    try {
-      return Optional.of(client.lstat(path));
-    } catch (PosixException e) {
-      if (ObjectStore.isMissing(e)) {
-        return Optional.empty();
-      }
-      throw e;
-    }
+    return Errnos.MISSING.get(() -> client.lstat(path));
   }
 
   boolean isNamed(String path, FileStat file) throws IOException {
@@ -124,28 +130,18 @@ final class KeyDirectories {
 
   /** Returns a directory that is empty and not implicit. */
   Optional<Described> findEmpty(String path, String... xattrs) throws IOException {
-    try {
-      return isEmpty(path) ? findExplicit(path, xattrs) : Optional.empty();
-    } catch (PosixException e) {
-      if (ObjectStore.isMissing(e) || e.errno() == Errno.EACCES) {
-        return Optional.empty();
-      }
-      throw e;
-    }
+    Errnos unreadable = Errnos.MISSING.or(Errno.EACCES);
+    return unreadable.find(() -> isEmpty(path) ? findExplicit(path, xattrs) : Optional.empty());
   }
 
   /** Returns a directory that is not implicit. */
   Optional<Described> findExplicit(String path, String... xattrs) throws IOException {
     Optional<Described> found =
         files.findNoFollow(path, xattrs).filter(entry -> entry.stat().isDirectory());
-    try {
-      return found.isEmpty() || implicit.isImplicit(found.get().stat()) ? Optional.empty() : found;
-    } catch (PosixException e) {
-      if (e.errno() == Errno.ESTALE) {
-        return Optional.empty();
-      }
-      throw e;
-    }
+    return found.isEmpty()
+        ? found
+        : Errnos.of(Errno.ESTALE)
+            .find(() -> implicit.isImplicit(found.get().stat()) ? Optional.empty() : found);
   }
 
   private boolean isEmpty(String path) throws IOException {

@@ -5,7 +5,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.Comparator;
@@ -26,6 +25,8 @@ import java.util.PriorityQueue;
 final class KeyStream {
 
   private static final int PAGE_MAX = 1000;
+  private static final Errnos UNREACHABLE = Errnos.MISSING.or(Errno.ESTALE, Errno.ENAMETOOLONG);
+  private static final Errnos UNREADABLE = UNREACHABLE.or(Errno.EACCES);
 
   /** Something whose keys are not lower than {@link #from}. */
   sealed interface Node {
@@ -90,13 +91,7 @@ final class KeyStream {
         case null -> {
           return Optional.empty();
         }
-        case Rest rest -> {
-          try {
-            read(rest);
-          } catch (PosixException e) {
-            skip(rest.directory, e);
-          }
-        }
+        case Rest rest -> skipped(rest.directory).tolerate(() -> read(rest));
         case Found found -> {
           Optional<Node> object =
               found.file.stat().isSymlink() ? follow(found) : Optional.of(found);
@@ -112,41 +107,23 @@ final class KeyStream {
   }
 
   private Optional<Node> follow(Found link) throws IOException {
-    try {
-      return files
-          .find(link.path, xattrs)
-          .filter(target -> target.stat().isFile())
-          .map(target -> new Found(link.from, target, link.path));
-    } catch (PosixException e) {
-      if (!isUnreachable(e) && e.errno() != Errno.EACCES) {
-        throw e;
-      }
-      return Optional.empty();
-    }
+    return UNREADABLE
+        .find(() -> files.find(link.path, xattrs))
+        .filter(target -> target.stat().isFile())
+        .map(target -> new Found(link.from, target, link.path));
   }
 
-  private static boolean isUnreachable(PosixException e) {
-    return ObjectStore.isMissing(e) || e.errno() == Errno.ESTALE || e.errno() == Errno.ENAMETOOLONG;
-  }
-
-  /** Rethrows a failure to read a directory, unless the listing can continue without it. */
-  private void skip(Below directory, PosixException e) throws PosixException {
-    boolean requested = prefix.startsWith(directory.from);
-    if (!isUnreachable(e) && (e.errno() != Errno.EACCES || requested)) {
-      throw e;
-    }
+  /** Returns the errors of a directory after which the listing continues without it. */
+  private Errnos skipped(Below directory) {
+    return prefix.startsWith(directory.from) ? UNREACHABLE : UNREADABLE;
   }
 
   /** Goes on with what is in a directory. */
   void open(Below directory) throws IOException {
-    try {
-      if (KeyNames.ORDER.compare(directory.from, start) >= 0) {
-        readFirst(directory);
-      } else if (start.startsWith(directory.from)) {
-        seek(directory, start.substring(directory.from.length()));
-      }
-    } catch (PosixException e) {
-      skip(directory, e);
+    if (KeyNames.ORDER.compare(directory.from, start) >= 0) {
+      skipped(directory).tolerate(() -> readFirst(directory));
+    } else if (start.startsWith(directory.from)) {
+      skipped(directory).tolerate(() -> seek(directory, start.substring(directory.from.length())));
     }
   }
 

@@ -226,7 +226,7 @@ final class LifecycleXml {
           xml.close();
         }
         case "Prefix", "Key", "Value" -> xml.element(child.name(), text);
-        case "Date" -> xml.element("Date", Buckets.iso(date(text)));
+        case "Date" -> xml.element("Date", Xml.time(date(text)));
         default -> xml.element(child.name(), text.strip());
       }
     }

@@ -18,9 +18,6 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class Lifecycles {
 
-  /** Clients may indent their documents; the stored form has a lower limit. */
-  private static final int REQUEST_BYTES_MAX = 64 << 10;
-
   /** Any further buckets wait for the periodic sweep. */
   private static final int CHANGED_MAX = 1024;
 
@@ -77,16 +74,12 @@ final class Lifecycles {
       throw S3Error.INVALID_ARGUMENT.with(
           "%s must be %s or %s, not '%s'".formatted(MINIMUM_SIZE, FIXED_SIZE, VARYING_SIZE, size));
     }
-    put(exchange.bucket(), user, exchange.body().readAll(REQUEST_BYTES_MAX), size);
+    put(exchange.bucket(), user, exchange.body().readSmall(), size);
     exchange.set(MINIMUM_SIZE, size.isEmpty() ? FIXED_SIZE : size);
     exchange.answer(200);
   }
 
-  void put(String bucket, String user, byte[] configuration) throws IOException {
-    put(bucket, user, configuration, FIXED_SIZE);
-  }
-
-  private void put(String bucket, String user, byte[] configuration, String minimumSize)
+  void put(String bucket, String user, byte[] configuration, String minimumSize)
       throws IOException {
     String xml = new String(LifecycleXml.normalize(configuration), UTF_8);
     String comment = minimumSize.equals(VARYING_SIZE) ? VARYING_COMMENT : "";

@@ -42,7 +42,7 @@ record Listing(
     }
 
     /** The part of a key up to the delimiter that comes after the prefix. */
-    private Optional<String> common(String key) {
+    Optional<String> common(String key) {
       if (delimiter.isEmpty() || !key.startsWith(prefix)) {
         return Optional.empty();
       }

@@ -20,12 +20,6 @@ final class ObjectBuffers {
   /** The total of the bodies that are held whole. The client library copies each once more. */
   static final int BODY_BYTES_MAX = 32 << 20;
 
-  /** Room for one request body. */
-  interface Reservation extends AutoCloseable {
-    @Override
-    void close();
-  }
-
   // Direct buffers, which the socket takes without another copy.
   private final BufferPool large = new BufferPool(LARGE_BUFFERS, LARGE_BYTES);
   private final BufferPool small = new BufferPool(SMALL_BUFFERS, SMALL_BYTES);
@@ -43,7 +37,7 @@ final class ObjectBuffers {
   }
 
   /** Returns empty if a body of this length must be streamed instead of held whole. */
-  Optional<Reservation> forBody(long length) {
+  Optional<Documents.Room> forBody(long length) {
     if (length <= WholeFiles.PUBLISHED_BYTES_MAX) {
       return Optional.of(() -> {}); // Streaming would need a larger buffer.
     }

@@ -16,14 +16,12 @@ import java.util.Optional;
 import java.util.Set;
 
 /** Handles CopyObject, and provides the source of UploadPartCopy. A copy shares blocks. */
-final class ObjectCopies {
+record ObjectCopies(ObjectStore store, PublicSources publicSources) {
 
   /** How often a copy onto itself is tried while other clients replace the object. */
   private static final int ATTEMPTS_MAX = 5;
 
   private static final int READ_BYTES = 256 << 10;
-
-  record Name(String bucket, String key) {}
 
   /**
    * An object to copy.
@@ -43,30 +41,18 @@ final class ObjectCopies {
     Optional<Source> find(String bucket, String key) throws IOException;
   }
 
-  private final ObjectStore store;
-  private final PublicSources publicSources;
-
-  ObjectCopies(ObjectStore store) {
-    this(store, (_, _) -> Optional.empty());
-  }
-
-  ObjectCopies(ObjectStore store, PublicSources publicSources) {
-    this.publicSources = publicSources;
-    this.store = store;
-  }
-
-  static Name sourceName(Exchange exchange) throws S3Exception {
+  static Target sourceName(Exchange exchange) throws S3Exception {
     String source = exchange.header("x-amz-copy-source").replaceFirst("^/", "");
     int version = source.indexOf("?versionId=");
     if (version >= 0 && !source.endsWith("?versionId=null")) {
       throw S3Error.NOT_IMPLEMENTED.with("object versions are not supported");
     }
     String path = Uris.decode(version < 0 ? source : source.substring(0, version), false);
-    int slash = path.indexOf('/');
-    if (slash <= 0 || !Buckets.isName(path.substring(0, slash))) {
+    Target name = Target.of("", "", "/" + path);
+    if (!path.contains("/") || !Target.isBucketName(name.bucket())) {
       throw S3Error.INVALID_ARGUMENT.with("x-amz-copy-source must be BUCKET/KEY");
     }
-    return new Name(path.substring(0, slash), path.substring(slash + 1));
+    return name;
   }
 
   /** Returns the source of a copy if it meets the request's conditions. */
@@ -76,9 +62,9 @@ final class ObjectCopies {
     return source;
   }
 
-  private Source readable(Name name) throws IOException {
+  private Source readable(Target name) throws IOException {
     try {
-      StoredObject object = store.require(name.bucket, name.key);
+      StoredObject object = store.require(name.bucket(), name.key());
       if (PrivateCopies.isPrivate(object.file())) {
         store.client().inode(object.file().inode()).access(SandstoreClient.READ);
       }
@@ -87,7 +73,7 @@ final class ObjectCopies {
       if (e.errno() != Errno.EACCES) {
         throw e;
       }
-      return publicSources.find(name.bucket, name.key).orElseThrow(() -> e);
+      return publicSources.find(name.bucket(), name.key()).orElseThrow(() -> e);
     }
   }
 
@@ -101,14 +87,12 @@ final class ObjectCopies {
 
   void copy(Exchange exchange) throws IOException {
     exchange.body().discard();
-    boolean same = sourceName(exchange).equals(new Name(exchange.bucket(), exchange.key()));
+    boolean same =
+        sourceName(exchange).equals(new Target(exchange.bucket(), exchange.key(), false));
     Conditions conditions = Conditions.of(exchange::header, "");
     StoredObject made =
         same ? copyOntoItself(exchange, conditions) : copy(exchange, source(exchange), conditions);
-    Xml xml =
-        Xml.document("CopyObjectResult")
-            .element("LastModified", Buckets.iso(made.file().mtime()))
-            .element("ETag", '"' + made.etag() + '"');
+    Xml xml = Xml.document("CopyObjectResult").version(made.file().mtime(), made.etag());
     made.attributes().checksums().addWithType(xml);
     exchange.answer(200, xml);
   }
@@ -146,7 +130,7 @@ final class ObjectCopies {
         new Attributes(
                 replaces(exchange, "x-amz-metadata-directive")
                     ? given.headers()
-                    : Acls.forCopy(old, given),
+                    : old.headersWithAcl(given.headers().containsKey(Attributes.ACL)),
                 old.sums(),
                 replaces(exchange, "x-amz-tagging-directive") ? given.tags() : from.tags())
             .withEtag(source.etag());
@@ -168,51 +152,43 @@ final class ObjectCopies {
   }
 
   /**
-   * Copies a range of a file to the start of another.
+   * Copies a range to the start of a file. It shares the blocks, but rewrites those of a public
+   * source: sharing needs the caller's permission.
    *
-   * @throws S3Exception OperationAborted if the source no longer is as {@code source} describes it
+   * @throws S3Exception OperationAborted if the source has changed since it was found
    */
-  void share(StoredObject source, long start, long length, SandFile to) throws IOException {
-    if (length > 0) {
-      try (SandFile file = store.client().open(source.file().inode(), Set.of(OpenFlag.O_RDONLY))) {
-        requireUnchanged(store, source, file, to.copyFrom(file, start, 0, length) == length);
-      }
-    }
-  }
-
-  /** Like {@link #share}, but rewrites a public source: sharing needs the caller's permission. */
   void copyRange(Source source, long start, long length, SandFile to) throws IOException {
-    if (source.publisher.isEmpty() || source.object.file().isDirectory()) {
-      share(source.object, start, length, to);
+    FileStat found = source.object.file();
+    boolean shares = source.publisher.isEmpty() || found.isDirectory();
+    if (shares && length == 0) {
       return;
     }
-    ObjectStore view = source.publisher.get();
-    long inode = source.object.file().inode();
-    try (SandFile file = view.client().open(inode, Set.of(OpenFlag.O_RDONLY))) {
-      ByteBuffer buffer = ByteBuffer.allocate(READ_BYTES);
-      long copied = 0;
-      while (copied < length) {
-        buffer.clear().limit((int) Math.min(READ_BYTES, length - copied));
-        if (file.read(buffer, start + copied) <= 0) {
-          break;
-        }
-        copied += buffer.position();
-        to.write(buffer.flip());
+    ObjectStore view = shares ? store : source.publisher.orElseThrow();
+    try (SandFile file = view.client().open(found.inode(), Set.of(OpenFlag.O_RDONLY))) {
+      long copied = shares ? to.copyFrom(file, start, 0, length) : rewrite(file, start, length, to);
+      WholeFiles.Described now = view.files().describe(file, WholeFiles.OVERWRITES);
+      if (copied != length
+          || now.stat().size() != found.size()
+          || WholeFiles.overwrites(now.xattrs()) != source.object.attributes().overwrites()
+          || !now.stat().mtime().equals(found.mtime())) {
+        throw S3Error.CONFLICT.with("the source object changed during the copy: retry the request");
       }
-      requireUnchanged(view, source.object, file, copied == length);
     }
   }
 
-  private static void requireUnchanged(
-      ObjectStore view, StoredObject source, SandFile file, boolean complete) throws IOException {
-    WholeFiles.Described current = view.files().describe(file, WholeFiles.OVERWRITES);
-    FileStat now = current.stat();
-    if (!complete
-        || now.size() != source.file().size()
-        || WholeFiles.overwrites(current.xattrs()) != source.attributes().overwrites()
-        || !now.mtime().equals(source.file().mtime())) {
-      throw S3Error.CONFLICT.with("the source object changed during the copy: retry the request");
+  private static long rewrite(SandFile from, long start, long size, SandFile to)
+      throws IOException {
+    ByteBuffer buffer = ByteBuffer.allocate(READ_BYTES);
+    long copied = 0;
+    while (copied < size) {
+      buffer.clear().limit((int) Math.min(READ_BYTES, size - copied));
+      if (from.read(buffer, start + copied) <= 0) {
+        break;
+      }
+      copied += buffer.position();
+      to.write(buffer.flip());
     }
+    return copied;
   }
 
   /** Computes checksums by reading a file once, or not at all if none is wanted. */

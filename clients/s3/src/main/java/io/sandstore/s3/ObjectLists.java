@@ -12,21 +12,21 @@ final class ObjectLists {
 
   private static final int KEYS_MAX = 1000;
 
-  private interface Source {
+  /** Lists a bucket after a marker, or from the position that the previous page returned. */
+  interface Source {
     ObjectPage list(String bucket, Listing.Query query, String marker, Optional<String> next)
         throws IOException;
   }
 
   private final Source source;
-  private final boolean links;
 
   /**
    * @param links whether to list symbolic links to files and snapshots, which are never public
    */
   ObjectLists(ObjectStore store, boolean links) {
-    this.links = links;
     this.source =
-        (bucket, query, marker, next) -> {
+        (bucket, asked, marker, next) -> {
+          var query = new Listing.Query(asked.prefix(), "", asked.delimiter(), asked.most(), links);
           Listing.Query rest =
               next.map(query::from).orElse(marker.isEmpty() ? query : query.behind(marker));
           return ObjectPage.of(
@@ -35,9 +35,8 @@ final class ObjectLists {
         };
   }
 
-  ObjectLists(Origin origin) {
-    this.links = false;
-    this.source = (_, query, marker, next) -> origin.list(query, marker, next.orElse(""));
+  ObjectLists(Source source) {
+    this.source = source;
   }
 
   void list(Exchange exchange) throws IOException {
@@ -46,12 +45,12 @@ final class ObjectLists {
     int most = exchange.number("max-keys", KEYS_MAX, KEYS_MAX);
     String delimiter = exchange.parameter("delimiter");
     String prefix = exchange.parameter("prefix");
-    Listing.Query query = new Listing.Query(prefix, "", delimiter, most, links);
+    Listing.Query query = new Listing.Query(prefix, "", delimiter, most);
     String token = exchange.parameter("continuation-token");
     String marker = exchange.parameter(versions ? "key-marker" : second ? "start-after" : "marker");
     Optional<String> start =
         second && exchange.has("continuation-token")
-            ? Optional.of(Buckets.decoded(token))
+            ? Optional.of(Uris.fromToken(token))
             : Optional.empty();
     if (exchange.has("encoding-type") && !exchange.parameter("encoding-type").equals("url")) {
       throw S3Error.INVALID_ARGUMENT.with("encoding-type must be url");
@@ -81,7 +80,7 @@ final class ObjectLists {
       if (!marker.isEmpty()) {
         xml.element("StartAfter", text.apply(marker));
       }
-      found.next().ifPresent(next -> xml.element("NextContinuationToken", Buckets.encoded(next)));
+      found.next().ifPresent(next -> xml.element("NextContinuationToken", Uris.toToken(next)));
     } else {
       xml.element(versions ? "KeyMarker" : "Marker", text.apply(marker));
       if (versions) {
@@ -101,11 +100,10 @@ final class ObjectLists {
       if (versions) {
         xml.element("VersionId", "null").element("IsLatest", "true");
       }
-      xml.element("LastModified", Buckets.iso(object.modified()));
-      xml.element("ETag", '"' + object.etag() + '"');
+      xml.version(object.modified(), object.etag());
       xml.element("Size", object.size());
       if (owners) {
-        Buckets.owner(xml, "Owner");
+        xml.owner("Owner");
       }
       xml.element("StorageClass", "STANDARD").close();
     }

@@ -11,6 +11,7 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -100,13 +101,7 @@ final class ObjectStore {
   }
 
   void mkdirIfMissing(String path, int mode) throws IOException {
-    try {
-      client.mkdir(path, mode);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EEXIST) {
-        throw e;
-      }
-    }
+    Errnos.of(Errno.EEXIST).tolerate(() -> client.mkdir(path, mode));
   }
 
   String path(String bucket) {
@@ -117,10 +112,12 @@ final class ObjectStore {
     return path(bucket) + "/" + String.join("/", names);
   }
 
-  void requireBucket(String bucket) throws IOException {
-    if (files.find(path(bucket)).filter(found -> found.stat().isDirectory()).isEmpty()) {
-      throw S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist");
-    }
+  Optional<FileStat> findBucket(String bucket) throws IOException {
+    return directories.find(path(bucket));
+  }
+
+  FileStat requireBucket(String bucket) throws IOException {
+    return findBucket(bucket).orElseThrow(() -> S3Exception.noSuchBucket(bucket));
   }
 
   // --- Reading ---
@@ -156,14 +153,9 @@ final class ObjectStore {
   }
 
   private Optional<Described> findFile(String path) throws IOException {
-    try {
-      return files.find(path, Attributes.ALL).filter(found -> found.stat().isFile());
-    } catch (PosixException e) {
-      if (isMissing(e)) {
-        return Optional.empty();
-      }
-      throw e;
-    }
+    return Errnos.MISSING
+        .find(() -> files.find(path, Attributes.ALL))
+        .filter(f -> f.stat().isFile());
   }
 
   StoredObject require(String bucket, String key) throws IOException {
@@ -193,22 +185,20 @@ final class ObjectStore {
     for (List<String> names : name.candidates()) {
       String path = path(bucket, names);
       try {
-        WholeFiles.Opened opened = files.open(path, Attributes.ALL);
-        FileStat stat = opened.file().statWhenOpened();
+        OpenObject opened = openFile(path);
         boolean visible = false;
         try {
-          visible = !isHidden(path, stat);
+          visible = !isHidden(path, opened.object.file());
         } finally {
           if (!visible) {
-            opened.file().close();
+            opened.close();
           }
         }
         if (visible) {
-          return new OpenObject(
-              new StoredObject(path, stat, Attributes.of(opened.xattrs())), opened.file());
+          return opened;
         }
       } catch (PosixException e) {
-        if (!isMissing(e) && e.errno() != Errno.EISDIR && e.errno() != Errno.ENXIO) {
+        if (!Errnos.NO_FILE.has(e)) {
           throw e;
         }
       }
@@ -216,12 +206,20 @@ final class ObjectStore {
     throw missing(bucket, key);
   }
 
-  /** Returns true if a path leads nowhere. */
-  static boolean isMissing(PosixException e) {
-    return e.errno() == Errno.ENOENT || e.errno() == Errno.ENOTDIR || e.errno() == Errno.ELOOP;
+  /** Opens a file that has the attributes of an object. */
+  OpenObject openFile(String path) throws IOException {
+    WholeFiles.Opened opened = files.open(path, Attributes.ALL);
+    SandFile file = opened.file();
+    Attributes attributes = Attributes.of(opened.xattrs());
+    return new OpenObject(new StoredObject(path, file.statWhenOpened(), attributes), file);
   }
 
   // --- Writing ---
+
+  void setAttribute(StoredObject object, String name, Map<String, String> lines)
+      throws IOException {
+    client.inode(object.file().inode()).xattrs().set(name, Attributes.value(lines));
+  }
 
   /** A file without a name, whose bytes become an object. */
   SandFile unnamed() throws IOException {
@@ -427,7 +425,7 @@ final class ObjectStore {
         directories.prune(path(bucket), parents(object.path(), bucket));
         return;
       } catch (PosixException e) {
-        if (!isMissing(e) && e.errno() != Errno.EEXIST && e.errno() != Errno.ENOTEMPTY) {
+        if (!Errnos.MISSING.or(Errno.EEXIST, Errno.ENOTEMPTY).has(e)) {
           throw e;
         }
         if (e.errno() == Errno.ENOTEMPTY && SnapshotKeys.existIn(this, object.path())) {

@@ -8,25 +8,26 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.eclipse.jetty.http.HttpField;
 import org.eclipse.jetty.http.HttpFields;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.io.Content;
 
-/** Handles GetObject, HeadObject, PutObject and DeleteObject. */
-final class Objects {
+/**
+ * Handles GetObject, HeadObject, PutObject and DeleteObject.
+ *
+ * @param expiration adds {@code x-amz-expiration} to a response
+ */
+record Objects(
+    ObjectStore store, ObjectBuffers buffers, BiConsumer<Exchange, StoredObject> expiration) {
 
-  static final long BYTES_MAX = 5L << 40;
   private static final int META_BYTES_MAX = 8 << 10;
   private static final long DRAINED_BYTES_MAX = 1L << 30;
 
@@ -45,30 +46,6 @@ final class Objects {
           "x-amz-tagging-count",
           "x-amz-mp-parts-count");
 
-  private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{0,18})-([0-9]{0,18})");
-
-  private final ObjectStore store;
-  private final ObjectBuffers buffers;
-  private final BiConsumer<Exchange, StoredObject> expiration;
-
-  Objects(ObjectStore store) {
-    this(store, (_, _) -> {});
-  }
-
-  /**
-   * @param expiration adds {@code x-amz-expiration} to a response
-   */
-  Objects(ObjectStore store, BiConsumer<Exchange, StoredObject> expiration) {
-    this(store, new ObjectBuffers(), expiration);
-  }
-
-  private Objects(
-      ObjectStore store, ObjectBuffers buffers, BiConsumer<Exchange, StoredObject> expiration) {
-    this.expiration = expiration;
-    this.store = store;
-    this.buffers = buffers;
-  }
-
   /** Those of another view of the store, within the same bound of memory. */
   Objects of(ObjectStore view) {
     return new Objects(view, buffers, expiration);
@@ -80,35 +57,36 @@ final class Objects {
   static Attributes attributes(Exchange exchange) throws S3Exception {
     Map<String, String> headers = new TreeMap<>();
     int bytes = 0;
-    for (String name : exchange.message().headers().names()) {
-      String lower = name.toLowerCase(Locale.ROOT);
-      if (Attributes.isKept(lower)) {
-        String value = String.join(",", exchange.message().headers().values(name));
-        if (lower.equals("content-encoding")) { // how it was sent is not what it is
+    for (String name : exchange.message().headers().keySet()) {
+      if (Attributes.isKept(name)) {
+        String value = String.join(",", exchange.message().values(name));
+        if (name.equals("content-encoding")) { // how it was sent is not what it is
           value =
               Arrays.stream(value.split(",", -1))
                   .map(String::strip)
                   .filter(encoding -> !encoding.isEmpty() && !encoding.equals("aws-chunked"))
                   .collect(Collectors.joining(", "));
         }
-        if (!value.isEmpty() || lower.startsWith(Attributes.META)) {
-          headers.put(lower, value);
-          bytes += lower.length() + value.length();
+        if (!value.isEmpty() || name.startsWith(Attributes.META)) {
+          headers.put(name, value);
+          bytes += name.length() + value.length();
         }
       }
     }
-    headers.computeIfPresent(Acls.HEADER, (_, acl) -> acl.equals(Acls.PUBLIC_READ) ? acl : null);
+    headers.computeIfPresent(
+        Attributes.ACL, (_, acl) -> acl.equals(Attributes.PUBLIC_READ) ? acl : null);
     if (bytes > META_BYTES_MAX) {
       throw S3Error.METADATA_TOO_LARGE.with(
           "the metadata headers exceed the limit of " + META_BYTES_MAX + " bytes");
     }
-    return new Attributes(headers, Map.of(), ObjectTags.parse(exchange.header("x-amz-tagging")));
+    return new Attributes(
+        headers, Map.of(), Tags.OF_OBJECT.parse(exchange.header("x-amz-tagging")));
   }
 
   private static void describe(Exchange exchange, StoredObject object) {
     exchange.set("Content-Type", "binary/octet-stream");
     object.attributes().headers().forEach(exchange::set);
-    exchange.response().getHeaders().remove(Acls.HEADER);
+    exchange.response().getHeaders().remove(Attributes.ACL);
     exchange
         .parameters()
         .forEach(
@@ -117,10 +95,22 @@ final class Objects {
                 exchange.set(name.substring(9), value);
               }
             });
-    OriginVersion.explainEtag(exchange, object);
+    explainEtag(exchange, object);
     exchange.set("Accept-Ranges", "bytes");
     if (!object.attributes().tags().isEmpty()) {
       exchange.set("x-amz-tagging-count", Integer.toString(object.attributes().tags().size()));
+    }
+  }
+
+  /** Sets the headers that keep clients from taking an origin's opaque ETag for an MD5. */
+  private static void explainEtag(Exchange exchange, StoredObject object) {
+    Optional<String> encryption = object.fromOrigin(StoredObject.ORIGIN_ENCRYPTION);
+    if (encryption.isPresent()) {
+      encryption
+          .filter(value -> !value.isEmpty())
+          .ifPresent(value -> exchange.set("x-amz-server-side-encryption", value));
+      Optional.ofNullable(object.attributes().sums().get(Sum.MD5.header()))
+          .ifPresent(md5 -> exchange.set(Attributes.META + "md5chksum", md5)); // for rclone
     }
   }
 
@@ -143,7 +133,7 @@ final class Objects {
     if (numbered && PartSizes.of(object).known()) {
       Checksums part =
           PartChecksums.of(object.attributes())
-              .get(exchange.number("partNumber", 0, Uploads.PARTS_MAX));
+              .get(exchange.number("partNumber", 0, PartSizes.PARTS_MAX));
       if (!part.values().isEmpty()) {
         part.set(exchange);
         exchange.set(Checksums.TYPE, whole.type());
@@ -155,60 +145,9 @@ final class Objects {
 
   // --- Reading ---
 
-  /** Bytes from one to before another. */
-  record Range(long start, long end) {
-
-    /** Empty: all, as for a header that says nothing that is understood. */
-    static Optional<Range> of(String header, long size) throws S3Exception {
-      Matcher matcher = RANGE.matcher(header.strip());
-      if (!matcher.matches() || (matcher.group(1).isEmpty() && matcher.group(2).isEmpty())) {
-        return Optional.empty();
-      }
-      boolean suffix = matcher.group(1).isEmpty();
-      long second =
-          matcher.group(2).isEmpty() ? Long.MAX_VALUE - 1 : Long.parseLong(matcher.group(2));
-      long start = suffix ? Math.max(0, size - second) : Long.parseLong(matcher.group(1));
-      if (!suffix && second < start) {
-        return Optional.empty();
-      }
-      if (start >= size || (suffix && second == 0)) {
-        // AWS's CRT clients always request a range, and recognize an empty object by this size.
-        throw S3Error.INVALID_RANGE
-            .with("the range is outside the object, which has %d bytes".formatted(size))
-            .detail("RangeRequested", matcher.group())
-            .detail("ActualObjectSize", Long.toString(size));
-      }
-      return Optional.of(new Range(start, suffix ? size : Math.min(size, second + 1)));
-    }
-
-    /**
-     * Of what is copied: all without a header. Who misspells one does not want something else.
-     *
-     * @throws S3Exception if it is no range, or one that the source does not have
-     */
-    static Range ofCopy(String header, long size) throws S3Exception {
-      Matcher matcher = RANGE.matcher(header.strip());
-      boolean whole = header.isEmpty();
-      if (!whole
-          && !(matcher.matches() && !matcher.group(1).isEmpty() && !matcher.group(2).isEmpty())) {
-        throw S3Error.INVALID_ARGUMENT.with("x-amz-copy-source-range must be bytes=FIRST-LAST");
-      }
-      long start = whole ? 0 : Long.parseLong(matcher.group(1));
-      long end = whole ? size : Long.parseLong(matcher.group(2)) + 1;
-      if (!whole && (start >= end || end > size)) {
-        throw S3Error.INVALID_RANGE.with(
-            "the range is outside the source object, which has %d bytes".formatted(size));
-      }
-      return new Range(start, end);
-    }
-  }
-
-  /** Also of a HEAD, which gets the same headers. */
-  void get(Exchange exchange) throws IOException {
-    get(exchange, _ -> true);
-  }
-
   /**
+   * Answers a GET, or a HEAD with the same headers.
+   *
    * @param allowed decides on the version of the object that would be sent
    */
   void get(Exchange exchange, Predicate<StoredObject> allowed) throws IOException {
@@ -251,7 +190,7 @@ final class Objects {
     if (!SnapshotKeys.contains(store.client(), object.path(), object.file())) {
       expiration.accept(exchange, object);
     }
-    if (file.isEmpty() || range.start == range.end) {
+    if (file.isEmpty() || range.start() == range.end()) {
       Content.Sink.write(exchange.response(), true, ByteBuffer.allocate(0));
     } else {
       send(exchange, file.get(), range);
@@ -262,7 +201,7 @@ final class Objects {
   static Range setHeaders(Exchange exchange, StoredObject object) throws IOException {
     // Also of an answer that says that nothing has changed.
     exchange.set("ETag", '"' + object.etag() + '"');
-    exchange.setDate(HttpHeader.LAST_MODIFIED, object.modified());
+    exchange.set("Last-Modified", Exchange.date(object.modified()));
     Conditions.of(exchange::header, "").requireToRead(object);
     long size = object.file().size();
     Optional<Range> part = asked(exchange, object);
@@ -272,9 +211,11 @@ final class Objects {
       setChecksums(exchange, object, part.isPresent());
     }
     part.ifPresent(
-        r -> exchange.set("Content-Range", "bytes %d-%d/%d".formatted(r.start, r.end - 1, size)));
+        r ->
+            exchange.set(
+                "Content-Range", "bytes %d-%d/%d".formatted(r.start(), r.end() - 1, size)));
     exchange.response().setStatus(part.isPresent() ? 206 : 200);
-    exchange.response().getHeaders().put(HttpHeader.CONTENT_LENGTH, range.end - range.start);
+    exchange.response().getHeaders().put(HttpHeader.CONTENT_LENGTH, range.end() - range.start());
     return range;
   }
 
@@ -290,8 +231,8 @@ final class Objects {
       if (parts.known()) {
         exchange.set("x-amz-mp-parts-count", Integer.toString(parts.sizes().size()));
       }
-      Range part = parts.range(exchange.number("partNumber", 0, Uploads.PARTS_MAX + 1));
-      return part.start == part.end ? Optional.empty() : Optional.of(part);
+      Range part = parts.range(exchange.number("partNumber", 0, PartSizes.PARTS_MAX + 1));
+      return part.start() == part.end() ? Optional.empty() : Optional.of(part);
     }
     String ifRange = exchange.header("if-range").replace("\"", "");
     boolean ranged = ifRange.isEmpty() || ifRange.equals(object.etag());
@@ -305,22 +246,19 @@ final class Objects {
 
   private void send(Exchange exchange, SandFile file, Range range) throws IOException {
     Pace pace = new Pace();
-    long left = range.end - range.start;
+    long left = range.end() - range.start();
     try (BufferPool.Lease lease = buffers.forResponse(left)) {
       ByteBuffer piece = lease.buffer();
       if (left > piece.capacity()) {
-        file.willRead(range.start, range.end);
+        file.willRead(range.start(), range.end());
       }
       while (left > 0) { // The client library reads ahead while a piece is being sent.
         piece.clear().limit((int) Math.min(piece.capacity(), left));
-        if (file.read(piece, range.end - left) <= 0) {
+        if (file.read(piece, range.end() - left) <= 0) {
           throw new IOException("the file was truncated during the read");
         }
-        int count = piece.flip().remaining();
-        left -= count;
-        long begin = System.nanoTime();
-        Content.Sink.write(exchange.response(), left == 0, piece);
-        pace.add(System.nanoTime() - begin, count);
+        left -= piece.flip().remaining();
+        pace.write(exchange.response(), left == 0, piece);
       }
     }
   }
@@ -341,8 +279,7 @@ final class Objects {
     }
     Body body = exchange.body();
     body.compute(Sum.MD5);
-    Optional<ObjectBuffers.Reservation> room =
-        buffers.forBody(body.length().orElse(Long.MAX_VALUE));
+    Optional<Documents.Room> room = buffers.forBody(body.length().orElse(Long.MAX_VALUE));
     StoredObject made;
     if (room.isPresent()) {
       try (var _ = room.get()) {
@@ -363,8 +300,8 @@ final class Objects {
   }
 
   /** Writes a body to a file; its sums, which are right. */
-  Map<Sum, byte[]> receive(Body body, SandFile file) throws IOException {
-    if (body.length().orElse(0) > BYTES_MAX) {
+  static Map<Sum, byte[]> receive(Body body, SandFile file) throws IOException {
+    if (body.length().orElse(0) > Body.BYTES_MAX) {
       throw S3Error.ENTITY_TOO_LARGE.with("the object exceeds the limit of 5 TiB");
     }
     byte[] buffer = new byte[RECEIVED_BYTES];

@@ -49,26 +49,20 @@ final class OriginCache {
 
   private final ObjectStore store;
   private final String bucket;
-  private final Origin origin;
+  private final OriginDirectory directory;
   private final Semaphore fetches = new Semaphore(FETCHES_MAX, true);
   private final Map<String, CompletableFuture<Optional<StoredObject>>> inFlight =
       new ConcurrentHashMap<>();
 
-  /**
-   * @param store with the gateway's own permissions
-   */
-  OriginCache(ObjectStore store, Attachment attachment) {
-    this.store = store;
-    this.bucket = attachment.bucket();
-    this.origin = attachment.origin();
-  }
-
-  Origin origin() {
-    return origin;
+  /** The directory must have the gateway's own permissions. */
+  OriginCache(OriginDirectory directory) {
+    this.directory = directory;
+    this.store = directory.store();
+    this.bucket = directory.bucket();
   }
 
   OriginRelay relay() {
-    return new OriginRelay(origin, store, bucket);
+    return new OriginRelay(directory.origin(), store, bucket);
   }
 
   /** Returns whether an error means that the cluster or a quota has no space for a copy. */
@@ -143,11 +137,9 @@ final class OriginCache {
         throw busy(key);
       }
       // Another gateway may have attached the empty bucket to a corrected endpoint.
-      Attachment.requireEndpoint(store.client(), store.path(bucket), origin);
+      directory.requireEndpoint();
       Optional<StoredObject> cached = store.find(bucket, key);
-      return cached.isPresent()
-          ? cached
-          : Optional.of(new OriginDownload(origin, store, bucket, true).copy(key, _ -> {}));
+      return cached.isPresent() ? cached : Optional.of(directory.copy(key, true, _ -> {}));
     } catch (PosixException e) {
       if (isFull(e)) {
         pause(key, e, begin);
@@ -180,19 +172,13 @@ final class OriginCache {
     if (cached.isEmpty()) {
       return true;
     }
-    String etag = origin.head(key).etag();
+    String etag = directory.origin().head(key).etag();
     if (OriginVersion.isCopy(cached.get(), etag) && cached.get().etag().equals(etag)) {
       return false;
     }
-    try {
-      store
-          .files()
-          .unlink(cached.get().path(), new WholeFiles.Condition.Unchanged(cached.get().file()));
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EEXIST && !ObjectStore.isMissing(e)) {
-        throw e;
-      }
-    }
+    var unchanged = new WholeFiles.Condition.Unchanged(cached.get().file());
+    Errnos replaced = Errnos.MISSING.or(Errno.EEXIST);
+    replaced.tolerate(() -> store.files().unlink(cached.get().path(), unchanged));
     return true;
   }
 

@@ -4,6 +4,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import software.amazon.awssdk.core.ResponseInputStream;
@@ -28,7 +29,7 @@ final class OriginReader implements AutoCloseable {
   private static final Pattern CONTENT_RANGE =
       Pattern.compile("bytes ([0-9]{1,18})-([0-9]{1,18})/([0-9]{1,18})");
 
-  private final Origin origin;
+  private final OriginBucket origin;
   private final String key;
   private final OriginVersion version;
   private final boolean ignoresRanges;
@@ -48,7 +49,7 @@ final class OriginReader implements AutoCloseable {
   /**
    * @param range the Range header of the first request, or empty; other bytes can be read too
    */
-  OriginReader(Origin origin, String key, String range) throws S3Exception {
+  OriginReader(OriginBucket origin, String key, String range) throws S3Exception {
     this.origin = origin;
     this.key = key;
     this.body = origin.open(key, range);
@@ -91,9 +92,9 @@ final class OriginReader implements AutoCloseable {
         "cannot read " + origin.url() + key + ": the response does not declare the object's size");
   }
 
-  /** Returns the MD5 once the whole object has been read. */
-  Map<Sum, byte[]> sums() {
-    return sums;
+  /** Returns the attributes of a copy, with the MD5 once the whole object has been read. */
+  Attributes attributes(Optional<String> cache) {
+    return version.attributes(sums, cache);
   }
 
   boolean hasRemaining() {
@@ -137,8 +138,7 @@ final class OriginReader implements AutoCloseable {
   }
 
   private int receive(long limit) throws IOException {
-    long begin = System.nanoTime();
-    int count = body.read(buffer, 0, (int) Math.min(buffer.length, limit));
+    int count = pace.read(body, buffer, 0, (int) Math.min(buffer.length, limit));
     if (count < 0) {
       if (size != UNKNOWN) {
         throw new EOFException("the response ended after %d of %d bytes".formatted(position, size));
@@ -147,7 +147,6 @@ final class OriginReader implements AutoCloseable {
       bodyEnd = position;
       return 0;
     }
-    pace.add(System.nanoTime() - begin, count);
     if (hashedBytes == position) {
       md5.update(buffer, 0, count);
       hashedBytes += count;

@@ -9,10 +9,15 @@ import java.util.UUID;
 import org.eclipse.jetty.io.Content;
 
 /** Answers reads of an attached bucket from its origin, and stores nothing. Thread-safe. */
-record OriginRelay(Origin origin, ObjectStore store, String bucket) {
+record OriginRelay(OriginBucket origin, ObjectStore store, String bucket) {
 
   /** Fetches the size and the ETag of a shard, whose index may be cached. */
   private static final String FIRST_BYTE = "bytes=0-0";
+
+  void list(Exchange exchange) throws IOException {
+    new ObjectLists((_, query, marker, next) -> origin.list(query, marker, next.orElse("")))
+        .list(exchange);
+  }
 
   /** Answers a HEAD, or returns false if the origin does not declare the object's size. */
   boolean head(Exchange exchange) throws IOException {
@@ -34,19 +39,15 @@ record OriginRelay(Origin origin, ObjectStore store, String bucket) {
     }
   }
 
-  private static void send(Exchange exchange, OriginReader reader, Objects.Range range)
-      throws IOException {
+  private static void send(Exchange exchange, OriginReader reader, Range range) throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(OriginReader.BUFFER_BYTES);
     Pace pace = new Pace();
     long at = range.start();
     try {
       do {
         reader.read(buffer.clear(), at, range.end());
-        int count = buffer.position();
-        at += count;
-        long begin = System.nanoTime();
-        Content.Sink.write(exchange.response(), at == range.end(), buffer.flip());
-        pace.add(System.nanoTime() - begin, count);
+        at += buffer.position();
+        pace.write(exchange.response(), at == range.end(), buffer.flip());
       } while (at < range.end());
     } catch (S3Exception e) {
       if (!exchange.response().isCommitted()) {

@@ -1,7 +1,6 @@
 package io.sandstore.s3;
 
 import io.sandstore.client.FileStat;
-import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -18,11 +17,6 @@ import software.amazon.awssdk.http.SdkHttpResponse;
  * origin answers the listings. Anywhere else it is an ordinary object.
  */
 record OriginVersion(SdkHttpResponse response) {
-
-  private static final String ETAG = "x-origin-etag";
-  private static final String CACHE = "x-origin-cache";
-  private static final String MODIFIED = "x-origin-modified";
-  private static final String ENCRYPTION = "x-origin-encryption";
 
   private static final String ENCRYPTION_HEADER = "x-amz-server-side-encryption";
   private static final String MD5_FORMAT = "[0-9a-fA-F]{32}";
@@ -83,9 +77,11 @@ record OriginVersion(SdkHttpResponse response) {
     Map<String, String> headers = new TreeMap<>();
     response.forEachHeader(
         (name, values) -> headers.put(name.toLowerCase(Locale.ROOT), String.join(",", values)));
-    headers.keySet().removeIf(name -> !Attributes.isKept(name) || name.equals(Acls.HEADER));
+    headers.keySet().removeIf(name -> !Attributes.isKept(name) || name.equals(Attributes.ACL));
     Attributes copy =
-        new Attributes(headers, Map.of(), Map.of()).withSums(sums).withSum(ETAG, etag());
+        new Attributes(headers, Map.of(), Map.of())
+            .withSums(sums)
+            .withSum(StoredObject.ORIGIN_ETAG, etag());
     if (!etag().matches(MD5_FORMAT)) {
       copy = copy.withEtag(etag());
     }
@@ -93,14 +89,14 @@ record OriginVersion(SdkHttpResponse response) {
       return copy;
     }
     if (etag().matches(MD5_FORMAT) && !etagIsMd5()) {
-      copy = copy.withSum(ENCRYPTION, header(ENCRYPTION_HEADER));
+      copy = copy.withSum(StoredObject.ORIGIN_ENCRYPTION, header(ENCRYPTION_HEADER));
     }
     String date = header("Last-Modified");
     long modifiedMs = date.isEmpty() ? -1 : HttpDateTime.parseToEpoch(date);
     if (modifiedMs >= 0) {
-      copy = copy.withSum(MODIFIED, Long.toString(modifiedMs / 1000));
+      copy = copy.withSum(StoredObject.ORIGIN_MODIFIED, Long.toString(modifiedMs / 1000));
     }
-    return copy.withSum(CACHE, normalize(cache.get() + "/"));
+    return copy.withSum(StoredObject.ORIGIN_CACHE, (cache.get() + "/").replace("//", "/"));
   }
 
   /** Describes an object of an attached bucket that has no file. */
@@ -113,43 +109,6 @@ record OriginVersion(SdkHttpResponse response) {
 
   /** Returns whether an object is an unchanged copy of the version with this ETag. */
   static boolean isCopy(StoredObject object, String etag) {
-    return !etag.isEmpty() && etag.equals(object.attributes().sums().get(ETAG));
-  }
-
-  /** Returns the origin's ETag if the object is in its attached bucket. */
-  static Optional<String> etagOf(StoredObject object) {
-    return recorded(object, ETAG).filter(etag -> etag.matches("[!#-~]{1,256}"));
-  }
-
-  /** Returns the origin's modification time if the object is in its attached bucket. */
-  static Optional<Instant> modifiedOf(StoredObject object) {
-    return recorded(object, MODIFIED)
-        .filter(seconds -> seconds.matches("[0-9]{1,11}"))
-        .map(seconds -> Instant.ofEpochSecond(Long.parseLong(seconds)));
-  }
-
-  /** Sets the headers that keep clients from taking an origin's opaque ETag for an MD5. */
-  static void explainEtag(Exchange exchange, StoredObject object) {
-    Optional<String> encryption = recorded(object, ENCRYPTION);
-    if (encryption.isPresent()) {
-      encryption
-          .filter(value -> !value.isEmpty())
-          .ifPresent(value -> exchange.set(ENCRYPTION_HEADER, value));
-      Optional.ofNullable(object.attributes().sums().get(Sum.MD5.header()))
-          .ifPresent(md5 -> exchange.set(Attributes.META + "md5chksum", md5)); // for rclone
-    }
-  }
-
-  private static Optional<String> recorded(StoredObject object, String name) {
-    Map<String, String> sums = object.attributes().sums();
-    String cache = sums.get(CACHE);
-    return cache != null && normalize(object.path()).startsWith(cache)
-        ? Optional.ofNullable(sums.get(name))
-        : Optional.empty();
-  }
-
-  /** A gateway's root may end with a slash. */
-  private static String normalize(String path) {
-    return path.replace("//", "/");
+    return !etag.isEmpty() && etag.equals(object.attributes().sums().get(StoredObject.ORIGIN_ETAG));
   }
 }

@@ -1,5 +1,10 @@
 package io.sandstore.s3;
 
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import org.eclipse.jetty.io.Content;
+
 /**
  * How fast a client sends or takes bytes: what one waits for another cannot have. Counts only the
  * time for which the client is waited for. One that does nothing at all is cut off by the server.
@@ -11,6 +16,24 @@ final class Pace {
 
   private long nanos;
   private long bytes;
+
+  /** Reads as {@link InputStream#read(byte[], int, int)} does, and fails as {@link #add} does. */
+  int read(InputStream in, byte[] into, int offset, int most) throws IOException {
+    long begin = System.nanoTime();
+    int count = in.read(into, offset, most);
+    if (count > 0) {
+      add(System.nanoTime() - begin, count);
+    }
+    return count;
+  }
+
+  /** Sends a buffer, and fails as {@link #add} does. */
+  void write(Content.Sink response, boolean last, ByteBuffer buffer) throws IOException {
+    int count = buffer.remaining();
+    long begin = System.nanoTime();
+    Content.Sink.write(response, last, buffer);
+    add(System.nanoTime() - begin, count);
+  }
 
   /**
    * @throws S3Exception RequestTimeout after half a minute at less than 1 KiB/s

@@ -14,6 +14,7 @@ record PartSizes(boolean known, List<Long> sizes) {
   /** Among the sums of the bytes, with which it goes when somebody writes to them. */
   static final String ATTRIBUTE = "x-parts";
 
+  static final int PARTS_MAX = 10_000;
   private static final int TEXT_MAX = 8 << 10;
 
   static PartSizes of(StoredObject object) {
@@ -32,7 +33,7 @@ record PartSizes(boolean known, List<Long> sizes) {
       }
       int x = run.indexOf('x');
       int count = Integer.parseInt(run.substring(x + 1));
-      if (sizes.size() + count > Uploads.PARTS_MAX) {
+      if (sizes.size() + count > PARTS_MAX) {
         return List.of();
       }
       long size = Long.parseLong(run.substring(0, x));
@@ -60,12 +61,12 @@ record PartSizes(boolean known, List<Long> sizes) {
    * @param number from 1 on
    * @throws S3Exception if the object has no such part
    */
-  Objects.Range range(int number) throws S3Exception {
+  Range range(int number) throws S3Exception {
     if (number < 1 || number > sizes.size()) {
       throw S3Error.INVALID_PART.with(
           "partNumber is out of range: the object has %d parts".formatted(sizes.size()));
     }
     long start = sizes.subList(0, number - 1).stream().mapToLong(s -> s).sum();
-    return new Objects.Range(start, start + sizes.get(number - 1));
+    return new Range(start, start + sizes.get(number - 1));
   }
 }

@@ -22,14 +22,12 @@ final class Parts {
   private static final long HASHED_COPY_BYTES_MAX = 1 << 30;
 
   private final ObjectStore store;
-  private final Objects objects;
   private final Uploads uploads;
   private final Documents documents;
 
-  Parts(ObjectStore store, Objects objects, Uploads uploads, Documents documents) {
+  Parts(ObjectStore store, Documents documents) {
     this.store = store;
-    this.objects = objects;
-    this.uploads = uploads;
+    this.uploads = new Uploads(store);
     this.documents = documents;
   }
 
@@ -55,13 +53,13 @@ final class Parts {
 
   void put(Exchange exchange, ObjectCopies copies) throws IOException {
     int number = exchange.number("partNumber", 0, Integer.MAX_VALUE);
-    if (number < 1 || number > Uploads.PARTS_MAX) {
+    if (number < 1 || number > PartSizes.PARTS_MAX) {
       throw S3Error.INVALID_ARGUMENT.with(
-          "partNumber is " + number + ": it must be 1 to " + Uploads.PARTS_MAX);
+          "partNumber is " + number + ": it must be 1 to " + PartSizes.PARTS_MAX);
     }
     String id = exchange.parameter("uploadId");
     Uploads.Upload upload = uploads.require(exchange.bucket(), exchange.key(), id);
-    WriteAccess.require(store, exchange.bucket(), exchange.key());
+    new Staging(store, exchange.bucket(), exchange.key()).requireAccess();
     Set<Sum> wanted = EnumSet.of(Sum.MD5);
     UploadChecksums.of(upload).algorithm().ifPresent(wanted::add);
     if (!exchange.header("x-amz-copy-source").isEmpty()) {
@@ -73,7 +71,7 @@ final class Parts {
     }
     wanted.forEach(exchange.body()::compute);
     try (SandFile file = uploads.unnamed(exchange.bucket(), id)) {
-      Map<Sum, byte[]> sums = objects.receive(exchange.body(), file);
+      Map<Sum, byte[]> sums = Objects.receive(exchange.body(), file);
       Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);
       exchange.set("ETag", '"' + part.etag() + '"');
       part.attributes().checksums().set(exchange);
@@ -88,7 +86,7 @@ final class Parts {
     ObjectCopies.Source from = copies.source(exchange);
     StoredObject source = from.object();
     long size = source.file().size();
-    Objects.Range range = Objects.Range.ofCopy(exchange.header("x-amz-copy-source-range"), size);
+    Range range = Range.ofCopy(exchange.header("x-amz-copy-source-range"), size);
     long length = range.end() - range.start();
     Map<Sum, byte[]> sums = new EnumMap<>(Sum.class);
     Set<Sum> missing = EnumSet.noneOf(Sum.class);
@@ -105,10 +103,7 @@ final class Parts {
       sums.putAll(ObjectCopies.digests(file, missing));
       PrivateCopies.restrict(file, List.of(source.file()));
       Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);
-      Xml xml =
-          Xml.document("CopyPartResult")
-              .element("LastModified", Buckets.iso(part.file().mtime()))
-              .element("ETag", '"' + part.etag() + '"');
+      Xml xml = Xml.document("CopyPartResult").version(part.file().mtime(), part.etag());
       part.attributes().checksums().add(xml);
       exchange.answer(200, xml);
     }
@@ -119,9 +114,10 @@ final class Parts {
     Xml.Reader reader =
         child -> {
           if (child.name().equals("Part")) {
-            if (wanted.size() == Uploads.PARTS_MAX) {
+            if (wanted.size() == PartSizes.PARTS_MAX) {
               throw S3Error.MALFORMED_XML.with(
-                  "the request lists more than the limit of %d parts".formatted(Uploads.PARTS_MAX));
+                  "the request lists more than the limit of %d parts"
+                      .formatted(PartSizes.PARTS_MAX));
             }
             wanted.add(wanted(child));
           }
@@ -184,7 +180,7 @@ final class Parts {
   void listParts(Exchange exchange) throws IOException {
     String id = exchange.parameter("uploadId");
     Uploads.Upload upload = uploads.require(exchange.bucket(), exchange.key(), id);
-    int after = exchange.number("part-number-marker", 0, Uploads.PARTS_MAX);
+    int after = exchange.number("part-number-marker", 0, PartSizes.PARTS_MAX);
     int most = exchange.number("max-parts", LISTED_MAX, LISTED_MAX);
     List<Uploads.Part> found = uploads.parts(exchange.bucket(), id, after);
     List<Uploads.Part> shown = found.subList(0, Math.min(most, found.size()));
@@ -197,8 +193,7 @@ final class Parts {
     for (Uploads.Part part : shown) {
       xml.open("Part")
           .element("PartNumber", part.number())
-          .element("LastModified", Buckets.iso(part.file().mtime()))
-          .element("ETag", '"' + part.etag() + '"')
+          .version(part.file().mtime(), part.etag())
           .element("Size", part.file().size());
       part.attributes().checksums().add(xml);
       xml.close();

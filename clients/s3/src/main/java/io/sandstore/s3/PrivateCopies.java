@@ -3,7 +3,6 @@ package io.sandstore.s3;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;
@@ -32,17 +31,9 @@ final class PrivateCopies {
     if (models.isEmpty()) {
       return;
     }
-    if (models.size() == 1) {
-      try {
-        copy.setattr(models.getFirst());
-        return;
-      } catch (PosixException e) {
-        if (e.errno() != Errno.EPERM) {
-          throw e;
-        }
-      }
+    if (models.size() > 1 || !Errnos.of(Errno.EPERM).tolerate(() -> copy.setattr(models.get(0)))) {
+      copy.setattr(AttributeChange.NONE.withMode(0600));
     }
-    copy.setattr(AttributeChange.NONE.withMode(0600));
   }
 
   /** Returns the permission bits that a copy may take from the file that it replaces. */

@@ -31,25 +31,13 @@ final class PublicAccess {
     }
   }
 
-  private record PolicyGrant(BucketPolicy policy, Grant grant) {}
+  record PolicyGrant(BucketPolicy policy, Grant grant) {}
 
-  /** The grants that are in force for one bucket. */
-  static final class Rules {
-    private final Optional<PolicyGrant> policy;
-    private final Optional<Grant> acl;
-
-    private Rules(Optional<PolicyGrant> policy, Optional<Grant> acl) {
-      this.policy = policy;
-      this.acl = acl;
-    }
+  /** The grants in force for a bucket. That of its public-read ACL also enables object ACLs. */
+  record Rules(Optional<PolicyGrant> policy, Optional<Grant> acl) {
 
     boolean isPublic() {
       return policy.isPresent() || acl.isPresent();
-    }
-
-    /** Returns the grant of the bucket's public-read ACL, which also enables object ACLs. */
-    Optional<Grant> acl() {
-      return acl;
     }
 
     /** Returns the grant that allows an action, disregarding the ACLs of objects. */
@@ -66,12 +54,12 @@ final class PublicAccess {
 
   PublicAccess(BucketSettings settings) {
     this.settings = settings;
-    this.cache = settings.cached(bucket -> load(settings, bucket));
+    this.cache = settings.cached(this::current);
   }
 
   /** Returns the stored form of a bucket's public-read ACL. */
   static byte[] aclDocument(String bucket) {
-    return (Acls.PUBLIC_READ + " " + bucket).getBytes(UTF_8);
+    return (Attributes.PUBLIC_READ + " " + bucket).getBytes(UTF_8);
   }
 
   /** Returns rules that are at most {@link BucketSettings#CACHED_FOR} old. */
@@ -79,23 +67,14 @@ final class PublicAccess {
     return cache.load(bucket);
   }
 
-  Rules current(String bucket) throws IOException {
-    return load(settings, bucket);
-  }
-
   PublicAccessBlock block(String bucket) throws IOException {
-    return block(settings, bucket);
-  }
-
-  private static PublicAccessBlock block(BucketSettings settings, String bucket)
-      throws IOException {
     Optional<Document> stored = settings.read(bucket, Kind.PUBLIC_ACCESS_BLOCK);
     return stored.isEmpty()
         ? PublicAccessBlock.NONE
         : PublicAccessBlock.parse(stored.get().bytes());
   }
 
-  private static Rules load(BucketSettings settings, String bucket) throws IOException {
+  Rules current(String bucket) throws IOException {
     Optional<Document> policy = settings.read(bucket, Kind.POLICY);
     Optional<Document> acl =
         settings
@@ -104,29 +83,27 @@ final class PublicAccess {
     if (policy.isEmpty() && acl.isEmpty()) {
       return new Rules(Optional.empty(), Optional.empty());
     }
-    PublicAccessBlock block = block(settings, bucket);
+    PublicAccessBlock block = block(bucket);
     return new Rules(
         policy.isEmpty() || block.has(PublicAccessBlock.IGNORE_POLICY)
             ? Optional.empty()
-            : policyGrant(settings, bucket, policy.get()),
+            : policyGrant(bucket, policy.get()),
         acl.isEmpty() || block.has(PublicAccessBlock.IGNORE_ACLS)
             ? Optional.empty()
-            : grant(settings, acl.get()));
+            : grant(acl.get()));
   }
 
-  private static Optional<PolicyGrant> policyGrant(
-      BucketSettings settings, String bucket, Document document) throws IOException {
+  private Optional<PolicyGrant> policyGrant(String bucket, Document document) throws IOException {
     BucketPolicy policy;
     try {
       policy = new BucketPolicy(bucket, document.bytes());
     } catch (S3Exception e) {
       return Optional.empty(); // It names another bucket, or is from a later release.
     }
-    return grant(settings, document).map(grant -> new PolicyGrant(policy, grant));
+    return grant(document).map(grant -> new PolicyGrant(policy, grant));
   }
 
-  private static Optional<Grant> grant(BucketSettings settings, Document document)
-      throws IOException {
+  private Optional<Grant> grant(Document document) throws IOException {
     return settings.asAuthor(document).map(store -> new Grant(store, document.directory()));
   }
 }

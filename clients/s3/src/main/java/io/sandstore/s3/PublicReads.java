@@ -27,8 +27,8 @@ final class PublicReads {
 
   /** Returns the error for an anonymous request that is not allowed. */
   S3Exception rejection(String bucket) throws IOException {
-    if (Buckets.isName(bucket) && visiblyMissing.load(bucket)) {
-      return S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist");
+    if (Target.isBucketName(bucket) && visiblyMissing.load(bucket)) {
+      return S3Exception.noSuchBucket(bucket);
     }
     return denied();
   }
@@ -40,13 +40,7 @@ final class PublicReads {
   /** The names in a root directory that not everyone may list stay hidden. */
   private static boolean isVisiblyMissing(ObjectStore store, String bucket) throws IOException {
     return (store.client().stat(store.root()).mode() & OTHERS_LIST) == OTHERS_LIST
-        && store.files().find(store.path(bucket)).filter(f -> f.stat().isDirectory()).isEmpty();
-  }
-
-  /** Returns false for an anonymous request that no policy can allow. */
-  static boolean isRead(Signatures.Message message, Target target) {
-    boolean reads = message.method().equals("GET") || message.method().equals("HEAD");
-    return reads && Buckets.isName(target.bucket());
+        && store.findBucket(bucket).isEmpty();
   }
 
   /** Answers a request if everyone may make it. Otherwise returns false and sends nothing. */
@@ -62,7 +56,9 @@ final class PublicReads {
           onBucket(exchange, Action.LIST_BUCKET, store -> new Buckets(store).head(exchange));
       case GET_BUCKET_LOCATION ->
           onBucket(
-              exchange, Action.GET_BUCKET_LOCATION, store -> new Buckets(store).location(exchange));
+              exchange,
+              Action.GET_BUCKET_LOCATION,
+              store -> new Buckets(store).getDefault(exchange, "LocationConstraint"));
       default -> false;
     };
   }
@@ -77,7 +73,7 @@ final class PublicReads {
       reportIfMissing(rules, bucket, key);
     }
     return found
-        .filter(object -> byPolicy.isPresent() || Acls.isPublic(object))
+        .filter(object -> byPolicy.isPresent() || object.isPublic())
         .map(object -> new ObjectCopies.Source(object, view));
   }
 
@@ -121,7 +117,7 @@ final class PublicReads {
     try {
       objects
           .of(grant.get().view(exchange.bucket()))
-          .get(exchange, object -> byPolicy.isPresent() || Acls.isPublic(object));
+          .get(exchange, object -> byPolicy.isPresent() || object.isPublic());
       return true;
     } catch (S3Exception e) {
       if (e.error() == S3Error.NO_SUCH_KEY && listing(rules, exchange.key()).isEmpty()) {

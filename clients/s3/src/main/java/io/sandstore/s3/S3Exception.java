@@ -26,9 +26,17 @@ final class S3Exception extends IOException {
       case ENAMETOOLONG -> S3Error.KEY_TOO_LONG.with("the key is too long");
       case EACCES, EPERM -> S3Error.ACCESS_DENIED.with("the cluster denied access");
       case EDQUOT -> S3Error.QUOTA_EXCEEDED.with(e.fault().getMessage());
-      case EROFS -> SnapshotKeys.readOnly();
+      case EROFS -> inSnapshot();
       default -> S3Error.INTERNAL.with(e.errno() + ": " + e.getMessage());
     };
+  }
+
+  static S3Exception inSnapshot() {
+    return S3Error.ACCESS_DENIED.with("the key is in a snapshot, and snapshots are read-only");
+  }
+
+  static S3Exception noSuchBucket(String bucket) {
+    return S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist");
   }
 
   S3Error error() {

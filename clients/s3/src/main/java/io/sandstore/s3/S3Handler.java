@@ -5,9 +5,7 @@ import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.eclipse.jetty.io.Content;
@@ -30,13 +28,15 @@ final class S3Handler extends Handler.Abstract {
   private static final int DRAINED_MAX = 4 << 20;
 
   private final ClusterTracker<Backend> cluster;
-  private final Gateway.Options options;
+  private final String domain;
+  private final int requestsMax;
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
 
-  S3Handler(ClusterTracker<Backend> cluster, Gateway.Options options) {
+  S3Handler(ClusterTracker<Backend> cluster, String domain, int requestsMax) {
     this.cluster = cluster;
-    this.options = options;
+    this.domain = domain;
+    this.requestsMax = requestsMax;
   }
 
   @Override
@@ -49,9 +49,9 @@ final class S3Handler extends Handler.Abstract {
     long begin = System.nanoTime();
     Call call = new Call(request, response);
     try {
-      if (inFlight.incrementAndGet() > options.requestsMax()) {
+      if (inFlight.incrementAndGet() > requestsMax) {
         throw S3Error.SLOW_DOWN.with(
-            "more than %d concurrent requests: retry later".formatted(options.requestsMax()));
+            "more than %d concurrent requests: retry later".formatted(requestsMax));
       }
       call.run(cluster.current());
       callback.succeeded();
@@ -114,16 +114,9 @@ final class S3Handler extends Handler.Abstract {
     }
 
     void run(Backend backend) throws IOException {
-      String query = request.getHttpURI().getQuery();
-      String path = request.getHttpURI().getPath();
-      Signatures.Message message =
-          new Signatures.Message(
-              request.getMethod(),
-              path == null ? "/" : path,
-              query == null ? "" : query,
-              RequestHeaders.of(request.getHeaders()));
+      Message message = Message.of(request);
       resource = Uris.decode(message.path(), false);
-      Target target = Target.of(message.header("host"), options.domain(), resource);
+      Target target = Target.of(message.header("host"), domain, resource);
       if (message.method().equals("OPTIONS")) {
         title = "Preflight";
         backend.cors().preflight(target.bucket(), message, response);
@@ -139,81 +132,66 @@ final class S3Handler extends Handler.Abstract {
       }
       boolean presigned = Signatures.isPresigned(parameters);
       if (!presigned && message.header("authorization").isEmpty()) {
-        if (Batches.isAddressed(target) || WorkspaceRoutes.isAddressed(target)) {
+        if (target.isExtension(Batches.PREFIX) || target.isExtension(WorkspaceRoutes.PREFIX)) {
           throw PublicReads.denied();
         }
-        if (!PublicReads.isRead(message, target)) {
+        if (!message.isRead() || !Target.isBucketName(target.bucket())) {
           boolean mayCreate = message.method().equals("PUT") && target.key().isEmpty();
           throw mayCreate
               ? PublicReads.denied()
               : backend.dispatcher().anonymousRejection(target.bucket());
         }
-        Exchange exchange = exchange(message, target, parameters, Body.of(message, Seal.NONE, in));
+        Exchange exchange = exchange(message, target, parameters, Seal.NONE, in);
         backend.dispatcher().answerAnonymous(operation(exchange), exchange);
         return;
       }
       Seal seal =
           backend.signatures().verify(message, parameters, target.hosted() ? target.bucket() : "");
       if (presigned) {
-        message = RequestHeaders.withQuery(message, parameters);
+        message = message.withQuery(parameters);
       }
-      if (Batches.isAddressed(target)) {
+      if (target.isExtension(Batches.PREFIX)) {
         Batches.Route route = Batches.Route.of(message.method(), target);
         title = route.action().title;
-        backend
-            .batches()
-            .answer(
-                route.action(),
-                exchange(message, route.target(), parameters, Body.of(message, seal, in)),
-                seal.user());
-        return;
-      }
-      if (WorkspaceRoutes.isAddressed(target)) {
+        Exchange exchange = exchange(message, route.target(), parameters, seal, in);
+        backend.batches().answer(route.action(), exchange, backend.view(seal.user()));
+      } else if (target.isExtension(WorkspaceRoutes.PREFIX)) {
         WorkspaceRoutes.Action action = WorkspaceRoutes.Action.of(message.method(), target);
         title = action.title;
-        backend
-            .workspaces()
-            .answer(
-                action,
-                exchange(message, target, parameters, Body.of(message, seal, in)),
-                seal.user());
-        return;
+        Exchange exchange = exchange(message, target, parameters, seal, in);
+        backend.workspaces().answer(action, exchange, backend.view(seal.user()));
+      } else {
+        target.requireValidBucket(message.method());
+        Exchange exchange = exchange(message, target, parameters, seal, in);
+        backend.dispatcher().answer(operation(exchange), exchange, seal.user());
       }
-      target.requireValidBucket(message.method());
-      Exchange exchange = exchange(message, target, parameters, Body.of(message, seal, in));
-      backend.dispatcher().answer(operation(exchange), exchange, seal.user());
     }
 
     private Exchange exchange(
-        Signatures.Message message, Target target, List<Uris.Parameter> query, Body body) {
-      Map<String, String> parameters = new LinkedHashMap<>();
-      for (Uris.Parameter parameter : query) {
-        parameters.put(parameter.name(), parameter.value());
-      }
-      return new Exchange(message, target.bucket(), target.key(), parameters, body, response);
+        Message message, Target to, List<Uris.Parameter> query, Seal seal, InputStream in)
+        throws S3Exception {
+      Body body = new Body(message, seal, in);
+      return new Exchange(message, to.bucket(), to.key(), Uris.byName(query), body, response);
     }
 
     private Operation operation(Exchange exchange) throws S3Exception {
-      Operation operation =
-          Operation.of(
-              exchange.message().method(),
-              !exchange.bucket().isEmpty(),
-              !exchange.key().isEmpty(),
-              exchange.parameters(),
-              !exchange.header("x-amz-copy-source").isEmpty());
+      Operation operation = Operation.of(exchange);
       title = operation.title();
       return operation;
     }
 
     void fail(Exception e, Callback callback) {
       S3Exception refusal = refusal(e);
+      if (refusal.error() == S3Error.INTERNAL && refusal != e) {
+        log.warn("{} {} failed", title, resource, e);
+      }
       if (response.isCommitted()) {
         callback.failed(e); // what was promised cannot be kept: the connection ends
         return;
       }
       try {
         drain();
-        Xml xml = Xml.error().element("Code", refusal.error().code);
+        Xml xml = new Xml().open("Error").element("Code", refusal.error().code);
         xml.element("Message", refusal.message());
         refusal.details().forEach(xml::element);
         byte[] text = xml.element("Resource", resource).element("RequestId", id).bytes();
@@ -239,10 +217,8 @@ final class S3Handler extends Handler.Abstract {
         try (InputStream in = Content.Source.asInputStream(request)) {
           Pace pace = new Pace();
           byte[] unwanted = new byte[8 << 10];
-          for (int count = 0; count >= 0; ) {
-            long begin = System.nanoTime();
-            count = in.read(unwanted);
-            pace.add(System.nanoTime() - begin, Math.max(0, count));
+          while (pace.read(in, unwanted, 0, unwanted.length) >= 0) {
+            // Discarded.
           }
         } catch (IOException e) {
           // There was less of it, or it came too slowly.
@@ -255,20 +231,9 @@ final class S3Handler extends Handler.Abstract {
         case S3Exception refused -> refused;
         case EofException gone ->
             S3Error.INCOMPLETE_BODY.with("the request body is shorter than its declared length");
-        case PosixException posix -> refusal(posix);
-        default -> {
-          log.warn("{} {} failed", title, resource, e);
-          yield S3Error.INTERNAL.with("internal error: retry the request");
-        }
+        case PosixException posix -> S3Exception.of(posix);
+        default -> S3Error.INTERNAL.with("internal error: retry the request");
       };
-    }
-
-    private S3Exception refusal(PosixException e) {
-      S3Exception refusal = S3Exception.of(e);
-      if (refusal.error() == S3Error.INTERNAL) {
-        log.warn("{} {} failed", title, resource, e);
-      }
-      return refusal;
     }
   }
 }

@@ -3,7 +3,6 @@ package io.sandstore.s3;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
@@ -47,16 +46,8 @@ record Seal(SecretKeySpec key, String time, String scope, String signature, Stri
     }
   }
 
-  static MessageDigest sha256() {
-    try {
-      return MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // every JDK has it
-    }
-  }
-
   static String hash(String text) {
-    return hex(sha256().digest(text.getBytes(StandardCharsets.UTF_8)));
+    return hex(Sum.SHA256.of(text.getBytes(StandardCharsets.UTF_8)));
   }
 
   static String hex(byte[] bytes) {

@@ -42,23 +42,6 @@ final class Signatures {
   private static final Comparator<Uris.Parameter> BY_NAME_AND_VALUE =
       Comparator.comparing(Uris.Parameter::name).thenComparing(Uris.Parameter::value);
 
-  /** Values of a header in the order of the request, and the names of all. */
-  interface Headers {
-    List<String> values(String name);
-
-    Set<String> names();
-  }
-
-  /**
-   * @param path as it was sent, percent-encoded
-   */
-  record Message(String method, String path, String query, Headers headers) {
-    String header(String name) {
-      List<String> values = headers.values(name);
-      return values.isEmpty() ? "" : values.getFirst();
-    }
-  }
-
   /** What a client says of how it signed. */
   private record Claim(
       String key, String scope, String signed, String signature, String time, String bodyHash) {}
@@ -67,7 +50,7 @@ final class Signatures {
 
   private record ParsedTime(String text, Instant instant) {}
 
-  private final AccessKeys keys;
+  private final KeyRing keys;
   private final Supplier<Instant> now;
   private final SignaturesV2 version2;
 
@@ -77,7 +60,7 @@ final class Signatures {
   /** Most requests are signed in the same second as the one before. */
   private volatile ParsedTime lastTime = new ParsedTime("19700101T000000Z", Instant.EPOCH);
 
-  Signatures(AccessKeys keys, Supplier<Instant> now) {
+  Signatures(KeyRing keys, Supplier<Instant> now) {
     this.keys = keys;
     this.now = now;
     this.version2 = new SignaturesV2(keys, now);
@@ -86,11 +69,6 @@ final class Signatures {
   /** Returns true if the query claims to carry a signature of either version. */
   static boolean isPresigned(List<Uris.Parameter> query) {
     return Uris.has(query, "X-Amz-Algorithm") || SignaturesV2.isPresigned(query);
-  }
-
-  /** Verifies a request whose bucket is in the path. */
-  Seal verify(Message message) throws S3Exception {
-    return verify(message, Uris.parameters(message.query()), "");
   }
 
   /**
@@ -107,7 +85,7 @@ final class Signatures {
     }
     Claim claim = presigned ? inQuery(message, query) : inHeader(message);
     requireScope(claim);
-    AccessKeys.Key known = keys.require(claim.key);
+    KeyRing.Key known = keys.require(claim.key);
     String[] signed = claim.signed.split(";", -1);
     requireSigned(message, signed);
     String canonical =
@@ -142,12 +120,16 @@ final class Signatures {
     if (algorithm.isEmpty()) {
       return SignaturesV2.seal(keys.require(key), signature, List.of(policy));
     }
-    if (!algorithm.equals(ALGORITHM)) {
-      throw S3Error.INVALID_REQUEST.with("unsupported signature algorithm: use " + ALGORITHM);
-    }
+    requireAlgorithm(algorithm);
     Claim claim = claim(key, "policy", signature, field.apply("x-amz-date"), UNSIGNED);
     requireScope(claim);
     return seal(keys.require(claim.key), claim, policy);
+  }
+
+  private static void requireAlgorithm(String algorithm) throws S3Exception {
+    if (!algorithm.equals(ALGORITHM)) {
+      throw S3Error.INVALID_REQUEST.with("unsupported signature algorithm: use " + ALGORITHM);
+    }
   }
 
   private static void requireScope(Claim claim) throws S3Exception {
@@ -163,7 +145,7 @@ final class Signatures {
     }
   }
 
-  private Seal seal(AccessKeys.Key known, Claim claim, String signedText) throws S3Exception {
+  private Seal seal(KeyRing.Key known, Claim claim, String signedText) throws S3Exception {
     KeyScope id = new KeyScope(known.secret(), claim.scope);
     SecretKeySpec cached = signingKeys.get(id);
     SecretKeySpec key = cached != null ? cached : Seal.keyOf(known.secret(), claim.scope);
@@ -197,9 +179,7 @@ final class Signatures {
     if (authorization.isEmpty()) {
       throw S3Error.ACCESS_DENIED.with("anonymous requests are not allowed: sign the request");
     }
-    if (!authorization.startsWith(ALGORITHM + " ")) {
-      throw S3Error.INVALID_REQUEST.with("unsupported signature algorithm: use " + ALGORITHM);
-    }
+    requireAlgorithm(authorization.substring(0, Math.max(0, authorization.indexOf(' '))));
     Map<String, String> parts = new HashMap<>();
     for (String part : authorization.substring(ALGORITHM.length()).split(",", -1)) {
       int equals = part.indexOf('=');
@@ -225,13 +205,8 @@ final class Signatures {
   }
 
   private Claim inQuery(Message message, List<Uris.Parameter> query) throws S3Exception {
-    Map<String, String> parts = new HashMap<>();
-    for (Uris.Parameter parameter : query) {
-      parts.put(parameter.name(), parameter.value());
-    }
-    if (!ALGORITHM.equals(parts.get("X-Amz-Algorithm"))) {
-      throw S3Error.INVALID_REQUEST.with("unsupported signature algorithm: use " + ALGORITHM);
-    }
+    Map<String, String> parts = Uris.byName(query);
+    requireAlgorithm(parts.getOrDefault("X-Amz-Algorithm", ""));
     String time = parts.getOrDefault("X-Amz-Date", "");
     String seconds = parts.getOrDefault("X-Amz-Expires", "");
     if (!SECONDS.matcher(seconds).matches()
@@ -294,8 +269,7 @@ final class Signatures {
         throw S3Error.AUTHORIZATION_MALFORMED.with("SignedHeaders lists a header twice");
       }
     }
-    for (String header : message.headers().names()) {
-      String name = header.toLowerCase(Locale.ROOT);
+    for (String name : message.headers().keySet()) {
       if ((name.equals("host") || name.startsWith("x-amz-")) && !names.contains(name)) {
         throw S3Error.ACCESS_DENIED.with("header " + name + " must be signed");
       }
@@ -335,7 +309,7 @@ final class Signatures {
     for (String name : signed) {
       text.append(name).append(':');
       String separator = "";
-      for (String raw : message.headers().values(name)) {
+      for (String raw : message.values(name)) {
         String value = Uris.text(raw).strip();
         text.append(separator)
             .append(value.contains("  ") ? SPACES.matcher(value).replaceAll(" ") : value);

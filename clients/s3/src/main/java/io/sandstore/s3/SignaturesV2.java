@@ -20,7 +20,7 @@ import javax.crypto.spec.SecretKeySpec;
  * Verifies AWS Signature Version 2, which boto3 and s3fs use for presigned URLs by default.
  * Thread-safe.
  */
-final class SignaturesV2 {
+record SignaturesV2(KeyRing keys, Supplier<Instant> now) {
 
   private static final Pattern SECONDS = Pattern.compile("[0-9]{1,12}");
 
@@ -37,21 +37,12 @@ final class SignaturesV2 {
           "response-content-type",
           "response-expires");
 
-  private final AccessKeys keys;
-  private final Supplier<Instant> now;
-
-  SignaturesV2(AccessKeys keys, Supplier<Instant> now) {
-    this.keys = keys;
-    this.now = now;
-  }
-
   static boolean isPresigned(List<Uris.Parameter> query) {
     return Uris.has(query, "AWSAccessKeyId");
   }
 
-  /** See {@link Signatures#verify(Signatures.Message, List, String)}. */
-  Seal verify(Signatures.Message message, List<Uris.Parameter> query, String hostedBucket)
-      throws S3Exception {
+  /** See {@link Signatures#verify(Message, List, String)}. */
+  Seal verify(Message message, List<Uris.Parameter> query, String hostedBucket) throws S3Exception {
     String key;
     String signature;
     String date;
@@ -73,14 +64,13 @@ final class SignaturesV2 {
       }
       key = credential.substring(0, colon);
       signature = credential.substring(colon + 1).strip();
-      boolean amzDate = !message.headers().values("x-amz-date").isEmpty();
+      boolean amzDate = !message.values("x-amz-date").isEmpty();
       Signatures.requireRecent(
           parseDate(message.header(amzDate ? "x-amz-date" : "date")), now.get());
       date = amzDate ? "" : message.header("date");
     }
     String headers =
-        canonicalHeaders(
-            isPresigned(query) ? RequestHeaders.withQuery(message, query) : message, date);
+        canonicalHeaders(isPresigned(query) ? message.withQuery(query) : message, date);
     return seal(
         keys.require(key),
         signature,
@@ -88,7 +78,7 @@ final class SignaturesV2 {
   }
 
   /** Verifies that the signature is that of one of the texts. */
-  static Seal seal(AccessKeys.Key known, String signature, List<String> texts) throws S3Exception {
+  static Seal seal(KeyRing.Key known, String signature, List<String> texts) throws S3Exception {
     SecretKeySpec key = new SecretKeySpec(known.secret().getBytes(UTF_8), "HmacSHA1");
     for (String text : texts) {
       if (Seal.same(Base64.getEncoder().encodeToString(Seal.hmac(key, text)), signature)) {
@@ -122,12 +112,12 @@ final class SignaturesV2 {
     throw S3Error.ACCESS_DENIED.with("a signed request needs a valid Date or x-amz-date header");
   }
 
-  private static String canonicalHeaders(Signatures.Message message, String date) {
+  private static String canonicalHeaders(Message message, String date) {
     StringBuilder text = new StringBuilder(message.method()).append('\n');
     text.append(joined(message, "content-md5")).append('\n');
     text.append(joined(message, "content-type")).append('\n');
     text.append(date).append('\n');
-    for (String name : new TreeSet<>(message.headers().names())) {
+    for (String name : new TreeSet<>(message.headers().keySet())) {
       if (name.startsWith("x-amz-")) {
         text.append(name).append(':').append(joined(message, name)).append('\n');
       }
@@ -135,16 +125,15 @@ final class SignaturesV2 {
     return text.toString();
   }
 
-  private static String joined(Signatures.Message message, String name) {
-    return message.headers().values(name).stream()
+  private static String joined(Message message, String name) {
+    return message.values(name).stream()
         .map(value -> Uris.text(value).strip())
         .collect(Collectors.joining(","));
   }
 
   /** Returns the spellings of the resource that clients sign. All have the same meaning. */
   private static List<String> resources(
-      Signatures.Message message, List<Uris.Parameter> query, String hostedBucket)
-      throws S3Exception {
+      Message message, List<Uris.Parameter> query, String hostedBucket) throws S3Exception {
     List<String> signed = new ArrayList<>();
     for (Uris.Parameter p :
         query.stream().sorted(Comparator.comparing(Uris.Parameter::name)).toList()) {

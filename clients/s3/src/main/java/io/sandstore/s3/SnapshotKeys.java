@@ -17,10 +17,6 @@ final class SnapshotKeys {
 
   private SnapshotKeys() {}
 
-  static S3Exception readOnly() {
-    return S3Error.ACCESS_DENIED.with("the key is in a snapshot, and snapshots are read-only");
-  }
-
   /** Returns true if the file that was found at a path belongs to a snapshot, or is gone. */
   static boolean contains(SandstoreClient client, String path, FileStat file) throws IOException {
     if (!(path + "/").contains(COMPONENT)) {
@@ -56,7 +52,7 @@ final class SnapshotKeys {
   static void requireOutside(ObjectStore store, String path) throws IOException {
     for (int at = path.indexOf(COMPONENT); at >= 0; at = path.indexOf(COMPONENT, at + 1)) {
       if (existIn(store, path.substring(0, at))) {
-        throw readOnly();
+        throw S3Exception.inSnapshot();
       }
     }
   }

@@ -35,8 +35,8 @@ final class SnapshotRequests {
     for (Snapshots.Snapshot snapshot : snapshots.list(request.path())) {
       all.addObject()
           .put("name", snapshot.name())
-          .put("created", Buckets.iso(snapshot.created()))
-          .put("expires", snapshot.expires().map(Buckets::iso).orElse(null))
+          .put("created", Xml.time(snapshot.created()))
+          .put("expires", snapshot.expires().map(Xml::time).orElse(null))
           .put("creator", Integer.toUnsignedLong(snapshot.creator()))
           .put("bytes", snapshot.bytes())
           .put("files", snapshot.files());

@@ -4,6 +4,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.WholeFiles.Described;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Optional;
 
 /**
  * An object that is there.
@@ -12,12 +13,20 @@ import java.time.temporal.ChronoUnit;
  */
 record StoredObject(String path, FileStat file, Attributes attributes) {
 
+  // Entries of Attributes.sums in the copy of an object from another store.
+  static final String ORIGIN_ETAG = "x-origin-etag";
+  static final String ORIGIN_CACHE = "x-origin-cache";
+  static final String ORIGIN_MODIFIED = "x-origin-modified";
+  static final String ORIGIN_ENCRYPTION = "x-origin-encryption";
+
   static StoredObject of(String path, Described file) {
     return new StoredObject(path, file.stat(), Attributes.of(file.xattrs()));
   }
 
   String etag() {
-    return OriginVersion.etagOf(this).orElseGet(() -> attributes.etag(file));
+    return fromOrigin(ORIGIN_ETAG)
+        .filter(etag -> etag.matches("[!#-~]{1,256}"))
+        .orElseGet(() -> attributes.etag(file));
   }
 
   /** Returns the time since which the key has had these contents. */
@@ -27,11 +36,26 @@ record StoredObject(String path, FileStat file, Attributes attributes) {
 
   /** Returns the time that listings report. */
   Instant listedTime() {
-    return OriginVersion.modifiedOf(this).orElseGet(this::arrived);
+    return fromOrigin(ORIGIN_MODIFIED)
+        .filter(seconds -> seconds.matches("[0-9]{1,11}"))
+        .map(seconds -> Instant.ofEpochSecond(Long.parseLong(seconds)))
+        .orElseGet(this::arrived);
   }
 
   /** To the second, as headers say it. */
   Instant modified() {
     return listedTime().truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  /** Returns a fact that the origin reported, if the object is still in its attached bucket. */
+  Optional<String> fromOrigin(String name) {
+    String cache = attributes.sums().get(ORIGIN_CACHE);
+    return cache != null && path.replace("//", "/").startsWith(cache) // A root may end with "/".
+        ? Optional.ofNullable(attributes.sums().get(name))
+        : Optional.empty();
+  }
+
+  boolean isPublic() {
+    return Attributes.PUBLIC_READ.equals(attributes.headers().get(Attributes.ACL));
   }
 }

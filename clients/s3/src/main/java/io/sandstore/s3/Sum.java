@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
@@ -16,12 +17,12 @@ import java.util.zip.Checksum;
 
 /** Sums of an object's bytes that a client may give, to be checked and kept. */
 enum Sum {
-  MD5,
-  CRC32,
-  CRC32C,
-  CRC64NVME,
-  SHA1,
-  SHA256;
+  MD5(16),
+  CRC32(4),
+  CRC32C(4),
+  CRC64NVME(8),
+  SHA1(20),
+  SHA256(32);
 
   static final String PREFIX = "x-amz-checksum-";
   static final String ALGORITHM = PREFIX + "algorithm";
@@ -35,11 +36,26 @@ enum Sum {
   private final String header =
       name().equals("MD5") ? "content-md5" : PREFIX + name().toLowerCase(Locale.ROOT);
 
-  /** Takes bytes, and is done once. */
-  interface Digest {
-    void update(byte[] bytes, int offset, int length);
+  /** In bytes. */
+  private final int length;
 
-    byte[] done();
+  Sum(int length) {
+    this.length = length;
+  }
+
+  interface Sink {
+    void update(byte[] bytes, int offset, int length);
+  }
+
+  /** A checksum that is being computed. */
+  record Digest(Sink sink, Supplier<byte[]> result) {
+    void update(byte[] bytes, int offset, int length) {
+      sink.update(bytes, offset, length);
+    }
+
+    byte[] done() {
+      return result.get();
+    }
   }
 
   String header() {
@@ -76,15 +92,8 @@ enum Sum {
     return this == CRC32 || this == CRC32C || this == CRC64NVME;
   }
 
-  /** Bytes of the sum itself. */
   int length() {
-    return switch (this) {
-      case MD5 -> 16;
-      case CRC32, CRC32C -> 4;
-      case CRC64NVME -> 8;
-      case SHA1 -> 20;
-      case SHA256 -> 32;
-    };
+    return length;
   }
 
   Digest begin() {
@@ -96,17 +105,7 @@ enum Sum {
       case CRC32C -> checksum(new CRC32C());
       case CRC64NVME -> {
         Crc64Nvme crc = new Crc64Nvme();
-        yield new Digest() {
-          @Override
-          public void update(byte[] bytes, int offset, int length) {
-            crc.update(bytes, offset, length);
-          }
-
-          @Override
-          public byte[] done() {
-            return ByteBuffer.allocate(8).putLong(crc.value()).array();
-          }
-        };
+        yield new Digest(crc::update, () -> ByteBuffer.allocate(8).putLong(crc.value()).array());
       }
     };
   }
@@ -118,37 +117,17 @@ enum Sum {
   }
 
   private static Digest message(String algorithm) {
-    MessageDigest digest;
     try {
-      digest = MessageDigest.getInstance(algorithm);
+      MessageDigest digest = MessageDigest.getInstance(algorithm);
+      return new Digest(digest::update, digest::digest);
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException(e); // every JDK has it
     }
-    return new Digest() {
-      @Override
-      public void update(byte[] bytes, int offset, int length) {
-        digest.update(bytes, offset, length);
-      }
-
-      @Override
-      public byte[] done() {
-        return digest.digest();
-      }
-    };
   }
 
-  private static Digest checksum(Checksum checksum) {
-    return new Digest() {
-      @Override
-      public void update(byte[] bytes, int offset, int length) {
-        checksum.update(bytes, offset, length);
-      }
-
-      @Override
-      public byte[] done() {
-        return ByteBuffer.allocate(4).putInt((int) checksum.getValue()).array();
-      }
-    };
+  private static Digest checksum(Checksum crc) {
+    return new Digest(
+        crc::update, () -> ByteBuffer.allocate(4).putInt((int) crc.getValue()).array());
   }
 
   /**

@@ -2,7 +2,6 @@ package io.sandstore.s3;
 
 import io.sandstore.client.WholeFiles.Described;
 import java.io.IOException;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -59,10 +58,10 @@ final class Sweeper implements AutoCloseable {
   /** Applies the lifecycle rules of every bucket. */
   void expireAll() {
     try {
-      List<Described> page = Buckets.page(store, "", "", BUCKETS_PER_PAGE);
+      List<Described> page = new Buckets(store).page("", "", BUCKETS_PER_PAGE, false);
       while (!page.isEmpty()) {
         page.forEach(bucket -> expire(bucket.name()));
-        page = Buckets.page(store, "", page.getLast().name(), BUCKETS_PER_PAGE);
+        page = new Buckets(store).page("", page.getLast().name(), BUCKETS_PER_PAGE, false);
       }
     } catch (IOException | RuntimeException | Error e) { // would cancel the schedule
       log.warn("cannot apply lifecycle rules; will retry: {}", e.toString());
@@ -97,7 +96,7 @@ final class Sweeper implements AutoCloseable {
   }
 
   private void removeForgotten(ObjectStore view) throws IOException {
-    Uploads uploads = new Uploads(view, new SecureRandom());
+    Uploads uploads = new Uploads(view);
     for (String bucket : uploads.buckets()) {
       int removed = uploads.removeForgotten(bucket, Instant.now(), uploadsKept);
       if (removed > 0) {

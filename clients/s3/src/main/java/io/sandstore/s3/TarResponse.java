@@ -98,12 +98,9 @@ final class TarResponse {
   }
 
   void flush() throws IOException {
-    int count = buffer.position();
-    if (count > 0) {
-      long begin = System.nanoTime();
-      Content.Sink.write(response, false, buffer.flip());
+    if (buffer.position() > 0) {
+      pace.write(response, false, buffer.flip());
       buffer.clear();
-      pace.add(System.nanoTime() - begin, count);
     }
   }
 }

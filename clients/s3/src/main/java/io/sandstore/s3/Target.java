@@ -1,6 +1,7 @@
 package io.sandstore.s3;
 
 import java.util.Locale;
+import java.util.regex.Pattern;
 
 /**
  * The bucket and key that a request addresses. Either may be empty.
@@ -8,6 +9,10 @@ import java.util.Locale;
  * @param hosted whether the bucket is part of the host name
  */
 record Target(String bucket, String key, boolean hosted) {
+
+  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
+  private static final Pattern INVALID_DOTS =
+      Pattern.compile(".*(\\.\\.|\\.-|-\\.).*|[0-9]+(\\.[0-9]+){3}");
 
   /**
    * @param domain the domain below which buckets are hosts, or empty
@@ -30,9 +35,20 @@ record Target(String bucket, String key, boolean hosted) {
 
   /** Rejects a name that no bucket can have, and a key without a bucket. */
   void requireValidBucket(String method) throws S3Exception {
-    if (!(bucket.isEmpty() && key.isEmpty()) && !Buckets.isName(bucket)) {
+    if (!(bucket.isEmpty() && key.isEmpty()) && !isBucketName(bucket)) {
       throw (method.equals("PUT") ? S3Error.INVALID_BUCKET_NAME : S3Error.NO_SUCH_BUCKET)
           .with("invalid bucket name");
     }
+  }
+
+  /** A bucket name is a valid host name that is not an IP address. */
+  static boolean isBucketName(String bucket) {
+    return NAME.matcher(bucket).matches()
+        && (bucket.indexOf('.') < 0 || !INVALID_DOTS.matcher(bucket).matches());
+  }
+
+  /** Returns true below {@code /v1/PREFIX}. No object is there: v1 is too short for a bucket. */
+  boolean isExtension(String prefix) {
+    return !hosted && bucket.equals("v1") && key.startsWith(prefix);
   }
 }

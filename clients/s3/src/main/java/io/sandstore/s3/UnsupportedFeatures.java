@@ -21,16 +21,19 @@ final class UnsupportedFeatures {
    * @throws S3Exception NotImplemented, with the name of the header or feature
    */
   static void reject(Exchange exchange) throws S3Exception {
-    for (String name : exchange.message().headers().names()) {
+    for (String name : exchange.message().headers().keySet()) {
       if (name.startsWith("x-amz-")) {
-        for (String value : exchange.message().headers().values(name)) {
+        for (String value : exchange.message().values(name)) {
           if (isRequestedBy(name, value)) {
             throw S3Error.NOT_IMPLEMENTED.with(name + " is not supported");
           }
         }
       }
     }
-    String version = exchange.parameter("versionId");
+    rejectVersion(exchange.parameter("versionId"));
+  }
+
+  static void rejectVersion(String version) throws S3Exception {
     if (!version.isEmpty() && !version.equals("null")) {
       throw S3Error.NOT_IMPLEMENTED.with("object versions are not supported");
     }

@@ -10,7 +10,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -29,10 +28,9 @@ record UploadChecksums(Optional<Sum> algorithm, String type) {
   record Claims(Map<Sum, String> checksums, String type, String size) {
 
     static Claims of(Exchange exchange) {
-      Set<String> names = exchange.message().headers().names();
       Map<Sum, String> checksums = new EnumMap<>(Sum.class);
       for (Sum sum : Sum.CHECKSUMS) {
-        if (names.contains(sum.header())) {
+        if (exchange.message().headers().containsKey(sum.header())) {
           checksums.put(sum, exchange.header(sum.header()).strip());
         }
       }

@@ -1,6 +1,9 @@
 package io.sandstore.s3;
 
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.StagedFiles;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.UploadChecksums.Claims;
 import io.sandstore.s3.Uploads.Part;
@@ -14,22 +17,15 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /** Turns the parts of an upload into an object, which shares their blocks. */
-final class UploadCompletion {
+record UploadCompletion(ObjectStore store, Uploads uploads) {
 
   private static final long PART_BYTES_MIN = 5 << 20;
 
   /** The entry of {@link Attributes#sums} with the ID of the upload that created an object. */
   private static final String UPLOAD = "x-upload";
-
-  private final ObjectStore store;
-  private final Uploads uploads;
-
-  UploadCompletion(ObjectStore store, Uploads uploads) {
-    this.store = store;
-    this.uploads = uploads;
-  }
 
   /**
    * Completes an upload. A retry with the same parts succeeds too, also while another gateway is
@@ -76,7 +72,7 @@ final class UploadCompletion {
     List<Part> parts = chosen(bucket, upload.id(), wanted);
     List<Long> sizes = parts.stream().map(part -> part.file().size()).toList();
     long size = sizes.stream().mapToLong(Long::longValue).sum();
-    if (size > Objects.BYTES_MAX) {
+    if (size > Body.BYTES_MAX) {
       throw S3Error.ENTITY_TOO_LARGE.with("the object exceeds the limit of 5 TiB");
     }
     Map<String, String> sums = UploadChecksums.of(upload).combine(parts, claims);
@@ -87,9 +83,7 @@ final class UploadCompletion {
         new Attributes(upload.attributes().headers(), sums, upload.attributes().tags())
             .withEtag(UploadChecksums.etag(wanted));
     try (SandFile target = uploads.unnamed(bucket, upload.id())) {
-      if (new PartJoiner(store.client(), uploads.directory(bucket, upload.id()), parts)
-              .copyTo(target)
-          != size) {
+      if (join(uploads.directory(bucket, upload.id()), parts, target) != size) {
         throw S3Error.INVALID_PART.with("a part was replaced while the upload was being completed");
       }
       // Once the upload is completed or aborted, the key may have a newer object. The cluster
@@ -141,5 +135,67 @@ final class UploadCompletion {
       }
     }
     return chosen;
+  }
+
+  /**
+   * Concatenates the parts, and returns the number of bytes copied. They must survive until the
+   * object has its name, so both count for that time, and usage may reach twice a quota.
+   */
+  private long join(String directory, List<Part> parts, SandFile target) throws IOException {
+    try {
+      return copy(parts, target, false);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EDQUOT || !arePaidFor(parts, target.statWhenOpened().uid())) {
+        throw e;
+      }
+      requireCredit(directory, parts, target, e);
+      return copy(parts, target, true);
+    }
+  }
+
+  private long copy(List<Part> parts, SandFile target, boolean prepaid) throws IOException {
+    long size = 0;
+    for (Part part : parts) {
+      long length = part.file().size();
+      if (length > 0) {
+        try (SandFile source =
+            store.client().open(part.file().inode(), Set.of(OpenFlag.O_RDONLY))) {
+          size +=
+              prepaid
+                  ? StagedFiles.copyPrepaid(source, target, size, length)
+                  : target.copyFrom(source, 0, size, length);
+        }
+      }
+    }
+    return size;
+  }
+
+  /**
+   * Returns true if deleting the parts frees as much as the object takes. Users can link files
+   * here.
+   */
+  private static boolean arePaidFor(List<Part> parts, int uid) {
+    return parts.stream()
+        .map(Part::file)
+        .allMatch(file -> file.links() == 1 && (uid == 0 || file.uid() == uid));
+  }
+
+  private void requireCredit(
+      String directory, List<Part> parts, SandFile target, PosixException exceeded)
+      throws IOException {
+    long size = parts.stream().mapToLong(part -> part.file().size()).sum();
+    long missing = size - target.stat().size();
+    for (Quotas.Quota quota : new Quotas(store.client()).at(directory)) {
+      if (quota.bytesMax() == Quotas.UNLIMITED) {
+        continue;
+      }
+      if (size > quota.bytesMax()) {
+        throw exceeded;
+      }
+      if (quota.bytes() + missing > 2 * quota.bytesMax()) {
+        throw S3Error.SLOW_DOWN.with(
+            "the quota is exceeded, perhaps by an earlier attempt to complete this upload: retry later");
+      }
+    }
   }
 }

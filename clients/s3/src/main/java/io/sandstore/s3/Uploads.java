@@ -1,5 +1,7 @@
 package io.sandstore.s3;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
@@ -9,32 +11,29 @@ import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
-import java.util.random.RandomGenerator;
 
 /**
  * Stores multipart uploads. Each is a directory outside the buckets, with a file that describes the
  * object and one for each part. An upload records the inode of its bucket, so a later bucket of the
  * same name does not inherit it.
  */
-final class Uploads {
+record Uploads(ObjectStore store) {
 
   private static final String META = "upload";
   private static final String ID = "[0-9a-f]{32}";
-  static final int PARTS_MAX = 10_000;
   private static final int REMOVALS_MAX = 5;
 
   private static final int PAGE = 1000;
+  private static final Errnos GONE = Errnos.of(Errno.ENOENT);
 
   /** The entry of {@link Attributes#sums} with the bucket's inode; release 0.2.0 wrote none. */
   private static final String BUCKET = "x-bucket";
@@ -58,17 +57,6 @@ final class Uploads {
   /** A part as CompleteMultipartUpload lists it. The ETag has no quotes. */
   record Wanted(int number, String etag, Map<Sum, byte[]> sums) {}
 
-  private final ObjectStore store;
-  private final RandomGenerator random;
-
-  /**
-   * @param random from which names are made that nobody can guess
-   */
-  Uploads(ObjectStore store, RandomGenerator random) {
-    this.store = store;
-    this.random = random;
-  }
-
   private String directory(String bucket) {
     return store.scratch() + "/" + bucket;
   }
@@ -81,6 +69,11 @@ final class Uploads {
     return directory(bucket) + "/" + id;
   }
 
+  /** Runs a call in the directory of an upload, which another request may have ended. */
+  private static <T> T inUpload(Errnos.Call<T> call) throws IOException {
+    return GONE.get(call).orElseThrow(Uploads::noSuchUpload);
+  }
+
   private static S3Exception noSuchUpload() {
     return S3Error.NO_SUCH_UPLOAD.with("the upload does not exist, or was completed or aborted");
   }
@@ -90,67 +83,36 @@ final class Uploads {
    */
   String begin(String bucket, String key, Attributes attributes, String type) throws IOException {
     String inode = requireInode(bucket);
-    String id = newId(random);
+    String id = Staging.newId();
     String directory = directory(bucket, id);
     new Staging(store, bucket, key).mkdir(directory);
     Attributes kept = attributes.withSum(Checksums.TYPE, type).withSum(BUCKET, inode);
+    byte[] text = key.getBytes(UTF_8);
     try {
-      store
-          .files()
-          .publish(
-              directory + "/" + META,
-              key.getBytes(StandardCharsets.UTF_8),
-              0600,
-              kept.xattrs(),
-              WholeFiles.NOTHING);
+      store.files().publish(directory + "/" + META, text, 0600, kept.xattrs(), WholeFiles.NOTHING);
     } catch (PosixException e) {
       if (e.errno() == Errno.EDQUOT) {
         removeTree(directory);
       }
       throw e;
     }
-    store
-        .client()
-        .xattrs(directory)
-        .set(LABEL, (inode + " " + key).getBytes(StandardCharsets.UTF_8));
+    store.client().xattrs(directory).set(LABEL, (inode + " " + key).getBytes(UTF_8));
     return id;
-  }
-
-  /**
-   * The time comes first, so that the uploads of a key are listed in the order of their creation.
-   */
-  static String newId(RandomGenerator random) {
-    HexFormat hex = HexFormat.of();
-    return hex.toHexDigits(System.currentTimeMillis(), 12)
-        + hex.toHexDigits(random.nextInt(), 4)
-        + hex.toHexDigits(random.nextLong());
   }
 
   /** Returns an unnamed file that counts toward the same quotas as an upload's parts. */
   SandFile unnamed(String bucket, String id) throws IOException {
-    try {
-      return store.client().createUnnamed(directory(bucket, id), ObjectStore.FILE_MODE);
-    } catch (PosixException e) {
-      throw e.errno() == Errno.ENOENT ? noSuchUpload() : e;
-    }
+    String directory = directory(bucket, id);
+    return inUpload(() -> store.client().createUnnamed(directory, ObjectStore.FILE_MODE));
   }
 
   /** Returns the inode of a bucket as text; empty if there is no such bucket. */
   private String inode(String bucket) throws IOException {
-    return store
-        .files()
-        .find(store.path(bucket))
-        .filter(found -> found.stat().isDirectory())
-        .map(found -> Long.toString(found.stat().inode()))
-        .orElse("");
+    return store.findBucket(bucket).map(found -> Long.toString(found.inode())).orElse("");
   }
 
   private String requireInode(String bucket) throws IOException {
-    String inode = inode(bucket);
-    if (inode.isEmpty()) {
-      throw S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " does not exist");
-    }
-    return inode;
+    return Long.toString(store.requireBucket(bucket).inode());
   }
 
   private static boolean belongsTo(Upload upload, String bucketInode) {
@@ -167,23 +129,17 @@ final class Uploads {
 
   /** Finds an upload, even one of a deleted bucket. */
   Optional<Upload> find(String bucket, String id) throws IOException {
-    try {
-      WholeFiles.Opened meta =
-          store.files().open(directory(bucket, id) + "/" + META, Attributes.ALL);
-      try (SandFile file = meta.file()) {
-        java.nio.ByteBuffer key = java.nio.ByteBuffer.allocate(4096);
-        while (file.read(key) > 0) {
-          // Until all is there.
-        }
-        String text = new String(key.array(), 0, key.position(), StandardCharsets.UTF_8);
-        return Optional.of(
-            new Upload(text, id, file.statWhenOpened(), Attributes.of(meta.xattrs())));
+    return GONE.get(() -> read(bucket, id));
+  }
+
+  private Upload read(String bucket, String id) throws IOException {
+    try (ObjectStore.OpenObject meta = store.openFile(directory(bucket, id) + "/" + META)) {
+      ByteBuffer key = ByteBuffer.allocate(4096);
+      while (meta.file().read(key) > 0) {
+        // Reads to the end.
       }
-    } catch (PosixException e) {
-      if (e.errno() == Errno.ENOENT) {
-        return Optional.empty();
-      }
-      throw e;
+      String text = new String(key.array(), 0, key.position(), UTF_8);
+      return new Upload(text, id, meta.object().file(), meta.object().attributes());
     }
   }
 
@@ -192,24 +148,17 @@ final class Uploads {
       throws IOException {
     Attributes attributes = Attributes.NONE.withSums(sums);
     String path = directory(bucket, id) + "/" + "%05d".formatted(number);
-    try {
-      FileStat stat = store.files().publish(file, path, attributes.xattrs(), WholeFiles.ANYTHING);
-      return new Part(number, stat, attributes);
-    } catch (PosixException e) {
-      throw e.errno() == Errno.ENOENT ? noSuchUpload() : e;
-    }
+    FileStat stat =
+        inUpload(() -> store.files().publish(file, path, attributes.xattrs(), WholeFiles.ANYTHING));
+    return new Part(number, stat, attributes);
   }
 
   /** Parts after a number, in their order, a thousand at most. */
   List<Part> parts(String bucket, String id, int after) throws IOException {
     List<Part> parts = new ArrayList<>();
     String from = "%05d".formatted(after);
-    WholeFiles.Page page;
-    try {
-      page = store.files().list(directory(bucket, id), from, PAGE, WholeFiles.SUMS);
-    } catch (PosixException e) {
-      throw e.errno() == Errno.ENOENT ? noSuchUpload() : e;
-    }
+    WholeFiles.Page page =
+        inUpload(() -> store.files().list(directory(bucket, id), from, PAGE, WholeFiles.SUMS));
     for (Described entry : page.entries()) {
       if (entry.name().matches("[0-9]{5}")) {
         parts.add(
@@ -226,64 +175,45 @@ final class Uploads {
 
   /** What says that there is an upload goes first: who completes it again must not miss parts. */
   void remove(String bucket, String id) throws IOException {
-    try {
-      store.files().unlink(directory(bucket, id) + "/" + META, WholeFiles.ANYTHING);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-    }
-    removeTree(directory(bucket, id));
+    String directory = directory(bucket, id);
+    GONE.tolerate(() -> store.files().unlink(directory + "/" + META, WholeFiles.ANYTHING));
+    removeTree(directory);
   }
 
   /** Others may remove it, too, or add a part: what they leave goes with forgotten uploads. */
   private void removeTree(String directory) throws IOException {
+    Errnos concurrent = GONE.or(Errno.ESTALE, Errno.ENOTEMPTY);
     for (int attempt = 0; attempt < REMOVALS_MAX; attempt++) {
-      try {
-        TreeRemoval.remove(store.client(), directory);
+      if (concurrent.tolerate(() -> TreeRemoval.remove(store.client(), directory))
+          || store.files().find(directory).isEmpty()) {
         return;
-      } catch (PosixException e) {
-        boolean others = Set.of(Errno.ENOENT, Errno.ESTALE, Errno.ENOTEMPTY).contains(e.errno());
-        if (!others) {
-          throw e;
-        }
-        if (store.files().find(directory).isEmpty()) {
-          return;
-        }
       }
     }
   }
 
-  private interface Visitor {
-    void visit(Described directory) throws IOException;
+  interface Selector<T> {
+    boolean selects(T upload) throws IOException;
   }
 
-  /** Visits the directory of every upload that was started under a bucket's name. */
-  private void scan(String bucket, Visitor visitor) throws IOException {
-    String after = "";
-    WholeFiles.Page page;
-    do {
-      try {
-        page = store.files().list(directory(bucket), after, PAGE, LABEL);
-      } catch (PosixException e) {
-        if (e.errno() == Errno.ENOENT) {
-          return;
-        }
-        throw e;
-      }
-      for (Described entry : page.entries()) {
-        after = entry.name();
-        if (entry.stat().isDirectory() && entry.name().matches(ID)) {
-          visitor.visit(entry);
-        }
-      }
-    } while (page.more());
+  /** Visits all uploads started under a bucket's name. Removes and counts the selected ones. */
+  private int scan(String bucket, Selector<Described> toRemove) throws IOException {
+    AtomicInteger removed = new AtomicInteger();
+    KeyDirectories.Visitor visitor =
+        entry -> {
+          if (entry.stat().isDirectory() && entry.name().matches(ID) && toRemove.selects(entry)) {
+            remove(bucket, entry.name());
+            removed.incrementAndGet();
+          }
+          return true;
+        };
+    GONE.tolerate(() -> store.directories().scan(directory(bucket), "", PAGE, visitor, LABEL));
+    return removed.get();
   }
 
   /** Returns the bucket's inode and the key, or an empty list if the directory has no label. */
   private static List<String> label(Described directory) {
     byte[] label = directory.xattrs().getOrDefault(LABEL, new byte[0]);
-    String[] fields = new String(label, StandardCharsets.UTF_8).split(" ", 2);
+    String[] fields = new String(label, UTF_8).split(" ", 2);
     return fields.length == 2 ? List.of(fields) : List.of();
   }
 
@@ -301,26 +231,18 @@ final class Uploads {
           } else if (label.getFirst().equals(inode)) {
             action.accept(label.getLast(), directory.name());
           }
+          return false;
         });
-  }
-
-  interface Selector {
-    boolean selects(Upload upload) throws IOException;
   }
 
   /** Removes the selected uploads of a bucket, and returns their number. */
-  int removeIf(String bucket, Selector selector) throws IOException {
-    AtomicInteger removed = new AtomicInteger();
-    scan(
+  int removeIf(String bucket, Selector<Upload> selector) throws IOException {
+    return scan(
         bucket,
         directory -> {
           Optional<Upload> upload = find(bucket, directory.name());
-          if (upload.isPresent() && selector.selects(upload.get())) {
-            remove(bucket, directory.name());
-            removed.incrementAndGet();
-          }
+          return upload.isPresent() && selector.selects(upload.get());
         });
-    return removed.get();
   }
 
   /** Removes the uploads that were started in deleted buckets of this name. */
@@ -333,12 +255,9 @@ final class Uploads {
           if (label.isEmpty() ? before.isEmpty() : !label.getFirst().equals(before)) {
             // The bucket may have been created again since.
             String now = inode(bucket);
-            if (find(bucket, directory.name())
-                .filter(found -> !belongsTo(found, now))
-                .isPresent()) {
-              remove(bucket, directory.name());
-            }
+            return find(bucket, directory.name()).filter(u -> !belongsTo(u, now)).isPresent();
           }
+          return false;
         });
   }
 
@@ -350,18 +269,14 @@ final class Uploads {
    * @return the number of idle uploads removed
    */
   int removeForgotten(String bucket, Instant now, Duration unused) throws IOException {
-    AtomicInteger removed = new AtomicInteger();
-    scan(
-        bucket,
+    Selector<Described> idle =
         directory -> {
           Instant expiry = directory.stat().mtime().plus(unused);
-          if (expiry.isBefore(now) && expiry.isBefore(clusterDate(bucket))) {
-            remove(bucket, directory.name());
-            removed.incrementAndGet();
-          }
-        });
+          return expiry.isBefore(now) && expiry.isBefore(clusterDate(bucket));
+        };
+    int removed = scan(bucket, idle);
     removeOrphaned(bucket);
-    return removed.get();
+    return removed;
   }
 
   /** Reads the date from an empty attribute change, which also works when the cluster is full. */

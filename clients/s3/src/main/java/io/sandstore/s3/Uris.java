@@ -1,12 +1,18 @@
 package io.sandstore.s3;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.HexFormat;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /** Percent-encoding, as S3 signs and writes it. */
 final class Uris {
@@ -56,7 +62,7 @@ final class Uris {
       return text;
     }
     StringBuilder encoded = new StringBuilder(text.length() + 16);
-    for (byte b : text.getBytes(StandardCharsets.UTF_8)) {
+    for (byte b : text.getBytes(UTF_8)) {
       char c = (char) (b & 0xFF);
       if (isPlain(c, slash)) {
         encoded.append(c);
@@ -90,17 +96,11 @@ final class Uris {
       } else if (c < 0x80) {
         bytes.write(c);
       } else {
-        bytes.writeBytes(String.valueOf(c).getBytes(StandardCharsets.UTF_8));
+        bytes.writeBytes(String.valueOf(c).getBytes(UTF_8));
       }
     }
-    try {
-      return StandardCharsets.UTF_8
-          .newDecoder()
-          .decode(ByteBuffer.wrap(bytes.toByteArray()))
-          .toString();
-    } catch (CharacterCodingException e) {
-      throw S3Error.INVALID_URI.with("the URI is not valid UTF-8");
-    }
+    return utf8(bytes.toByteArray())
+        .orElseThrow(() -> S3Error.INVALID_URI.with("the URI is not valid UTF-8"));
   }
 
   /**
@@ -112,17 +112,22 @@ final class Uris {
     while (ascii < header.length() && header.charAt(ascii) < 0x80) {
       ascii++;
     }
-    if (ascii == header.length()) {
-      return header;
-    }
+    return ascii == header.length() ? header : utf8(header.getBytes(ISO_8859_1)).orElse(header);
+  }
+
+  private static Optional<String> utf8(byte[] bytes) {
     try {
-      return StandardCharsets.UTF_8
-          .newDecoder()
-          .decode(ByteBuffer.wrap(header.getBytes(StandardCharsets.ISO_8859_1)))
-          .toString();
+      return Optional.of(UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());
     } catch (CharacterCodingException e) {
-      return header;
+      return Optional.empty();
     }
+  }
+
+  /** Returns the last value of each parameter. */
+  static Map<String, String> byName(List<Parameter> query) {
+    Map<String, String> values = new LinkedHashMap<>();
+    query.forEach(parameter -> values.put(parameter.name, parameter.value));
+    return values;
   }
 
   /** What stands behind the question mark. */
@@ -137,5 +142,18 @@ final class Uris {
       }
     }
     return all;
+  }
+
+  /** Returns the continuation token for a key. */
+  static String toToken(String key) {
+    return Base64.getUrlEncoder().encodeToString(key.getBytes(UTF_8));
+  }
+
+  static String fromToken(String token) throws S3Exception {
+    try {
+      return new String(Base64.getUrlDecoder().decode(token), UTF_8);
+    } catch (IllegalArgumentException e) {
+      throw S3Error.INVALID_ARGUMENT.with("invalid continuation token: restart the listing");
+    }
   }
 }

@@ -3,12 +3,10 @@ package io.sandstore.s3;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.SandstoreClient;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
-import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The buckets as a user of the cluster sees them. All is done on its behalf, so that the cluster
@@ -27,18 +25,25 @@ final class UserStores {
     this.accounts = new AccountBook(own.client());
   }
 
-  /** For all but uploads. */
+  /** Returns the view for all but uploads. The empty user stands for the gateway's own keys. */
   ObjectStore of(String user) {
-    return new ObjectStore(accounts.as(user, 0), own.root());
+    return user.isEmpty() ? own : new ObjectStore(accounts.as(user, 0), own.root());
+  }
+
+  Optional<Account.User> find(String user) throws IOException {
+    return accounts.find(Account.KindCase.USER, user).map(Account::getUser);
+  }
+
+  Account.User require(String user) throws IOException {
+    return find(user).orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("unknown access key"));
   }
 
   /** With a place of its own for what is no object yet. */
   ObjectStore forUploads(String name) throws IOException {
-    Account.User user =
-        accounts
-            .find(Account.KindCase.USER, name)
-            .orElseThrow(() -> S3Error.INVALID_ACCESS_KEY.with("unknown access key"))
-            .getUser();
+    if (name.isEmpty()) {
+      return own;
+    }
+    Account.User user = require(name);
     if (!user.getRole().equals("user")) {
       return of(name); // which may use the gateway's place, or none
     }
@@ -64,15 +69,11 @@ final class UserStores {
 
   /** Made if nothing has its name. A link is not followed. */
   private FileStat directory(String path, int mode) throws IOException {
-    SandstoreClient client = own.client();
-    try {
-      return client.lstat(path);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
+    Optional<FileStat> found = own.directories().lstat(path);
+    if (found.isPresent()) {
+      return found.get();
     }
     own.mkdirIfMissing(path, mode);
-    return client.lstat(path);
+    return own.client().lstat(path);
   }
 }

@@ -1,6 +1,5 @@
 package io.sandstore.s3;
 
-import io.sandstore.client.AccountBook;
 import io.sandstore.wire.Account;
 import java.io.IOException;
 
@@ -37,10 +36,9 @@ record WorkspaceRequest(Exchange exchange, ObjectStore store, AttachedBuckets at
   /** Looks up a user, which only admins may do. */
   Account.User user(String name) throws IOException {
     String user = text(name);
-    return new AccountBook(store.client())
-        .find(Account.KindCase.USER, user)
-        .orElseThrow(() -> S3Error.INVALID_ARGUMENT.with("user " + user + " does not exist"))
-        .getUser();
+    return new UserStores(store)
+        .find(user)
+        .orElseThrow(() -> S3Error.INVALID_ARGUMENT.with("user " + user + " does not exist"));
   }
 
   BucketDirectory directory() throws S3Exception {

@@ -15,7 +15,7 @@ import java.util.List;
  */
 final class WorkspaceRoutes {
 
-  private static final String PREFIX = "workspace/";
+  static final String PREFIX = "workspace/";
 
   /** Further requests wait for up to 10 s. A diff holds a page and two buffers of 1 MiB. */
   private static final int REQUESTS_MAX = 8;
@@ -64,35 +64,21 @@ final class WorkspaceRoutes {
     }
   }
 
-  private final ObjectStore store;
-  private final UserStores users;
   private final BucketSettings settings;
   private final AttachedBuckets attached;
   private final int bucketMode;
   private final Documents slots = new Documents(REQUESTS_MAX, Duration.ofSeconds(10));
 
-  WorkspaceRoutes(
-      ObjectStore store, BucketSettings settings, int bucketMode, AttachedBuckets attached) {
-    this.store = store;
-    this.users = new UserStores(store);
+  WorkspaceRoutes(BucketSettings settings, int bucketMode, AttachedBuckets attached) {
     this.settings = settings;
     this.bucketMode = bucketMode;
     this.attached = attached;
   }
 
-  /** These paths hide no object, because {@code v1} is too short for a bucket. */
-  static boolean isAddressed(Target target) {
-    return !target.hosted() && target.bucket().equals("v1") && target.key().startsWith(PREFIX);
-  }
-
-  /**
-   * @param user the owner of the access key, or empty for one of the gateway's own keys
-   */
-  void answer(Action action, Exchange exchange, String user) throws IOException {
+  void answer(Action action, Exchange exchange, ObjectStore view) throws IOException {
     checkParameters(action, exchange);
     exchange.body().discard();
-    WorkspaceRequest request =
-        new WorkspaceRequest(exchange, user.isEmpty() ? store : users.of(user), attached);
+    WorkspaceRequest request = new WorkspaceRequest(exchange, view, attached);
     ObjectNode result = JsonNodeFactory.instance.objectNode();
     try (var _ = slots.reserve(1)) {
       run(action, request, result);

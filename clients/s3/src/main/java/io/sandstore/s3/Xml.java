@@ -3,6 +3,8 @@ package io.sandstore.s3;
 import java.io.ByteArrayInputStream;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -18,11 +20,12 @@ import javax.xml.stream.XMLStreamReader;
 final class Xml {
 
   static final String NAMESPACE = "http://s3.amazonaws.com/doc/2006-03-01/";
+  static final String OWNER = "sandstore";
   private static final byte[] ORDER_MARK = {(byte) 0xEF, (byte) 0xBB, (byte) 0xBF};
   private static final int DEPTH_MAX = 8;
 
   /** Of one child of a document; it takes more memory than its text. */
-  private static final int ELEMENTS_MAX = 100;
+  static final int ELEMENTS_MAX = 100;
 
   /** Of one element: keys are the longest, and have a quarter of it. */
   private static final int TEXT_MAX = 4 << 10;
@@ -45,15 +48,7 @@ final class Xml {
   private final Deque<String> open = new ArrayDeque<>();
 
   static Xml document(String name) {
-    Xml xml = new Xml();
-    xml.text.append('<').append(name).append(" xmlns=\"").append(NAMESPACE).append("\">");
-    xml.open.push(name);
-    return xml;
-  }
-
-  /** That of an error has no namespace. */
-  static Xml error() {
-    return new Xml().open("Error");
+    return new Xml().open(name, "xmlns", NAMESPACE);
   }
 
   /**
@@ -82,6 +77,19 @@ final class Xml {
 
   Xml element(String name, long value) {
     return element(name, Long.toString(value));
+  }
+
+  /** Adds the modification time and the ETag of an object or a part. */
+  Xml version(Instant modified, String etag) {
+    return element("LastModified", time(modified)).element("ETag", '"' + etag + '"');
+  }
+
+  Xml owner(String name) {
+    return open(name).element("ID", OWNER).element("DisplayName", OWNER).close();
+  }
+
+  static String time(Instant time) {
+    return time.truncatedTo(ChronoUnit.MILLIS).toString().replaceFirst("(:\\d\\d)Z$", "$1.000Z");
   }
 
   private void character(int c) {

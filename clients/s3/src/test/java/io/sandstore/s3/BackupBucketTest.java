@@ -54,7 +54,8 @@ class BackupBucketTest {
           new BackupBucket(
               new BackupBucket.Access(endpoint, "r", "key", "secret", ""),
               "bucket",
-              Duration.ofSeconds(3));
+              Duration.ofSeconds(3),
+              "");
       assertThat(bucket.read("packs/1", 0, 3)).containsExactly(1, 2, 3);
     } finally {
       over.countDown();

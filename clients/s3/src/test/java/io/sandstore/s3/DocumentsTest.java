@@ -21,11 +21,10 @@ class DocumentsTest {
 
   private Documents.Room read(String text) throws IOException {
     byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
-    Map<String, String> headers = Map.of("content-length", Integer.toString(bytes.length));
-    Signatures.Message message =
-        new Signatures.Message("POST", "/", "", SignaturesTest.headers(headers));
+    var headers = Map.of("content-length", List.of(Integer.toString(bytes.length)));
+    Message message = new Message("POST", "/", "", headers);
     Seal unused = new Seal(Seal.keyOf("secret", "scope"), "", "", "", "");
-    Body body = Body.of(message, unused, new ByteArrayInputStream(bytes));
+    Body body = new Body(message, unused, new ByteArrayInputStream(bytes));
     return documents.read(body, "Delete", child -> kept.add(child.name()));
   }
 

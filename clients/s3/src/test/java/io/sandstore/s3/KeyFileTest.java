@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,7 +26,7 @@ class KeyFileTest {
   }
 
   private String secret(String text, String key) throws Exception {
-    return read(text, UTF_8).find(key).orElseThrow().secret();
+    return read(text, UTF_8).with(Optional.empty()).require(key).secret();
   }
 
   @Test

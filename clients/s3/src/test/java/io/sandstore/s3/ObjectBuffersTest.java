@@ -29,7 +29,7 @@ class ObjectBuffersTest {
   void bodiesBeyondTheBoundsAreStreamed() {
     int most = WholeFiles.SHARED_BYTES_MAX;
     assertThat(buffers.forBody(most + 1)).isEmpty();
-    List<ObjectBuffers.Reservation> held =
+    List<Documents.Room> held =
         Stream.generate(() -> buffers.forBody(most).orElseThrow())
             .limit(ObjectBuffers.BODY_BYTES_MAX / most)
             .toList();

@@ -27,7 +27,7 @@ class PartSizesTest {
     long size = 9_998 * (5L << 20) + 7;
     PartSizes read = of(size, text);
     assertThat(read.sizes()).isEqualTo(sizes);
-    assertThat(read.range(9_999)).isEqualTo(new Objects.Range(size - 7, size));
+    assertThat(read.range(9_999)).isEqualTo(new Range(size - 7, size));
   }
 
   /** Who has the cluster mounted can write anything there. */
@@ -47,6 +47,6 @@ class PartSizesTest {
     assertThat(read.known()).isTrue();
     assertThat(read.sizes()).containsExactly(5L);
     assertThatThrownBy(() -> read.range(2)).isInstanceOf(S3Exception.class);
-    assertThat(of(0, PartSizes.text(List.of(0L))).range(1)).isEqualTo(new Objects.Range(0, 0));
+    assertThat(of(0, PartSizes.text(List.of(0L))).range(1)).isEqualTo(new Range(0, 0));
   }
 }

@@ -11,8 +11,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
 /** The examples of AWS's documentation, and what differs from them in one thing. */
@@ -28,21 +28,17 @@ class SignaturesTest {
 
   private static Signatures at(Instant now) throws IOException {
     String line = "AKIAIOSFODNN7EXAMPLE wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
-    return new Signatures(AccessKeys.parse(List.of(line), "test"), () -> now);
+    return new Signatures(
+        new KeyRing(KeyFile.parse(List.of(line), "test"), Optional.empty()), () -> now);
   }
 
-  static Signatures.Headers headers(Map<String, String> all) {
-    return new Signatures.Headers() {
-      @Override
-      public List<String> values(String name) {
-        return all.containsKey(name) ? List.of(all.get(name)) : List.of();
-      }
+  static Map<String, List<String>> headers(Map<String, String> all) {
+    return all.keySet().stream()
+        .collect(Collectors.toMap(name -> name, name -> List.of(all.get(name))));
+  }
 
-      @Override
-      public Set<String> names() {
-        return all.keySet();
-      }
-    };
+  private static Seal verifyAt(Instant now, Message message) throws IOException {
+    return at(now).verify(message, Uris.parameters(message.query()), "");
   }
 
   private static Map<String, String> get() {
@@ -60,9 +56,9 @@ class SignaturesTest {
     return headers;
   }
 
-  private static S3Error refusal(Signatures.Message message, Instant now) throws IOException {
+  private static S3Error refusal(Message message, Instant now) throws IOException {
     try {
-      at(now).verify(message);
+      verifyAt(now, message);
       throw new AssertionError("taken: " + message);
     } catch (S3Exception e) {
       return e.error();
@@ -71,9 +67,9 @@ class SignaturesTest {
 
   @Test
   void aRequestThatIsSignedInAHeaderIsTakenWithinAQuarterOfAnHour() throws Exception {
-    Signatures.Message message = new Signatures.Message("GET", "/test.txt", "", headers(get()));
-    at(THEN).verify(message);
-    at(THEN.plusSeconds(900)).verify(message);
+    Message message = new Message("GET", "/test.txt", "", headers(get()));
+    verifyAt(THEN, message);
+    verifyAt(THEN.plusSeconds(900), message);
     assertThat(refusal(message, THEN.plusSeconds(901))).isEqualTo(S3Error.TIME_TOO_SKEWED);
     assertThat(refusal(message, THEN.minusSeconds(901))).isEqualTo(S3Error.TIME_TOO_SKEWED);
   }
@@ -92,38 +88,38 @@ class SignaturesTest {
     String authorization =
         "AWS4-HMAC-SHA256 Credential=%s,SignedHeaders=%s,Signature=%s"
             .formatted(CREDENTIAL, signed, signature);
-    Signatures.Headers headers =
+    Map<String, List<String>> headers =
         headers(
             Map.of("date", date, "x-amz-content-sha256", EMPTY, "authorization", authorization));
-    Signatures.Message message = new Signatures.Message("GET", "/a", "", headers);
-    assertThat(at(THEN).verify(message).signature()).isEqualTo(signature);
+    Message message = new Message("GET", "/a", "", headers);
+    assertThat(verifyAt(THEN, message).signature()).isEqualTo(signature);
     assertThat(refusal(message, THEN.plusSeconds(901))).isEqualTo(S3Error.TIME_TOO_SKEWED);
   }
 
   @Test
   void whateverIsOtherThanItWasSignedIsRefused() throws Exception {
-    Signatures.Headers good = headers(get());
-    assertThat(refusal(new Signatures.Message("PUT", "/test.txt", "", good), THEN))
+    Map<String, List<String>> good = headers(get());
+    assertThat(refusal(new Message("PUT", "/test.txt", "", good), THEN))
         .isEqualTo(S3Error.SIGNATURE_DOES_NOT_MATCH);
-    assertThat(refusal(new Signatures.Message("GET", "/test.txu", "", good), THEN))
+    assertThat(refusal(new Message("GET", "/test.txu", "", good), THEN))
         .isEqualTo(S3Error.SIGNATURE_DOES_NOT_MATCH);
-    assertThat(refusal(new Signatures.Message("GET", "/test.txt", "a=b", good), THEN))
+    assertThat(refusal(new Message("GET", "/test.txt", "a=b", good), THEN))
         .isEqualTo(S3Error.SIGNATURE_DOES_NOT_MATCH);
     for (String changed : List.of("host", "range", "x-amz-content-sha256")) {
       Map<String, String> headers = get();
       headers.merge(changed, "0", String::concat);
-      assertThat(refusal(new Signatures.Message("GET", "/test.txt", "", headers(headers)), THEN))
+      assertThat(refusal(new Message("GET", "/test.txt", "", headers(headers)), THEN))
           .isEqualTo(S3Error.SIGNATURE_DOES_NOT_MATCH);
     }
     Map<String, String> more = get();
     more.put("x-amz-copy-source", "/other/key");
-    assertThat(refusal(new Signatures.Message("GET", "/test.txt", "", headers(more)), THEN))
+    assertThat(refusal(new Message("GET", "/test.txt", "", headers(more)), THEN))
         .isEqualTo(S3Error.ACCESS_DENIED);
     Map<String, String> stranger = get();
     stranger.put("authorization", stranger.get("authorization").replace("AKIA", "BKIA"));
-    assertThat(refusal(new Signatures.Message("GET", "/test.txt", "", headers(stranger)), THEN))
+    assertThat(refusal(new Message("GET", "/test.txt", "", headers(stranger)), THEN))
         .isEqualTo(S3Error.INVALID_ACCESS_KEY);
-    assertThat(refusal(new Signatures.Message("GET", "/test.txt", "", headers(Map.of())), THEN))
+    assertThat(refusal(new Message("GET", "/test.txt", "", headers(Map.of())), THEN))
         .isEqualTo(S3Error.ACCESS_DENIED);
   }
 
@@ -134,12 +130,11 @@ class SignaturesTest {
             + CREDENTIAL.replace("/", "%2F")
             + "&X-Amz-Date=20130524T000000Z&X-Amz-Expires=86400&X-Amz-SignedHeaders=host"
             + "&X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404";
-    Signatures.Headers host = headers(Map.of("host", "examplebucket.s3.amazonaws.com"));
-    Signatures.Message message = new Signatures.Message("GET", "/test.txt", query, host);
-    at(THEN.plusSeconds(86400)).verify(message);
+    Map<String, List<String>> host = headers(Map.of("host", "examplebucket.s3.amazonaws.com"));
+    Message message = new Message("GET", "/test.txt", query, host);
+    verifyAt(THEN.plusSeconds(86400), message);
     assertThat(refusal(message, THEN.plusSeconds(86401))).isEqualTo(S3Error.REQUEST_EXPIRED);
-    Signatures.Message longer =
-        new Signatures.Message("GET", "/test.txt", query.replace("=86400", "=86401"), host);
+    Message longer = new Message("GET", "/test.txt", query.replace("=86400", "=86401"), host);
     assertThat(refusal(longer, THEN)).isEqualTo(S3Error.SIGNATURE_DOES_NOT_MATCH);
   }
 
@@ -169,9 +164,8 @@ class SignaturesTest {
         "authorization",
         "AWS4-HMAC-SHA256 Credential=%s,SignedHeaders=%s,Signature=%s"
             .formatted(CREDENTIAL, String.join(";", signed), SEED));
-    return at(THEN)
-        .verify(
-            new Signatures.Message("PUT", "/examplebucket/chunkObject.txt", "", headers(headers)));
+    return verifyAt(
+        THEN, new Message("PUT", "/examplebucket/chunkObject.txt", "", headers(headers)));
   }
 
   @Test
@@ -204,7 +198,7 @@ class SignaturesTest {
   void nothingTakesMemoryByBeingSaidAgainAndAgain() throws Exception {
     Map<String, String> twice = get();
     twice.put("authorization", twice.get("authorization").replace("range;", "range;Range;"));
-    assertThat(refusal(new Signatures.Message("GET", "/test.txt", "", headers(twice)), THEN))
+    assertThat(refusal(new Message("GET", "/test.txt", "", headers(twice)), THEN))
         .isEqualTo(S3Error.AUTHORIZATION_MALFORMED);
     ChunkedBody body =
         new ChunkedBody(
@@ -221,11 +215,11 @@ class SignaturesTest {
             "x-amz-content-sha256", "STREAMING-UNSIGNED-PAYLOAD-TRAILER",
             "x-amz-decoded-content-length", "3",
             "x-amz-trailer", "x-amz-checksum-crc32");
-    Signatures.Message message = new Signatures.Message("PUT", "/b/k", "", headers(headers));
+    Message message = new Message("PUT", "/b/k", "", headers(headers));
     String whole = "3\r\nabc\r\n0\r\nx-amz-checksum-crc32:NSRBwg==\r\n\r\n";
-    Body good = Body.of(message, seal(), stream(whole));
+    Body good = new Body(message, seal(), stream(whole));
     assertThat(good.readAll(3)).asString().isEqualTo("abc");
-    Body cut = Body.of(message, seal(), stream(whole.substring(0, 11)));
+    Body cut = new Body(message, seal(), stream(whole.substring(0, 11)));
     assertThatThrownBy(() -> cut.readAll(3)).hasMessageContaining("missing from the trailer");
   }
 

@@ -9,6 +9,7 @@ import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Test;
@@ -33,10 +34,12 @@ class SignaturesV2Test {
       Map<String, String> headers)
       throws IOException {
     String line = "AKIAIOSFODNN7EXAMPLE wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
-    Signatures signatures = new Signatures(AccessKeys.parse(List.of(line), "test"), () -> now);
+    Signatures signatures =
+        new Signatures(
+            new KeyRing(KeyFile.parse(List.of(line), "test"), Optional.empty()), () -> now);
     try {
       signatures.verify(
-          new Signatures.Message(method, path, query, SignaturesTest.headers(headers)),
+          new Message(method, path, query, SignaturesTest.headers(headers)),
           Uris.parameters(query),
           hostedBucket);
       return "ok";

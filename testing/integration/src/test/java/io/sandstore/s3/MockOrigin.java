@@ -118,10 +118,9 @@ final class MockOrigin implements AutoCloseable {
       send(exchange, 200, gzip(data), false);
       return;
     }
-    Optional<Objects.Range> range;
+    Optional<Range> range;
     try {
-      range =
-          Objects.Range.of(key.equals("no-ranges") ? "" : header(exchange, "Range"), data.length);
+      range = Range.of(key.equals("no-ranges") ? "" : header(exchange, "Range"), data.length);
     } catch (S3Exception e) {
       fail(exchange, 416, "<Code>InvalidRange</Code>");
       return;

@@ -78,11 +78,11 @@ class OriginQueueTest {
             "key",
             "AWS_SECRET_ACCESS_KEY",
             "secret");
-    Attachment attachment =
-        new Attachment("cached", Origin.of(environment, "s3://origin"), Optional.empty());
-    ObjectStore store = new ObjectStore(client, "/");
-    attachment.prepare(store, 0755);
-    return new OriginCache(store, attachment);
+    OriginDirectory cached =
+        new OriginDirectory(
+            Origin.of(environment, "s3://origin").remote, new ObjectStore(client, "/"), "cached");
+    cached.prepare(0755, Optional.empty());
+    return new OriginCache(cached);
   }
 
   private void respond(HttpExchange exchange) throws IOException {

@@ -168,11 +168,10 @@ class RemoteBucketsTest {
           .isEqualTo(2);
       assertThat(origin.misdirected).hasValue(1);
       BucketClient backups =
-          new BucketClient(
-              BackupBucket.Access.of(origin.environment()), bucket, TestCluster.LIMIT, "");
+          BackupBucket.Access.of(origin.environment()).connect(bucket, TestCluster.LIMIT, "");
       assertThat(backups.get("small", 0, 6).orElseThrow()).isEqualTo(SMALL);
     }
-    assertThatThrownBy(() -> origin.bucket("elsewhere").head("small"))
+    assertThatThrownBy(() -> origin.bucket("elsewhere").remote.head("small"))
         .hasMessageContaining("region eu-west-1");
   }
 
@@ -180,14 +179,14 @@ class RemoteBucketsTest {
   void endpointCanBeCorrectedUntilSomethingIsCached() throws Exception {
     ObjectStore store = new ObjectStore(client, "/");
     try (MockOrigin other = new MockOrigin()) {
-      Attachment wrong = new Attachment("moved", other.bucket("data"), Optional.empty());
-      Attachment right = new Attachment("moved", origin.bucket("data"), Optional.empty());
-      wrong.prepare(store, 0755);
-      right.prepare(store, 0755);
-      assertThat(new OriginCache(store, right).load("small")).isPresent();
-      assertThatThrownBy(() -> new OriginCache(store, wrong).load("large"))
+      OriginDirectory wrong = new OriginDirectory(other.bucket("data").remote, store, "moved");
+      OriginDirectory right = new OriginDirectory(origin.bucket("data").remote, store, "moved");
+      wrong.prepare(0755, Optional.empty());
+      right.prepare(0755, Optional.empty());
+      assertThat(new OriginCache(right).load("small")).isPresent();
+      assertThatThrownBy(() -> new OriginCache(wrong).load("large"))
           .hasMessageContaining("caches the store at");
-      assertThatThrownBy(() -> wrong.prepare(store, 0755))
+      assertThatThrownBy(() -> wrong.prepare(0755, Optional.empty()))
           .hasMessageContaining("caches the store at");
     }
   }
@@ -212,7 +211,7 @@ class RemoteBucketsTest {
   @Test
   void corruptObjectIsNeverDeliveredCompletely() throws Exception {
     origin.put("corrupt", LARGE, Map.of("ETag", OPAQUE));
-    try (OriginReader reader = new OriginReader(origin.bucket("data"), "corrupt", "")) {
+    try (OriginReader reader = new OriginReader(origin.bucket("data").remote, "corrupt", "")) {
       assertThat(reader.next(LARGE.length - 1).remaining()).isEqualTo(LARGE.length - 1);
       assertThatThrownBy(() -> reader.next(1)).hasMessageContaining("does not match the MD5");
     }

@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /** Lifecycle rules delete what is due and nothing else. */
@@ -33,7 +32,8 @@ class ExpiryTest {
         .put(
             NAME,
             user,
-            ("<LifecycleConfiguration>" + xml + "</LifecycleConfiguration>").getBytes(UTF_8));
+            ("<LifecycleConfiguration>" + xml + "</LifecycleConfiguration>").getBytes(UTF_8),
+            "");
   }
 
   private static void sweep(TestBucket bucket) throws IOException {
@@ -176,7 +176,7 @@ class ExpiryTest {
   /** Starts an upload that is three days old, and returns the path of its directory. */
   private static String oldUpload(TestBucket bucket, ObjectStore view, String key)
       throws IOException {
-    String id = new Uploads(view, new Random(key.hashCode())).begin(NAME, key, Attributes.NONE, "");
+    String id = new Uploads(view).begin(NAME, key, Attributes.NONE, "");
     String directory = view.scratch() + "/" + NAME + "/" + id;
     long started = bucket.client().stat(directory).mtimeMs() - Duration.ofDays(3).toMillis();
     bucket.client().setattr(directory + "/upload", AttributeChange.NONE.withMtime(started));

@@ -21,7 +21,6 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
@@ -242,7 +241,7 @@ class MultipartTest {
                 .publish(
                     directory + "/" + file.getKey(), bytes, 0600, Map.of(), WholeFiles.NOTHING);
           }
-          new Uploads(store, new Random(1)).removeOrphaned(BUCKET);
+          new Uploads(store).removeOrphaned(BUCKET);
           assertThat(listed("")).containsExactly("old");
           String etag = request("GET", "old?uploadId=" + id).ok().etag();
           assertThat(complete("old", id, "", etag).ok().etag()).matches("[0-9a-f]{32}-1");
@@ -263,8 +262,7 @@ class MultipartTest {
           assertThat(part("x", id, 2).body(LAST).outcome()).isEqualTo("NoSuchUpload");
           assertThat(complete("x", id, "", etag).outcome()).isEqualTo("NoSuchUpload");
           String current = begin("x", "", "");
-          new Uploads(store, new Random(1))
-              .removeForgotten(BUCKET, Instant.EPOCH, Duration.ofDays(7));
+          new Uploads(store).removeForgotten(BUCKET, Instant.EPOCH, Duration.ofDays(7));
           assertThat(store.client().readdir(store.scratch() + "/" + BUCKET))
               .map(entry -> entry.name())
               .containsExactly(current);

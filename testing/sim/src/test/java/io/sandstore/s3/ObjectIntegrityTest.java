@@ -18,7 +18,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.zip.CRC32;
 import org.junit.jupiter.api.Test;
 
 /** ETags, checksums and conditions of objects that are written with one request or as files. */
@@ -154,7 +156,10 @@ class ObjectIntegrityTest {
           StoredObject old = store.require(BUCKET, "file");
           write("file", 0, "new");
           try (SandFile copy = store.unnamed()) {
-            assertThatThrownBy(() -> new ObjectCopies(store).share(old, 0, 3, copy))
+            assertThatThrownBy(
+                    () ->
+                        new ObjectCopies(store, (_, _) -> Optional.empty())
+                            .copyRange(new ObjectCopies.Source(old, Optional.empty()), 0, 3, copy))
                 .isInstanceOf(S3Exception.class);
           }
           Conditions current = new Conditions(etag("file"), "", "", "");

@@ -146,7 +146,7 @@ class ObjectPermissionsTest {
             bucket.client().mkdir(path("old" + i), 0755);
           }
           bucket.client().mkdir(path("old9/private"), 0700);
-          BucketRemoval removal = new BucketRemoval(bucket.store());
+          Buckets removal = new Buckets(bucket.store());
           assertThatThrownBy(() -> removal.remove(NAME))
               .hasMessageContaining("contains bucket/old9/private/;");
           assertThat(bucket.client().readdir(path(""))).hasSize(40);

@@ -16,7 +16,7 @@ import java.util.AbstractMap;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -135,8 +135,11 @@ class ObjectRacesTest {
             file.write(ByteBuffer.wrap("after!".getBytes(StandardCharsets.UTF_8)));
           }
           try (SandFile copy = store.unnamed()) {
-            ObjectCopies copies = new ObjectCopies(store);
-            assertThatThrownBy(() -> copies.share(source, 0, 6, copy))
+            ObjectCopies copies = new ObjectCopies(store, (_, _) -> Optional.empty());
+            assertThatThrownBy(
+                    () ->
+                        copies.copyRange(
+                            new ObjectCopies.Source(source, Optional.empty()), 0, 6, copy))
                 .isInstanceOf(S3Exception.class);
           }
         });
@@ -146,7 +149,7 @@ class ObjectRacesTest {
   private record Ready(String key, String id, List<Uploads.Wanted> parts) {
 
     static Ready of(ObjectStore store, String key) throws IOException {
-      Uploads uploads = new Uploads(store, new Random(key.hashCode()));
+      Uploads uploads = new Uploads(store);
       String id = uploads.begin(BUCKET, key, Attributes.NONE, "");
       try (SandFile file = store.unnamed()) {
         file.write(ByteBuffer.wrap("uploaded".getBytes(StandardCharsets.UTF_8)));
@@ -157,7 +160,7 @@ class ObjectRacesTest {
 
     void complete(ObjectStore store, Map<Sum, String> sums, Conditions conditions)
         throws IOException {
-      new UploadCompletion(store, new Uploads(store, new Random()))
+      new UploadCompletion(store, new Uploads(store))
           .complete(BUCKET, key, id, parts, new UploadChecksums.Claims(sums, "", ""), conditions);
     }
   }

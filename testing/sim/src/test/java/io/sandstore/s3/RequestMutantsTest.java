@@ -8,10 +8,10 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** What a gateway reads before a signature has vouched for it; from the examples of AWS. */
@@ -34,25 +34,13 @@ class RequestMutantsTest {
   private static final Instant THEN = Instant.parse("2013-05-24T00:00:00Z");
 
   private final Signatures signatures =
-      new Signatures(AccessKeys.parse(List.of(KEY + " " + SECRET), "test"), () -> THEN);
-
-  RequestMutantsTest() throws IOException {}
-
-  private record Headers(Map<String, String> all) implements Signatures.Headers {
-    @Override
-    public List<String> values(String name) {
-      return all.containsKey(name) ? List.of(all.get(name)) : List.of();
-    }
-
-    @Override
-    public Set<String> names() {
-      return all.keySet();
-    }
-  }
+      new Signatures(new KeyRing(Map.of(KEY, SECRET), Optional.empty()), () -> THEN);
 
   private Seal verify(String query, Map<String, String> headers) throws IOException {
+    Map<String, List<String>> all = new HashMap<>();
+    headers.forEach((name, value) -> all.put(name, List.of(value)));
     return signatures.verify(
-        new Signatures.Message("GET", "/test.txt", query, new Headers(headers)));
+        new Message("GET", "/test.txt", query, all), Uris.parameters(query), "");
   }
 
   @Test

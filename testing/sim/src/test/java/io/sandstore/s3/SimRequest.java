@@ -11,15 +11,14 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
-import java.util.Set;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.eclipse.jetty.http.HttpFields;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
 
 /** A request that reaches its handler without HTTP or a signature. */
-final class SimRequest implements Signatures.Headers {
+final class SimRequest {
 
   static final String BUCKET = "bucket";
 
@@ -74,16 +73,6 @@ final class SimRequest implements Signatures.Headers {
     return with("content-length", Integer.toString(body.length));
   }
 
-  @Override
-  public List<String> values(String name) {
-    return headers.getOrDefault(name, List.of());
-  }
-
-  @Override
-  public Set<String> names() {
-    return headers.keySet();
-  }
-
   String outcome() throws IOException {
     return send().outcome;
   }
@@ -99,12 +88,12 @@ final class SimRequest implements Signatures.Headers {
   Reply send() throws IOException {
     HttpFields.Mutable fields = HttpFields.build();
     StringBuilder text = new StringBuilder();
-    Signatures.Message message = new Signatures.Message(method, "/", query, this);
+    Message message = new Message(method, "/", query, headers);
     Map<String, String> parameters = new HashMap<>();
     Uris.parameters(query)
         .forEach(parameter -> parameters.put(parameter.name(), parameter.value()));
     try {
-      Body in = Body.of(message, null, new ByteArrayInputStream(body));
+      Body in = new Body(message, null, new ByteArrayInputStream(body));
       dispatch(new Exchange(message, BUCKET, key, parameters, in, response(fields, text)));
       return new Reply("OK", fields, text.toString());
     } catch (S3Exception e) {
@@ -132,27 +121,22 @@ final class SimRequest implements Signatures.Headers {
   }
 
   private void dispatch(Exchange exchange) throws IOException {
-    Objects objects = new Objects(store);
-    Uploads uploads = new Uploads(store, new Random());
-    Parts parts = new Parts(store, objects, uploads, new Documents(4 << 20, Duration.ZERO));
-    boolean copies = headers.containsKey("x-amz-copy-source");
-    Operation operation = Operation.of(method, true, !key.isEmpty(), exchange.parameters(), copies);
+    Objects objects = new Objects(store, new ObjectBuffers(), (_, _) -> {});
+    Uploads uploads = new Uploads(store);
+    Parts parts = new Parts(store, new Documents(4 << 20, Duration.ZERO));
+    Operation operation = Operation.of(exchange);
     switch (operation) {
-      case GET_OBJECT -> objects.get(exchange);
+      case GET_OBJECT -> objects.get(exchange, _ -> true);
       case PUT_OBJECT -> objects.put(exchange);
-      case COPY_OBJECT -> new ObjectCopies(store).copy(exchange);
-      case GET_OBJECT_ATTRIBUTES -> new ObjectSummaries(store).get(exchange);
+      case COPY_OBJECT -> new ObjectCopies(store, (_, _) -> Optional.empty()).copy(exchange);
+      case GET_OBJECT_ATTRIBUTES -> new ObjectMetadata(store).getAttributes(exchange);
       case CREATE_MULTIPART_UPLOAD -> parts.begin(exchange);
-      case UPLOAD_PART -> parts.put(exchange, new ObjectCopies(store));
+      case UPLOAD_PART -> parts.put(exchange, new ObjectCopies(store, (_, _) -> Optional.empty()));
       case COMPLETE_MULTIPART_UPLOAD -> parts.complete(exchange);
       case LIST_PARTS -> parts.listParts(exchange);
       case LIST_MULTIPART_UPLOADS -> new UploadListing(uploads).list(exchange);
       default ->
-          new Dispatcher(
-                  store,
-                  new BucketSettings(store),
-                  0755,
-                  new AttachedBuckets(store, List.of(), 0755))
+          new Dispatcher(store, new BucketSettings(store), 0755, new AttachedBuckets(Map.of()))
               .answer(operation, exchange, "");
     }
   }

@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /** The gateway removes idle multipart uploads and nothing else. */
@@ -21,7 +20,7 @@ class UploadExpiryTest {
     Simulated.cluster(
         (host, client) -> {
           client.mkdir("/" + BUCKET, 0755);
-          Uploads uploads = new Uploads(new ObjectStore(client, "/"), new Random(1));
+          Uploads uploads = new Uploads(new ObjectStore(client, "/"));
           uploads.begin(BUCKET, "idle", Attributes.NONE, "");
           host.clock().sleep(KEPT.plusSeconds(2));
           uploads.begin(BUCKET, "active", Attributes.NONE, "");
@@ -39,7 +38,7 @@ class UploadExpiryTest {
         (host, client) -> {
           client.mkdir("/" + BUCKET, 0755);
           ObjectStore store = new ObjectStore(client, "/");
-          Uploads uploads = new Uploads(store, new Random(1));
+          Uploads uploads = new Uploads(store);
           uploads.begin(BUCKET, "idle", Attributes.NONE, "");
           String directory = store.scratch() + "/" + BUCKET;
           client.mkdir(directory + "/saved", 0755);

@@ -1,32 +1,22 @@
 package io.sandstore.s3;
 
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.eclipse.jetty.http.HttpHeader;
 
-/** Handles GetObjectAttributes. */
-final class ObjectSummaries {
+/** Handles GetObjectAttributes and the tagging requests of objects. */
+record ObjectMetadata(ObjectStore store) {
 
   private static final int LISTED_MAX = 1000;
   private static final Set<String> SUPPORTED =
       Set.of("ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize");
 
-  private final ObjectStore store;
-
-  ObjectSummaries(ObjectStore store) {
-    this.store = store;
-  }
-
-  void get(Exchange exchange) throws IOException {
+  void getAttributes(Exchange exchange) throws IOException {
     StoredObject object = store.require(exchange.bucket(), exchange.key());
     Set<String> wanted =
-        exchange.message().headers().values("x-amz-object-attributes").stream()
-            .flatMap(value -> Arrays.stream(value.split(",", -1)))
-            .map(String::strip)
-            .collect(Collectors.toSet());
+        exchange.message().elements("x-amz-object-attributes").collect(Collectors.toSet());
     if (wanted.isEmpty() || !SUPPORTED.containsAll(wanted)) {
       throw S3Error.INVALID_ARGUMENT.with("x-amz-object-attributes must contain only " + SUPPORTED);
     }
@@ -49,7 +39,7 @@ final class ObjectSummaries {
     if (wanted.contains("ObjectSize")) {
       xml.element("ObjectSize", object.file().size());
     }
-    exchange.setDate(HttpHeader.LAST_MODIFIED, object.modified());
+    exchange.set("Last-Modified", Exchange.date(object.modified()));
     exchange.answer(200, xml);
   }
 
@@ -69,5 +59,21 @@ final class ObjectSummaries {
       xml.close();
     }
     xml.close();
+  }
+
+  void getTags(Exchange exchange) throws IOException {
+    StoredObject object = store.require(exchange.bucket(), exchange.key());
+    exchange.answer(200, Tags.xml(object.attributes().tags()));
+  }
+
+  void putTags(Exchange exchange) throws IOException {
+    Map<String, String> tags = Tags.OF_OBJECT.parse(exchange.body().readSmall(), "Tagging");
+    store.setAttribute(store.require(exchange.bucket(), exchange.key()), Attributes.TAGS, tags);
+    exchange.answer(200);
+  }
+
+  void deleteTags(Exchange exchange) throws IOException {
+    store.setAttribute(store.require(exchange.bucket(), exchange.key()), Attributes.TAGS, Map.of());
+    exchange.answer(204);
   }
 }
