@@ -1,6 +1,8 @@
 package io.sandstore.s3;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.s3.internal.auth.KeyFile;
+import io.sandstore.s3.internal.auth.KeyRing;
 import io.sandstore.text.TextFile;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,11 @@
 package io.sandstore.s3;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.s3.internal.origin.AttachedBuckets;
+import io.sandstore.s3.internal.origin.OriginCache;
+import io.sandstore.s3.internal.origin.OriginDirectory;
+import io.sandstore.s3.internal.protocol.Target;
+import io.sandstore.s3.internal.store.ObjectStore;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;

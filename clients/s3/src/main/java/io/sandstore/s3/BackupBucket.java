@@ -2,6 +2,7 @@ package io.sandstore.s3;
 
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.s3.internal.origin.BucketClient;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;

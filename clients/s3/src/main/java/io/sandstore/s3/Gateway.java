@@ -4,6 +4,15 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.jvm.ServerCertificate;
+import io.sandstore.s3.internal.auth.KeyRing;
+import io.sandstore.s3.internal.bucket.Buckets;
+import io.sandstore.s3.internal.origin.AttachedBuckets;
+import io.sandstore.s3.internal.server.Backend;
+import io.sandstore.s3.internal.server.DrainingHandler;
+import io.sandstore.s3.internal.server.HttpConnections;
+import io.sandstore.s3.internal.server.HttpsConnections;
+import io.sandstore.s3.internal.server.S3Handler;
+import io.sandstore.s3.internal.store.ObjectStore;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -30,7 +39,7 @@ public final class Gateway implements Closeable {
   private static final int CONNECTIONS_MAX = 4096;
   private static final int HEADER_BYTES_MAX = 32 << 10;
 
-  /** After so long a client is cut off that does nothing; for slow ones, see {@link Pace}. */
+  /** After so long a client is cut off that does nothing; for slow ones, see {@code Pace}. */
   private static final Duration IDLE_MAX = Duration.ofMinutes(1);
 
   private static final int THREADS = 16;

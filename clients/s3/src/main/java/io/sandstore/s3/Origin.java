@@ -1,5 +1,7 @@
 package io.sandstore.s3;
 
+import io.sandstore.s3.internal.origin.BucketClient;
+import io.sandstore.s3.internal.origin.OriginBucket;
 import java.net.URL;
 import java.time.Duration;
 import java.util.Map;

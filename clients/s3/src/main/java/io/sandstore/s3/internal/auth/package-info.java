@@ -1,0 +1,5 @@
+/** Access keys, and the verification of signed requests and forms. */
+@NullMarked
+package io.sandstore.s3.internal.auth;
+
+import org.jspecify.annotations.NullMarked;

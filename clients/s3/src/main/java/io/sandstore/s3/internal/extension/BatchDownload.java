@@ -1,0 +1,232 @@
+package io.sandstore.s3.internal.extension;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.sandstore.client.BatchEntry;
+import io.sandstore.client.BatchItem;
+import io.sandstore.client.BatchReader;
+import io.sandstore.client.ShardIndex;
+import io.sandstore.host.BufferPool;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.s3.internal.extension.BatchRequest.Item;
+import io.sandstore.s3.internal.object.ObjectBuffers;
+import io.sandstore.s3.internal.origin.AttachedBuckets;
+import io.sandstore.s3.internal.origin.OriginCache;
+import io.sandstore.s3.internal.origin.OriginRelay;
+import io.sandstore.s3.internal.protocol.Exchange;
+import io.sandstore.s3.internal.protocol.S3Error;
+import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.s3.internal.store.Errnos;
+import io.sandstore.s3.internal.store.ObjectName;
+import io.sandstore.s3.internal.store.ObjectStore;
+import io.sandstore.s3.internal.store.StoredObject;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Answers a batch read with one tar member per item. Clients match them by position, so an error
+ * after the response has begun must close the connection.
+ */
+final class BatchDownload {
+
+  private static final String FAILED_PREFIX = "__404__/";
+  private static final int LOADS_AHEAD = 32;
+  private static final JsonFactory JSON = new JsonFactory();
+
+  /** After this, a batch gives its memory back and gets SlowDown, while the fetch continues. */
+  private static final Duration FETCH_WAIT = Duration.ofSeconds(18);
+
+  private final ObjectStore store;
+  private final ObjectBuffers buffers;
+  private final AttachedBuckets attached;
+
+  /** The index of the first item that has not been requested from its origin. */
+  private int loadedUpTo;
+
+  BatchDownload(ObjectStore store, ObjectBuffers buffers, AttachedBuckets attached) {
+    this.attached = attached;
+    this.store = store;
+    this.buffers = buffers;
+  }
+
+  void send(Exchange exchange) throws IOException {
+    BatchRequest request =
+        BatchRequest.parse(exchange.body().readAll(BatchRequest.BYTES_MAX), exchange.bucket());
+    if (!exchange.bucket().isEmpty()) {
+      store.requireBucket(exchange.bucket());
+    }
+    List<BatchItem> files = new ArrayList<>();
+    for (Item item : request.items()) {
+      files.add(item.at(store.path(item.bucket(), ObjectName.of(item.key()).path())));
+    }
+    exchange.set("Content-Type", "application/x-tar");
+    try (BatchReader batch = new BatchReader(store.client(), files);
+        BufferPool.Lease buffer = buffers.forResponse(ObjectBuffers.LARGE_BYTES)) {
+      TarResponse tar = new TarResponse(exchange.response(), buffer.buffer());
+      for (int i = 0; i < files.size(); i++) {
+        BatchEntry entry = batch.next();
+        if (attached.contains(request.items().get(i).bucket())
+            && entry.error().filter(OriginCache::isFull).isPresent()) {
+          relay(tar, request, request.items().get(i));
+        } else if (isMissing(entry)) {
+          addMissing(tar, request, i);
+        } else {
+          add(tar, request, request.items().get(i), entry);
+        }
+      }
+      tar.finish();
+    }
+  }
+
+  /** The object may be at its origin, or at its second path because a directory has its name. */
+  private void addMissing(TarResponse tar, BatchRequest request, int index) throws IOException {
+    Item item = request.items().get(index);
+    Optional<StoredObject> loaded = Optional.empty();
+    if (attached.contains(item.bucket())) {
+      tar.flush(); // The client must see progress while the origin is slow.
+      try {
+        OriginCache cache = attached.open(store, item.bucket());
+        prefetch(cache, request.items(), index);
+        loaded = cache.load(item.key(), FETCH_WAIT);
+      } catch (S3Exception e) {
+        addError(tar, request, item, e);
+        return;
+      } catch (PosixException e) {
+        if (OriginCache.isFull(e)) {
+          relay(tar, request, item);
+        } else {
+          addError(tar, request, item, S3Exception.of(e));
+        }
+        return;
+      }
+    }
+    // If only the member is missing, the second path may have an older version of the shard.
+    Optional<StoredObject> current =
+        loaded.isPresent() || item.member().isEmpty()
+            ? loaded
+            : store.find(item.bucket(), item.key());
+    String path =
+        current.isPresent()
+            ? current.get().path()
+            : store.path(item.bucket(), ObjectName.of(item.key()).beside());
+    try (BatchReader again = new BatchReader(store.client(), List.of(item.at(path)))) {
+      BatchEntry entry = again.next();
+      if (loaded.isPresent()
+          && isMissing(entry)
+          && (item.member().isEmpty() || store.find(item.bucket(), item.key()).isEmpty())) {
+        relay(tar, request, item); // The copy has been evicted already.
+      } else {
+        add(tar, request, item, entry);
+      }
+    }
+  }
+
+  private void relay(TarResponse tar, BatchRequest request, Item item) throws IOException {
+    OriginRelay.OpenItem open;
+    try {
+      open = attached.open(store, item.bucket()).relay().open(item.at(item.key()));
+    } catch (S3Exception e) {
+      addError(tar, request, item, e);
+      return;
+    } catch (PosixException e) {
+      addError(tar, request, item, error(request.name(item), e));
+      return;
+    }
+    try (open) {
+      tar.add(request.name(item), open.size(), open::read);
+    }
+  }
+
+  /** Starts fetching an item and the next ones of its bucket. */
+  private void prefetch(OriginCache cache, List<Item> items, int index) throws S3Exception {
+    int end = Math.min(items.size(), index + LOADS_AHEAD);
+    for (Item next : items.subList(Math.max(index, loadedUpTo), end)) {
+      if (next.bucket().equals(items.get(index).bucket())) {
+        var _ = cache.start(next.key());
+      }
+    }
+    loadedUpTo = end;
+  }
+
+  private static boolean isMissing(BatchEntry entry) {
+    return entry.error().filter(Errnos.NO_FILE::has).isPresent();
+  }
+
+  private static void add(TarResponse tar, BatchRequest request, Item item, BatchEntry entry)
+      throws IOException {
+    String name = request.name(item);
+    if (entry.error().isEmpty()) {
+      tar.add(name, entry.size(), (into, _) -> entry.read(into));
+      return;
+    }
+    addError(tar, request, item, error(name, entry.error().get()));
+  }
+
+  private static void addError(TarResponse tar, BatchRequest request, Item item, S3Exception error)
+      throws IOException {
+    if (!request.continueOnError() || error.error().status >= 500) {
+      throw error;
+    }
+    tar.addEmpty(FAILED_PREFIX + request.name(item), error.error().code + ": " + error.message());
+  }
+
+  private static S3Exception error(String name, PosixException e) {
+    if (Errnos.NO_FILE.has(e)) {
+      return S3Error.NO_SUCH_KEY.with(name + " does not exist");
+    }
+    S3Error error =
+        switch (e.errno()) {
+          case ERANGE -> S3Error.INVALID_RANGE;
+          case EINVAL -> S3Error.INVALID_ARGUMENT;
+          default -> S3Exception.of(e).error();
+        };
+    return error.with("cannot read " + name + ": " + e.getMessage());
+  }
+
+  private ShardIndex index(String bucket, String key) throws IOException {
+    if (!attached.contains(bucket)) {
+      return ShardIndex.of(store.client(), store.require(bucket, key).path());
+    }
+    OriginCache cache = attached.open(store, bucket);
+    try {
+      StoredObject copy =
+          cache
+              .load(key, FETCH_WAIT)
+              .orElseThrow(() -> S3Error.NO_SUCH_KEY.with(key + " does not exist"));
+      return ShardIndex.of(store.client(), copy.path());
+    } catch (PosixException e) {
+      if (!OriginCache.isFull(e) && !Errnos.NO_FILE.has(e)) {
+        throw e;
+      }
+      return cache.relay().index(key);
+    }
+  }
+
+  /** Sends the name, offset and size of each member of a shard. */
+  void listMembers(Exchange exchange) throws IOException {
+    exchange.body().discard();
+    ShardIndex index;
+    try {
+      index = index(exchange.bucket(), exchange.key());
+    } catch (PosixException e) {
+      throw error(exchange.key(), e);
+    }
+    ByteArrayOutputStream body = new ByteArrayOutputStream();
+    try (JsonGenerator json = JSON.createGenerator(body)) {
+      json.writeStartArray();
+      for (ShardIndex.Member member : index.members()) {
+        json.writeStartObject();
+        json.writeStringField("name", member.name());
+        json.writeNumberField("offset", member.offset());
+        json.writeNumberField("size", member.size());
+        json.writeEndObject();
+      }
+      json.writeEndArray();
+    }
+    exchange.answer(200, "application/json", body.toByteArray());
+  }
+}

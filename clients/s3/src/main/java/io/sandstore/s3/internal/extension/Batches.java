@@ -1,0 +1,87 @@
+package io.sandstore.s3.internal.extension;
+
+import io.sandstore.rpc.PosixException;
+import io.sandstore.s3.internal.object.ObjectBuffers;
+import io.sandstore.s3.internal.origin.AttachedBuckets;
+import io.sandstore.s3.internal.protocol.Documents;
+import io.sandstore.s3.internal.protocol.Exchange;
+import io.sandstore.s3.internal.protocol.S3Error;
+import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.s3.internal.protocol.Target;
+import io.sandstore.s3.internal.protocol.UnsupportedFeatures;
+import io.sandstore.s3.internal.store.ObjectStore;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Duration;
+
+/** Routes the requests below {@code /v1/ml/}, and bounds their memory. Thread-safe. */
+public final class Batches {
+
+  public static final String PREFIX = "ml/";
+  private static final int MEMORY_BYTES = 144 << 20;
+
+  public enum Action {
+    GET("GetBatch", 6 << 20),
+    PUT("PutBatch", 16 << 20),
+    MEMBERS("ListMembers", 16 << 20);
+
+    public final String title;
+    private final int memoryBytes;
+
+    Action(String title, int memoryBytes) {
+      this.title = title;
+      this.memoryBytes = memoryBytes;
+    }
+  }
+
+  /**
+   * @param target the bucket and key that follow the route's prefix
+   */
+  public record Route(Action action, Target target) {
+    public static Route of(String method, Target addressed) throws S3Exception {
+      String[] parts = addressed.key().split("/", 3);
+      Target target = Target.of("", "", parts.length < 3 ? "" : "/" + parts[2]);
+      Action action =
+          switch (method + " " + parts[1] + (target.key().isEmpty() ? "" : " key")) {
+            case "GET moss", "POST moss" -> Action.GET;
+            case "PUT batch" -> Action.PUT;
+            case "GET members key" -> Action.MEMBERS;
+            default ->
+                throw S3Error.NOT_IMPLEMENTED.with(
+                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET or GET /v1/ml/members/BUCKET/KEY");
+          };
+      boolean needsBucket = action != Action.GET || !target.bucket().isEmpty();
+      if (needsBucket && !Target.isBucketName(target.bucket())) {
+        throw S3Error.INVALID_BUCKET_NAME.with("invalid bucket name '" + target.bucket() + "'");
+      }
+      return new Route(action, target);
+    }
+  }
+
+  private final AttachedBuckets attached;
+  private final ObjectBuffers buffers = new ObjectBuffers();
+  private final Documents memory = new Documents(MEMORY_BYTES, Duration.ofSeconds(10));
+
+  public Batches(AttachedBuckets attached) {
+    this.attached = attached;
+  }
+
+  public void answer(Action action, Exchange exchange, ObjectStore view) throws IOException {
+    UnsupportedFeatures.reject(exchange);
+    try (var _ = memory.reserve(action.memoryBytes)) {
+      switch (action) {
+        case GET -> new BatchDownload(view, buffers, attached).send(exchange);
+        case PUT -> {
+          attached.requireWritable(exchange.bucket());
+          new BatchUpload(view, exchange.bucket()).receive(exchange);
+        }
+        case MEMBERS -> new BatchDownload(view, buffers, attached).listMembers(exchange);
+      }
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EPROTO) {
+        throw e;
+      }
+      throw S3Error.NOT_IMPLEMENTED.with("batches need feature level 10: " + e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,107 @@
+package io.sandstore.s3.internal.extension;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.client.TarReader;
+import io.sandstore.s3.internal.protocol.Pace;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.Map;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
+import org.apache.commons.compress.archivers.tar.TarConstants;
+import org.eclipse.jetty.io.Content;
+import org.eclipse.jetty.server.Response;
+
+/** Streams a tar archive as the body of a response. */
+final class TarResponse {
+
+  private static final int BLOCK_BYTES = 512;
+  private static final byte[] ZEROS = new byte[2 * BLOCK_BYTES];
+
+  private final Response response;
+  private final ByteBuffer buffer;
+  private final Pace pace = new Pace();
+
+  TarResponse(Response response, ByteBuffer buffer) {
+    this.response = response;
+    this.buffer = buffer;
+  }
+
+  /**
+   * @param data is read in order, and must not deliver more than the size
+   */
+  void add(String name, long size, TarReader.Source data) throws IOException {
+    putHeader(entry(name, size, Map.of()));
+    for (long at = 0; at < size; ) {
+      int before = buffer.position();
+      data.read(buffer, at);
+      at += buffer.position() - before;
+      sendIfFull();
+    }
+    put(ZEROS, Math.floorMod(-size, BLOCK_BYTES));
+  }
+
+  /** Adds an empty member with a pax comment, which tar programs ignore. */
+  void addEmpty(String name, String comment) throws IOException {
+    putHeader(entry(name, 0, Map.of("comment", comment)));
+  }
+
+  void finish() throws IOException {
+    put(ZEROS, ZEROS.length);
+    Content.Sink.write(response, true, buffer.flip());
+  }
+
+  /** Puts a long name into a pax header here, because the library shortens it in quadratic time. */
+  private static TarArchiveEntry entry(String name, long size, Map<String, String> extra) {
+    Map<String, String> pax = new HashMap<>(extra);
+    boolean fits = name.getBytes(UTF_8).length < TarConstants.NAMELEN;
+    if (!fits) {
+      pax.put("path", name);
+    }
+    TarArchiveEntry entry =
+        new TarArchiveEntry(fits ? name : "long-name", TarConstants.LF_NORMAL, true) {
+          @Override
+          public Map<String, String> getExtraPaxHeaders() {
+            return pax;
+          }
+        };
+    entry.setSize(size);
+    entry.setModTime(0);
+    return entry;
+  }
+
+  /** The library writes only the headers, because it would copy data in pieces of 512 bytes. */
+  private void putHeader(TarArchiveEntry entry) throws IOException {
+    ByteArrayOutputStream header = new ByteArrayOutputStream(BLOCK_BYTES);
+    TarArchiveOutputStream tar = new TarArchiveOutputStream(header, BLOCK_BYTES, UTF_8.name());
+
+    tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);
+    tar.putArchiveEntry(entry);
+    put(header.toByteArray(), header.size());
+  }
+
+  private void put(byte[] bytes, int length) throws IOException {
+    for (int at = 0; at < length; ) {
+      int count = Math.min(buffer.remaining(), length - at);
+      buffer.put(bytes, at, count);
+      at += count;
+      sendIfFull();
+    }
+  }
+
+  private void sendIfFull() throws IOException {
+    if (!buffer.hasRemaining()) {
+      flush();
+    }
+  }
+
+  void flush() throws IOException {
+    if (buffer.position() > 0) {
+      pace.write(response, false, buffer.flip());
+      buffer.clear();
+    }
+  }
+}

@@ -1,0 +1,70 @@
+package io.sandstore.s3.internal.store;
+
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.EnumSet;
+import java.util.Optional;
+import java.util.Set;
+
+/** A set of cluster errors that a caller expects, usually because of a concurrent change. */
+public record Errnos(Set<Errno> expected) {
+
+  /** The errors of a path that leads nowhere. */
+  public static final Errnos MISSING = of(Errno.ENOENT, Errno.ENOTDIR, Errno.ELOOP);
+
+  /** The errors of opening a path that leads to no regular file. */
+  public static final Errnos NO_FILE = MISSING.or(Errno.EISDIR, Errno.ENXIO);
+
+  public interface Action {
+    void run() throws IOException;
+  }
+
+  public interface Call<T> {
+    T get() throws IOException;
+  }
+
+  public static Errnos of(Errno first, Errno... others) {
+    return new Errnos(EnumSet.of(first, others));
+  }
+
+  public Errnos or(Errno first, Errno... others) {
+    Errnos union = of(first, others);
+    union.expected.addAll(expected);
+    return union;
+  }
+
+  public boolean has(PosixException e) {
+    return expected.contains(e.errno());
+  }
+
+  /** Runs an action. Returns false if it fails with one of these errors, and throws any other. */
+  public boolean tolerate(Action action) throws IOException {
+    try {
+      action.run();
+      return true;
+    } catch (PosixException e) {
+      if (!has(e)) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /** Returns the result of a lookup, or empty if it fails with one of these errors. */
+  <T> Optional<T> find(Call<Optional<T>> lookup) throws IOException {
+    try {
+      return lookup.get();
+    } catch (PosixException e) {
+      if (!has(e)) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  /** Like {@link #find}, for a call that always has a result. */
+  public <T> Optional<T> get(Call<T> call) throws IOException {
+    return find(() -> Optional.of(call.get()));
+  }
+}

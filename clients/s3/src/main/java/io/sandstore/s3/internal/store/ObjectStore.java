@@ -1,0 +1,465 @@
+package io.sandstore.s3.internal.store;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WholeFiles;
+import io.sandstore.client.WholeFiles.Condition;
+import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.s3.internal.protocol.S3Error;
+import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Objects as files. Everything that is done to one is one command of the cluster: any number of
+ * gateways and mounts may do it at the same time.
+ *
+ * <p>An object whose name a directory has lies beside it ({@link KeyNames}). Where both are there,
+ * the one with the plain name is the object: files move to the other name and never back.
+ */
+public final class ObjectStore {
+
+  /** Others may be in the way again and again, but not for ever. */
+  private static final int ATTEMPTS_MAX = 200;
+
+  /** Beside the buckets, none of which can have this name. */
+  private static final String SCRATCH = ".s3-uploads";
+
+  public static final int FILE_MODE = 0644;
+
+  private final SandstoreClient client;
+  private final WholeFiles files;
+  private final KeyDirectories directories;
+  private final String root;
+  private final String scratch;
+  private final boolean hidesSnapshots;
+
+  /**
+   * @param root directory of the buckets
+   */
+  public ObjectStore(SandstoreClient client, String root) {
+    this(client, root, (root.equals("/") ? "/" : root + "/") + SCRATCH);
+  }
+
+  /**
+   * @param scratch directory for what is no object yet
+   */
+  public ObjectStore(SandstoreClient client, String root, String scratch) {
+    this(client, new WholeFiles(client), root, scratch, false);
+  }
+
+  private ObjectStore(
+      SandstoreClient client,
+      WholeFiles files,
+      String root,
+      String scratch,
+      boolean hidesSnapshots) {
+    this.hidesSnapshots = hidesSnapshots;
+    this.scratch = scratch;
+    this.client = client;
+    this.files = files;
+    this.directories = new KeyDirectories(client, files);
+    this.root = root.equals("/") ? "" : root;
+  }
+
+  /**
+   * Returns a view for one request that reads only in a bucket, without its snapshots, and follows
+   * no symbolic link.
+   */
+  public ObjectStore confinedTo(String bucket, long directory) {
+    return new ObjectStore(
+        client, files.readingBeneath(path(bucket), directory), root(), scratch, true);
+  }
+
+  public SandstoreClient client() {
+    return client;
+  }
+
+  public WholeFiles files() {
+    return files;
+  }
+
+  public KeyDirectories directories() {
+    return directories;
+  }
+
+  public String root() {
+    return root.isEmpty() ? "/" : root;
+  }
+
+  public String scratch() {
+    return scratch;
+  }
+
+  /** What is in it is not for those whom its bucket would keep out, also by its number. */
+  void makeScratch() throws IOException {
+    mkdirIfMissing(scratch, 0700);
+  }
+
+  public void mkdirIfMissing(String path, int mode) throws IOException {
+    Errnos.of(Errno.EEXIST).tolerate(() -> client.mkdir(path, mode));
+  }
+
+  public String path(String bucket) {
+    return root + "/" + bucket;
+  }
+
+  public String path(String bucket, List<String> names) {
+    return path(bucket) + "/" + String.join("/", names);
+  }
+
+  public Optional<FileStat> findBucket(String bucket) throws IOException {
+    return directories.find(path(bucket));
+  }
+
+  public FileStat requireBucket(String bucket) throws IOException {
+    return findBucket(bucket).orElseThrow(() -> S3Exception.noSuchBucket(bucket));
+  }
+
+  // --- Reading ---
+
+  /** The result's file is a directory if the key ends with a slash and names an empty one. */
+  public Optional<StoredObject> find(String bucket, String key) throws IOException {
+    ObjectName name = ObjectName.of(key);
+    for (List<String> names : name.candidates()) {
+      String path = path(bucket, names);
+      Optional<StoredObject> found = findFile(path).map(file -> StoredObject.of(path, file));
+      if (found.isPresent()) {
+        return visible(found);
+      }
+    }
+    if (!key.endsWith("/")) {
+      return Optional.empty();
+    }
+    String directory = path(bucket, name.directories());
+    return visible(
+        directories
+            .findEmpty(directory, Attributes.ALL)
+            .map(empty -> StoredObject.of(directory, empty)));
+  }
+
+  private Optional<StoredObject> visible(Optional<StoredObject> found) throws IOException {
+    return found.isPresent() && isHidden(found.get().path(), found.get().file())
+        ? Optional.empty()
+        : found;
+  }
+
+  private boolean isHidden(String path, FileStat file) throws IOException {
+    return hidesSnapshots && SnapshotKeys.contains(client, path, file);
+  }
+
+  private Optional<Described> findFile(String path) throws IOException {
+    return Errnos.MISSING
+        .find(() -> files.find(path, Attributes.ALL))
+        .filter(f -> f.stat().isFile());
+  }
+
+  public StoredObject require(String bucket, String key) throws IOException {
+    Optional<StoredObject> found = find(bucket, key);
+    if (found.isEmpty()) {
+      throw missing(bucket, key);
+    }
+    return found.get();
+  }
+
+  private S3Exception missing(String bucket, String key) throws IOException {
+    requireBucket(bucket);
+    return S3Error.NO_SUCH_KEY.with("object " + key + " does not exist");
+  }
+
+  /** An object and its bytes as they were at one moment. */
+  public record OpenObject(StoredObject object, SandFile file) implements AutoCloseable {
+    @Override
+    public void close() throws IOException {
+      file.close();
+    }
+  }
+
+  /** Opens it to read. */
+  public OpenObject open(String bucket, String key) throws IOException {
+    ObjectName name = ObjectName.of(key);
+    for (List<String> names : name.candidates()) {
+      String path = path(bucket, names);
+      try {
+        OpenObject opened = openFile(path);
+        boolean visible = false;
+        try {
+          visible = !isHidden(path, opened.object.file());
+        } finally {
+          if (!visible) {
+            opened.close();
+          }
+        }
+        if (visible) {
+          return opened;
+        }
+      } catch (PosixException e) {
+        if (!Errnos.NO_FILE.has(e)) {
+          throw e;
+        }
+      }
+    }
+    throw missing(bucket, key);
+  }
+
+  /** Opens a file that has the attributes of an object. */
+  public OpenObject openFile(String path) throws IOException {
+    WholeFiles.Opened opened = files.open(path, Attributes.ALL);
+    SandFile file = opened.file();
+    Attributes attributes = Attributes.of(opened.xattrs());
+    return new OpenObject(new StoredObject(path, file.statWhenOpened(), attributes), file);
+  }
+
+  // --- Writing ---
+
+  public void setAttribute(StoredObject object, String name, Map<String, String> lines)
+      throws IOException {
+    client.inode(object.file().inode()).xattrs().set(name, Attributes.value(lines));
+  }
+
+  /** A file without a name, whose bytes become an object. */
+  public SandFile unnamed() throws IOException {
+    try {
+      return client.createUnnamed(scratch, FILE_MODE);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      makeScratch();
+      return client.createUnnamed(scratch, FILE_MODE);
+    }
+  }
+
+  /** Something that can be given a name, in one command. */
+  private interface Draft {
+    FileStat publish(WholeFiles target, String path, Condition condition) throws IOException;
+  }
+
+  public StoredObject put(
+      String bucket, String key, byte[] bytes, Attributes attributes, Conditions conditions)
+      throws IOException {
+    try {
+      return publish(
+          bucket,
+          key,
+          attributes,
+          conditions,
+          0777,
+          (target, path, condition) ->
+              target.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EPROTO || bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX) {
+        throw e;
+      }
+    }
+    try (SandFile file = unnamed()) { // Below feature level 10.
+      file.write(ByteBuffer.wrap(bytes));
+      return put(bucket, key, file, attributes, conditions);
+    }
+  }
+
+  public StoredObject put(
+      String bucket, String key, SandFile file, Attributes attributes, Conditions conditions)
+      throws IOException {
+    return put(bucket, key, file, attributes, conditions, List.of());
+  }
+
+  /**
+   * @param sources the files whose bytes the object has; it is no more readable than they are
+   */
+  public StoredObject put(
+      String bucket,
+      String key,
+      SandFile file,
+      Attributes attributes,
+      Conditions conditions,
+      List<FileStat> sources)
+      throws IOException {
+    int keptBits = 0777;
+    if (sources.stream().anyMatch(PrivateCopies::isPrivate)) {
+      PrivateCopies.restrict(file, sources);
+      keptBits = PrivateCopies.keptBits(sources, find(bucket, key).map(StoredObject::file));
+    }
+    return publish(
+        bucket,
+        key,
+        attributes,
+        conditions,
+        keptBits,
+        (target, path, condition) -> target.publish(file, path, attributes.xattrs(), condition));
+  }
+
+  /**
+   * @param keptBits the permission bits that the object takes from one that it replaces
+   */
+  private StoredObject publish(
+      String bucket,
+      String key,
+      Attributes attributes,
+      Conditions conditions,
+      int keptBits,
+      Draft draft)
+      throws IOException {
+    ObjectName name = ObjectName.of(key);
+    WholeFiles target =
+        files
+            .keepingPermissions(keptBits, name.besideInSameDirectory())
+            .publishingWithCurrentTime()
+            .publishingWhileLinked(conditions.linked());
+    String plain = path(bucket, name.path());
+    String beside = path(bucket, name.beside());
+    String path = plain;
+    Optional<FileStat> link = Optional.empty();
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      Condition condition = WholeFiles.ANYTHING;
+      long overwrites = 0;
+      boolean creates = false;
+      if (!conditions.isEmptyForWrites()) {
+        Optional<StoredObject> now = find(bucket, key);
+        conditions.requireToWrite(now);
+        Optional<StoredObject> file = now.filter(object -> object.file().isFile());
+        creates = file.isEmpty();
+        path = file.map(StoredObject::path).orElse(path);
+        condition =
+            link.or(() -> file.map(StoredObject::file))
+                .<Condition>map(Condition.Unchanged::new)
+                .orElse(WholeFiles.NOTHING);
+        overwrites = link.isEmpty() && file.isPresent() ? file.get().attributes().overwrites() : 0;
+        link = Optional.empty();
+      }
+      // The directory that has the plain name can come and go, so writers may choose different
+      // names. The command itself checks that the other one does not hold the object.
+      WholeFiles checked = target.expectingOverwrites(overwrites);
+      if (!path.equals(plain)) {
+        checked = checked.publishingUnlessFileAt(plain);
+      } else if (creates && !plain.equals(beside)) {
+        checked = checked.publishingUnlessFileAt(beside);
+      }
+      try {
+        return new StoredObject(path, draft.publish(checked, path, condition), attributes);
+      } catch (PosixException e) {
+        switch (e.errno()) {
+          case EISDIR -> path = beside;
+          case ENOENT, ENOTDIR -> {
+            requireBucket(bucket);
+            createDirectories(bucket, parents(path, bucket));
+          }
+          // Another file has the name by now, or a link, which is then replaced itself.
+          case EEXIST -> {
+            link = directories.lstat(path).filter(FileStat::isSymlink);
+            path = link.isPresent() && !conditions.isEmptyForWrites() ? path : plain;
+          }
+          case EDQUOT -> {
+            directories.prune(path(bucket), parents(path, bucket));
+            throw e;
+          }
+          default -> throw e;
+        }
+      }
+    }
+    throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
+  }
+
+  /** Leaves no empty directories behind to use up a quota. */
+  private void createDirectories(String bucket, List<String> names) throws IOException {
+    try {
+      directories.create(path(bucket), names);
+    } catch (PosixException e) {
+      if (e.errno() == Errno.EDQUOT) {
+        directories.prune(path(bucket), names);
+      }
+      throw e;
+    }
+  }
+
+  private List<String> parents(String path, String bucket) {
+    List<String> names = List.of(path.substring(path(bucket).length() + 1).split("/", -1));
+    return names.subList(0, names.size() - 1);
+  }
+
+  // --- Removing ---
+
+  /** Checks the current state of a key, and throws to leave it as it is. */
+  public interface Precondition {
+    void check(Optional<StoredObject> object) throws IOException;
+  }
+
+  /** Removes an object if it exists, and the implicit directories that become empty. */
+  public void delete(String bucket, String key, Conditions conditions) throws IOException {
+    deleteIf(bucket, key, conditions::requireToWrite);
+  }
+
+  /** As {@link #delete}. It removes only the version of the object that passed the check. */
+  public void deleteIf(String bucket, String key, Precondition precondition) throws IOException {
+    ObjectName name = ObjectName.of(key);
+    SnapshotKeys.requireOutside(this, path(bucket, name.path()));
+    Optional<FileStat> link = Optional.empty();
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      Optional<StoredObject> now = find(bucket, key);
+      if (now.isEmpty()) {
+        requireBucket(bucket);
+      }
+      precondition.check(now);
+      if (now.isEmpty()) {
+        if (key.endsWith("/")) {
+          directories.prune(path(bucket), name.directories());
+        }
+        return;
+      }
+      StoredObject object = now.get();
+      long overwrites = link.isEmpty() ? object.attributes().overwrites() : 0;
+      try {
+        if (object.file().isDirectory()) {
+          client.rmdir(object.path());
+        } else if (!unlink(
+            object.path(), link.orElse(object.file()), overwrites, path(bucket, name.beside()))) {
+          link = Optional.empty();
+          continue;
+        } else if (key.endsWith("/")) {
+          directories.removeIfPlain(path(bucket, name.directories()));
+        }
+        directories.prune(path(bucket), parents(object.path(), bucket));
+        return;
+      } catch (PosixException e) {
+        if (!Errnos.MISSING.or(Errno.EEXIST, Errno.ENOTEMPTY).has(e)) {
+          throw e;
+        }
+        if (e.errno() == Errno.ENOTEMPTY && SnapshotKeys.existIn(this, object.path())) {
+          throw S3Error.ACCESS_DENIED.with(
+              "cannot delete " + key + ": it has snapshots; delete them first");
+        }
+        link = directories.lstat(object.path()).filter(FileStat::isSymlink); // not its target
+      }
+    }
+    throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
+  }
+
+  /**
+   * Unlinks a file, and first the older object that it hides under its other name.
+   *
+   * @return false if a concurrent request has moved the file to that name
+   */
+  private boolean unlink(String path, FileStat file, long overwrites, String beside)
+      throws IOException {
+    WholeFiles exact = files.expectingOverwrites(overwrites);
+    if (path.equals(beside)) {
+      exact.unlink(path, new Condition.Unchanged(file));
+      return true;
+    }
+    Optional<FileStat> hidden = directories.lstat(beside);
+    if (hidden.isPresent()) {
+      if (!directories.isNamed(path, file)) {
+        throw new PosixException(Errno.EEXIST, path + " has changed"); // the other may be newer
+      }
+      files.unlink(beside, new Condition.Unchanged(hidden.get()));
+    }
+    exact.unlink(path, new Condition.Unchanged(file));
+    return !directories.isNamed(beside, file);
+  }
+}

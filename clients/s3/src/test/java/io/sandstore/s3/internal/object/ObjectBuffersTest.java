@@ -1,0 +1,43 @@
+package io.sandstore.s3.internal.object;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.WholeFiles;
+import io.sandstore.host.BufferPool;
+import io.sandstore.s3.internal.protocol.Documents;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class ObjectBuffersTest {
+
+  private final ObjectBuffers buffers = new ObjectBuffers();
+
+  @Test
+  void responsesGetSmallerBuffersInsteadOfWaiting() {
+    int pooled = ObjectBuffers.LARGE_BUFFERS + ObjectBuffers.SMALL_BUFFERS;
+    List<BufferPool.Lease> leases =
+        Stream.generate(() -> buffers.forResponse(1 << 30)).limit(pooled + 1L).toList();
+
+    assertThat(leases.stream().filter(lease -> lease.buffer().isDirect())).hasSize(pooled);
+    assertThat(leases.stream().filter(lease -> lease.buffer().capacity() > 128 << 10))
+        .hasSize(ObjectBuffers.LARGE_BUFFERS);
+    leases.getFirst().close();
+    assertThat(buffers.forResponse(1 << 30).buffer()).isSameAs(leases.getFirst().buffer());
+  }
+
+  @Test
+  void bodiesBeyondTheBoundsAreStreamed() {
+    int most = WholeFiles.SHARED_BYTES_MAX;
+    assertThat(buffers.forBody(most + 1)).isEmpty();
+    List<Documents.Room> held =
+        Stream.generate(() -> buffers.forBody(most).orElseThrow())
+            .limit(ObjectBuffers.BODY_BYTES_MAX / most)
+            .toList();
+
+    assertThat(buffers.forBody(WholeFiles.PUBLISHED_BYTES_MAX + 1)).isEmpty();
+    assertThat(buffers.forBody(WholeFiles.PUBLISHED_BYTES_MAX)).isPresent();
+    held.getFirst().close();
+    assertThat(buffers.forBody(most)).isPresent();
+  }
+}

@@ -1,0 +1,49 @@
+package io.sandstore.s3.internal.protocol;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class XmlTest {
+
+  /** Keys of the objects of a document, and the names of its other children. */
+  private static List<String> parse(String text) throws S3Exception {
+    List<String> found = new ArrayList<>();
+    Xml.parse(
+        text.getBytes(StandardCharsets.UTF_8),
+        "Delete",
+        child -> found.add(child.name().equals("Object") ? child.child("Key") : child.name()));
+    return found;
+  }
+
+  @Test
+  void childrenOfADocumentComeOneByOne() throws Exception {
+    assertThat(
+            parse(
+                "<?xml version=\"1.0\"?> <Delete xmlns=\"x\"> <Quiet/>"
+                    + "<Object><Key>a&amp;b</Key></Object> text <Object>c</Object></Delete>"))
+        .containsExactly("Quiet", "a&b", "");
+  }
+
+  @Test
+  void whatTakesFarMoreMemoryThanItHasBytesAndDeclarationsAreRefused() {
+    for (String bomb :
+        List.of(
+            "<Delete><Object>" + "<a/>".repeat(100) + "</Object></Delete>",
+            "<Delete>" + "<a>".repeat(9) + "</a>".repeat(9) + "</Delete>",
+            "<Delete><a>" + "a".repeat(5000) + "</a></Delete>",
+            "<!DOCTYPE d [<!ENTITY a \"aaaa\"><!ENTITY b \"&a;&a;\">]><Delete>&b;</Delete>",
+            "<Delete>&b;</Delete>",
+            "<Delete>",
+            "<Other/>",
+            "")) {
+      assertThatThrownBy(() -> parse(bomb))
+          .isInstanceOfSatisfying(
+              S3Exception.class, e -> assertThat(e.error()).isEqualTo(S3Error.MALFORMED_XML));
+    }
+  }
+}
