@@ -1,6 +1,18 @@
 package io.sandstore.namespace;
 
 import io.sandstore.namespace.internal.CacheSpace;
+import io.sandstore.namespace.internal.checkpoint.DiskTable;
+import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.effect.CacheDirectories;
+import io.sandstore.namespace.internal.effect.CacheEviction;
+import io.sandstore.namespace.internal.effect.TreeCopies;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.state.Usage;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.MutateOrBuilder;
 import io.sandstore.wire.QuotaRecord;
@@ -75,7 +87,7 @@ final class CacheAccounting implements CacheSpace {
     return reading(
         () -> {
           Map<Fill, Long> added = new LinkedHashMap<>();
-          for (QuotaGrowth growth : QuotaGrowth.of(state, request)) {
+          for (var growth : Operations.of(request.getCommand()).quotaGrowth(state, request)) {
             for (Fill fill : fills(state.quotas.limits(growth.project(), growth.uid()))) {
               long more =
                   fill.resource().kind() == Kind.QUOTA_BYTES ? growth.bytes() : growth.files();
@@ -148,7 +160,7 @@ final class CacheAccounting implements CacheSpace {
                               && rules.mayRemove(tree.inode(name.getValue())))
                   .map(
                       name ->
-                          CacheFiles.describe(name.getKey(), tree.inode(name.getValue()), 0)
+                          CacheEviction.describe(name.getKey(), tree.inode(name.getValue()), 0)
                               .entry(false))
                   .toList();
           return new Removable(

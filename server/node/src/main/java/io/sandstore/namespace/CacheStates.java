@@ -1,15 +1,8 @@
 package io.sandstore.namespace;
 
-import io.sandstore.wire.Answer;
-import io.sandstore.wire.Credentials;
 import io.sandstore.wire.InodeState;
 import io.sandstore.wire.NameState;
-import java.util.ArrayList;
-import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
-import java.util.Set;
 
 /**
  * Inodes and names as a client may cache them, all from one moment.
@@ -19,111 +12,4 @@ import java.util.Set;
 public record CacheStates(List<InodeState> inodes, List<NameState> names) {
 
   public static final CacheStates NONE = new CacheStates(List.of(), List.of());
-
-  /** Of the states in one response. */
-  private static final int BYTES_MAX = 1 << 20;
-
-  /** A layout with more extents is sent only on request. */
-  private static final int EXTENTS_MAX = 4;
-
-  /** Leaves out what the caller may not see, and inodes without a name, which vanish silently. */
-  static CacheStates of(
-      NamespaceState state,
-      Queries queries,
-      Optional<Credentials> credentials,
-      Collection<Long> ids,
-      Collection<Touched.Name> wantedNames) {
-    Access caller;
-    try {
-      caller =
-          Callers.identify(
-              state, credentials.isPresent(), credentials.orElse(Credentials.getDefaultInstance()));
-    } catch (Refused e) {
-      return NONE;
-    }
-    List<InodeState> inodes = new ArrayList<>();
-    Set<Long> searchable = new HashSet<>();
-    int bytes = 0;
-    for (long id : ids) {
-      Inode inode = state.tree.inodes.get(id);
-      if (inode != null
-          && inode.links() > 0
-          && bytes < BYTES_MAX
-          && mayLease(state, inode, caller)) {
-        InodeState.Builder described = describe(state, queries, inode, caller, ids.size());
-        if (inode.isDirectory() && caller.may(inode, Access.EXECUTE)) {
-          searchable.add(id);
-          described.setAllNames(
-              caller.may(inode, Access.READ) && hasOnly(state.tree, id, wantedNames));
-        }
-        inodes.add(described.build());
-        bytes += inodes.getLast().getSerializedSize();
-      }
-    }
-    List<NameState> names = new ArrayList<>();
-    for (Touched.Name name : wantedNames) {
-      if (searchable.contains(name.directory())) {
-        names.add(describe(state.tree, name));
-      }
-    }
-    return new CacheStates(inodes, names);
-  }
-
-  /** A lease shows what changes in a directory, so a confined caller must be able to list it. */
-  private static boolean mayLease(NamespaceState state, Inode inode, Access caller) {
-    if (!(caller instanceof Confined)) {
-      return true;
-    }
-    Inode directory = state.tree.inodes.get(Tree.scope(inode));
-    try {
-      caller.requireWayTo(inode);
-      if (directory == null) {
-        return false;
-      }
-      caller.requireWayTo(directory);
-      return caller.may(directory, Access.READ | Access.EXECUTE);
-    } catch (Refused e) {
-      return false;
-    }
-  }
-
-  private static boolean hasOnly(Tree tree, long directory, Collection<Touched.Name> names) {
-    for (Keys.Dentry entry : tree.entries(directory).keySet()) {
-      if (!names.contains(new Touched.Name(directory, entry.name()))) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  private static InodeState.Builder describe(
-      NamespaceState state, Queries queries, Inode inode, Access caller, int described) {
-    int allowed = 0;
-    for (int bit = Access.EXECUTE; bit <= Access.READ; bit <<= 1) {
-      allowed |= caller.may(inode, bit) ? bit : 0;
-    }
-    allowed &= inode.has(Inode.READ_ONLY) ? ~Access.WRITE : allowed;
-    // A confined caller needs capabilities with its extents, which a query for the layout issues.
-    boolean hasLayout =
-        inode.isRegular()
-            && !(caller instanceof Confined)
-            && state.extents.hasAtMost(inode.id(), EXTENTS_MAX);
-    Answer.Builder answer =
-        hasLayout
-            ? queries.extents(inode, 0, inode.size()).toBuilder()
-            : Answer.newBuilder().setAttributes(inode.attributes()).setTarget(inode.target());
-    return InodeState.newBuilder()
-        .setAnswer(answer.setHoleBytes(state.extents.holeBytes(inode, described)))
-        .setScope(Tree.scope(inode))
-        .setAllowed(allowed)
-        .setHasLayout(hasLayout)
-        .setHasXattrs(state.xattrs.hasAny(inode.id()));
-  }
-
-  private static NameState describe(Tree tree, Touched.Name name) {
-    NameState.Builder state =
-        NameState.newBuilder().setDirectory(name.directory()).setName(name.name());
-    Long id = tree.dentries.get(new Keys.Dentry(name.directory(), name.name()));
-    return (id == null ? state : state.setInode(id).setType(tree.inode(id).type())).build();
-  }
 }

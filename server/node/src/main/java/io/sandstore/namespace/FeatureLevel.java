@@ -1,6 +1,5 @@
 package io.sandstore.namespace;
 
-import io.sandstore.wire.Command;
 import java.util.Optional;
 
 /**
@@ -112,46 +111,5 @@ public enum FeatureLevel {
             known,
             level,
             numbered(level).map(l -> "release " + l.since + " or later").orElse("a later release"));
-  }
-
-  /** With which level a command came. One that is new and not judged here does not compile. */
-  static FeatureLevel of(Command command) {
-    return switch (command.getOpCase()) {
-      case COMPACT, COMPOUND, RESERVE_INODES, MOVE_HOLDER -> RELEASE_0_3;
-      case CREATE_SNAPSHOT,
-          DELETE_SNAPSHOT,
-          RESTORE_SNAPSHOT,
-          CLONE_TREE,
-          PROMOTE_CLONE,
-          DISCARD_CLONE,
-          SET_QUOTA ->
-          RELEASE_0_3;
-      case SET_ACCOUNT -> ACCOUNTS;
-      case COPY_TREE -> TREE_COPIES;
-      case PUBLISH -> OBJECTS;
-      case UNLINK -> command.getUnlink().hasExpected() ? OBJECTS : BEFORE_LEVELS;
-      case EVICT -> CACHE;
-      case LOCK_FILE, CANCEL_LOCK, KEEP_SESSION, EXPIRE_LOCKS -> LOCKS;
-      case LINK, MAKE_NODE, SET_XATTR, EXCHANGE, ALLOCATE, CREATE_UNNAMED, COPY_RANGE -> POSIX;
-      case MERGE -> MERGE;
-      case CLOSE_SESSION -> BASE;
-      case OPEN_SESSION,
-          CREATE,
-          MKDIR,
-          SYMLINK,
-          RMDIR,
-          RENAME,
-          SET_ATTRIBUTES,
-          WRITE,
-          RETAIN_ORPHANS,
-          ALLOCATE_BLOCKS,
-          RAISE_BLOCK_FLOOR,
-          ADD_HOLDER,
-          EXPIRE_SESSIONS,
-          REAP_ORPHANS,
-          RAISE_LEVEL, // proposed when all know a level that it came with, or a later one
-          OP_NOT_SET ->
-          BEFORE_LEVELS;
-    };
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.namespace;
 
+import io.sandstore.namespace.internal.table.Keys;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

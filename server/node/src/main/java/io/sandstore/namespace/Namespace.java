@@ -2,6 +2,34 @@ package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.CacheSpace;
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.checkpoint.DiskSnapshot;
+import io.sandstore.namespace.internal.checkpoint.DiskTables;
+import io.sandstore.namespace.internal.checkpoint.NamespaceSnapshot;
+import io.sandstore.namespace.internal.checkpoint.SnapshotLoader;
+import io.sandstore.namespace.internal.command.AffectedRows;
+import io.sandstore.namespace.internal.command.Operation;
+import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.command.Trait;
+import io.sandstore.namespace.internal.effect.CacheEviction;
+import io.sandstore.namespace.internal.effect.Contents;
+import io.sandstore.namespace.internal.effect.LockCommands;
+import io.sandstore.namespace.internal.effect.Names;
+import io.sandstore.namespace.internal.effect.SnapshotCommands;
+import io.sandstore.namespace.internal.effect.TreeCopies;
+import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.query.CacheStateQuery;
+import io.sandstore.namespace.internal.query.Consulted;
+import io.sandstore.namespace.internal.query.Queries;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Tables;
+import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Catalog;
@@ -73,7 +101,7 @@ public final class Namespace implements StateMachine, Catalog {
   private final Optional<Executor> other;
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
   private final Contents contents;
-  private final CacheFiles cache;
+  private final CacheEviction cache;
   private final CacheAccounting cacheSpace;
   private final TreeCopies treeCopies;
   private final CommandExecutor commands;
@@ -137,9 +165,9 @@ public final class Namespace implements StateMachine, Catalog {
     this.treeCopies = new TreeCopies(state);
     Names names = new Names(state, contents);
     LockCommands lockCommands = new LockCommands(state);
-    this.cache = new CacheFiles(state, names, treeCopies);
+    this.cache = new CacheEviction(state, names, treeCopies);
     this.cacheSpace = new CacheAccounting(state, lock.readLock());
-    this.commands = new CommandExecutor(state, contents, names, cache, treeCopies, lockCommands);
+    this.commands = new CommandExecutor(state, contents, names, cache, lockCommands);
     this.queries = new Queries(state, lockCommands);
   }
 
@@ -227,17 +255,14 @@ public final class Namespace implements StateMachine, Catalog {
    * release, or empty if it may be.
    */
   public Optional<Fault> tooEarly(Command command) {
-    FeatureLevel needed = FeatureLevel.of(command);
+    FeatureLevel needed = Operations.of(command).level();
     FeatureLevel now = level();
     if (!now.includes(needed)) {
       return Optional.of(Refused.levelTooLow(now, needed).fault());
     }
     if (command.getRaiseLevel().getLevel() > state.known.number()) {
       return Optional.of(
-          new Refused(
-                  Errno.EPROTO,
-                  "this release does not support feature level "
-                      + command.getRaiseLevel().getLevel())
+          new Refused(Errno.EPROTO, Reason.UNKNOWN_LEVEL, command.getRaiseLevel().getLevel())
               .fault());
     }
     return Optional.empty();
@@ -266,9 +291,10 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns the heap that a command takes for the existing rows it changes. May walk a tree. */
   public long affectedBytes(Command command) {
-    return AffectedRows.mayHaveAny(command, isOnDisk())
-        ? reading(n -> AffectedRows.heapBytes(n, isOnDisk(), command))
-        : 0;
+    AffectedRows.Estimate estimate = Operations.of(command).affectedRows(isOnDisk());
+    return estimate == AffectedRows.NONE
+        ? 0
+        : reading(n -> AffectedRows.heapBytes(n, isOnDisk(), command, estimate));
   }
 
   @Override
@@ -278,12 +304,13 @@ public final class Namespace implements StateMachine, Catalog {
 
   @Override
   public boolean isSlow(Command command) {
-    return TreeCommands.includes(command) || command.hasCopyTree();
+    Operation<?> operation = Operations.of(command);
+    return operation.has(Trait.ON_TREE) || operation.heapLimit().isPresent();
   }
 
   @Override
   public long brings(Command command) {
-    return Cost.blockBytes(command);
+    return Operations.of(command).blockBytes();
   }
 
   @Override
@@ -375,7 +402,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns the files that a command may change if it is applied to the current state. */
   public Touched touched(Command command) {
-    return reading(n -> Touched.by(command, n));
+    return reading(n -> Operations.of(command).touched(n));
   }
 
   /** Returns the directories on whose names and files a query's answer depends. */
@@ -385,7 +412,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns the directories that a command reads, beyond what it has {@link #touched}. */
   public Set<Long> consulted(Command command) {
-    return reading(n -> Consulted.by(command, n.tree));
+    return reading(n -> Consulted.by(Operations.of(command)::consult, n.tree));
   }
 
   /** Returns the directories below which a query reads everything. */
@@ -401,12 +428,15 @@ public final class Namespace implements StateMachine, Catalog {
     return reading(
         n ->
             Consulted.tops(
-                n, TreeCommands.read(command), command.hasCredentials(), command.getCredentials()));
+                n,
+                Operations.of(command).treesRead(),
+                command.hasCredentials(),
+                command.getCredentials()));
   }
 
   /** Returns EACCES if the caller lacks access to the top of a tree that the command works on. */
   public Optional<Fault> treeDenial(Command command) {
-    return reading(n -> TreeCommands.denial(n, command));
+    return reading(n -> Operations.of(command).treeDenial(n));
   }
 
   /**
@@ -455,7 +485,7 @@ public final class Namespace implements StateMachine, Catalog {
   /** Returns the states of inodes and names for a client's cache. */
   public CacheStates cacheStates(
       Optional<Credentials> caller, Collection<Long> inodes, Collection<Touched.Name> names) {
-    return reading(n -> CacheStates.of(n, queries, caller, inodes, names));
+    return reading(n -> CacheStateQuery.of(n, queries, caller, inodes, names));
   }
 
   /**

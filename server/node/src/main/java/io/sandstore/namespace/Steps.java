@@ -2,8 +2,6 @@ package io.sandstore.namespace;
 
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
-import io.sandstore.wire.Location;
-import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
 /** Describes the steps of a compound command. */
@@ -29,37 +27,8 @@ public final class Steps {
     };
   }
 
-  /**
-   * Returns the names that a step adds or removes, unless it gives a path. A rename has its source
-   * first.
-   */
-  static List<Location> names(Compound.Step step) {
-    return switch (step.getOpCase()) {
-      case CREATE -> List.of(step.getCreate().getLocation());
-      case MKDIR -> List.of(step.getMkdir().getLocation());
-      case SYMLINK -> List.of(step.getSymlink().getLocation());
-      case UNLINK -> List.of(step.getUnlink().getLocation());
-      case RMDIR -> List.of(step.getRmdir().getLocation());
-      case RENAME -> List.of(step.getRename().getFrom(), step.getRename().getTo());
-      case SET_ATTRIBUTES, WRITE, PUBLISH, OP_NOT_SET -> List.of();
-    };
-  }
-
-  /** Returns the file that a step creates, removes or changes. */
-  static long inode(Compound.Step step) {
-    return switch (step.getOpCase()) {
-      case SET_ATTRIBUTES -> step.getSetAttributes().getInode();
-      case WRITE -> step.getWrite().getInode();
-      default -> step.getInode();
-    };
-  }
-
   /** Returns true if each step of a command publishes a file, independently of the others. */
   public static boolean publishes(Compound op) {
     return op.getStepsCount() > 0 && op.getSteps(0).hasPublish();
-  }
-
-  static boolean creates(Compound.Step step) {
-    return step.hasCreate() || step.hasMkdir() || step.hasSymlink();
   }
 }

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import io.sandstore.namespace.internal.state.Accounts;
+import io.sandstore.namespace.internal.state.LinkedFiles;
+import io.sandstore.namespace.internal.state.Sessions;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Answer;

@@ -3,6 +3,10 @@ package io.sandstore.namespace;
 import static io.sandstore.namespace.TestNamespace.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.checkpoint.RowFormat;
+import io.sandstore.namespace.internal.effect.Arrivals;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Packed;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Batch;

@@ -9,6 +9,10 @@ import static io.sandstore.namespace.TestTrees.unlink;
 import static io.sandstore.namespace.TestTrees.xattr;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.effect.CacheDirectories;
+import io.sandstore.namespace.internal.effect.CacheEviction;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.Outcome;
@@ -30,7 +34,7 @@ class CacheDirectoriesTest {
 
   private Command eviction() {
     Inode directory = trees.inode(PATH);
-    var chosen = CacheFiles.describe(new Keys.Dentry(directory.parent(), "d"), directory, 0);
+    var chosen = CacheEviction.describe(new Keys.Dentry(directory.parent(), "d"), directory, 0);
     return Command.newBuilder()
         .setEvict(Evict.newBuilder().addEntries(chosen.entry(false)))
         .build();

@@ -3,6 +3,9 @@ package io.sandstore.namespace;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.namespace.internal.state.ClusterTime;
+import io.sandstore.namespace.internal.state.DateJumps;
+import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;

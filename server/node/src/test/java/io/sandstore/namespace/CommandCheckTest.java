@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnknownFieldSet;
+import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.AddHolder;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.AllocateBlocks;

@@ -4,9 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.TextFormat;
 import io.sandstore.namespace.Namespace.Piece;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Fault;
 import io.sandstore.wire.Outcome;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -323,6 +327,19 @@ class CompoundCommandsTest {
   /** Otherwise a release that rewords a message would compute another state. */
   @Test
   void refusalOfAStepIsStoredInItsFixedWording() throws IOException {
+    test = new TestNamespace(FeatureLevel.RELEASE_0_3);
+    prepare();
+    assertThat(storedRefusalOfChown().getMessage()).startsWith("only root gives");
+  }
+
+  @Test
+  void refusalOfAStepIsStoredAsACodeFromLevel11() throws IOException {
+    Fault stored = storedRefusalOfChown();
+    assertThat(Reason.ROOT_ONLY_CHOWN.is(stored)).isTrue();
+    assertThat(stored.getMessage()).isEmpty();
+  }
+
+  private Fault storedRefusalOfChown() throws IOException {
     compound(create("a", first));
     caller = Credentials.newBuilder().setUid(7).build();
     String chown = "steps { set_attributes { inode: %d uid: 7 } }".formatted(first);
@@ -330,8 +347,8 @@ class CompoundCommandsTest {
     Outcome stored =
         Outcome.parseFrom(
             test.namespace.state.sessions.outcomes.get(new Keys.Request(session, sequence)));
-    assertThat(stored.getStepFault().getMessage()).startsWith("only root gives");
     sequence--;
     assertThat(compound(chown)).isEqualTo(outcome);
+    return stored.getStepFault();
   }
 }

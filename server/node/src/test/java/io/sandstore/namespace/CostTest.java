@@ -2,6 +2,7 @@ package io.sandstore.namespace;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.Errno;
@@ -27,7 +28,7 @@ class CostTest {
   @Test
   void publishWithTheMostAttributesStaysWithinItsCost() {
     Publish.Builder op = Publish.newBuilder().setTo(TestNamespace.at("/f"));
-    for (int i = 0; i < CommandCheck.PUBLISHED_XATTRS_MAX; i++) {
+    for (int i = 0; i < Limits.PUBLISHED_XATTRS_MAX; i++) {
       op.addXattrs(Xattr.newBuilder().setName("user." + (char) ('a' + i)));
     }
     assertThat(applyWithinCost(Command.newBuilder().setPublish(op)).hasFault()).isFalse();

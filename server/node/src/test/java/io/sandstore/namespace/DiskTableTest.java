@@ -2,6 +2,11 @@ package io.sandstore.namespace;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.checkpoint.DiskTables;
+import io.sandstore.namespace.internal.table.FrozenMap;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.rocksdb.RocksStore;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -2,6 +2,8 @@ package io.sandstore.namespace;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Query;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.sandstore.block.HolderMask;
+import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.wire.Batch;
@@ -197,7 +198,7 @@ class FormatLevelsTest {
     for (FieldDescriptor op : Command.getDescriptor().getOneofs().getFirst().getFields()) {
       Command.Builder command = Command.newBuilder();
       command.setField(op, command.newBuilderForField(op).build());
-      assertThat(Integer.toString(FeatureLevel.of(command.build()).number()))
+      assertThat(Integer.toString(Operations.of(command.build()).level().number()))
           .as(op.getName())
           .isEqualTo(levels.get(op.getFullName()));
     }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.block.HolderMask;
+import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.fail;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.block.HolderMask;
+import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Answer;

@@ -3,6 +3,8 @@ package io.sandstore.namespace;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.namespace.internal.effect.Names;
+import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Batch;

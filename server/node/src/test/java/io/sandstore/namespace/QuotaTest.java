@@ -16,6 +16,10 @@ import static io.sandstore.namespace.TestTrees.unlink;
 import static io.sandstore.namespace.TestTrees.userQuota;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.effect.SnapshotCommands;
+import io.sandstore.namespace.internal.state.QuotaDemand;
+import io.sandstore.namespace.internal.state.QuotaTable;
+import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.QuotaRecord;
 import org.junit.jupiter.api.BeforeEach;

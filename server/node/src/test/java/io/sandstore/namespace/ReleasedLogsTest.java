@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
 import io.sandstore.block.HolderMask;
+import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
@@ -59,7 +60,8 @@ class ReleasedLogsTest {
                         Command.newBuilder()
                             .setField(op, Command.getDefaultInstance().getField(op))
                             .build())
-                .filter(command -> FeatureLevel.RELEASE_0_3.includes(FeatureLevel.of(command)))
+                .filter(
+                    command -> FeatureLevel.RELEASE_0_3.includes(Operations.of(command).level()))
                 .map(Command::getOpCase)
                 .toList());
   }

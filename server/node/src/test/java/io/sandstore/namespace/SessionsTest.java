@@ -3,6 +3,7 @@ package io.sandstore.namespace;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.block.HolderMask;
+import io.sandstore.namespace.internal.state.Sessions;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.CloseSession;
 import io.sandstore.wire.Command;

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** That of a cluster of one node, in memory; commands are applied to it one by one. */
-final class TestNamespace {
+public final class TestNamespace {
 
   private static final long BEGAN_MS = 1_700_000_000_000L;
 
@@ -32,7 +32,7 @@ final class TestNamespace {
     return empty(FeatureLevel.newest(), FeatureLevel.newest());
   }
 
-  static Namespace empty(FeatureLevel known, FeatureLevel founded) {
+  public static Namespace empty(FeatureLevel known, FeatureLevel founded) {
     Namespace namespace =
         new Namespace(
             new NamespaceModelTest.Memory(), new HolderMask(), known, founded, Optional.empty());

@@ -3,6 +3,11 @@ package io.sandstore.namespace;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.TextFormat;
+import io.sandstore.namespace.internal.effect.TreeSync;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Usage;
+import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;

@@ -3,6 +3,7 @@ package io.sandstore.namespace;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Batch;

@@ -18,6 +18,13 @@ import static io.sandstore.namespace.TestTrees.unlink;
 import static io.sandstore.namespace.TestTrees.xattr;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.effect.SnapshotCommands;
+import io.sandstore.namespace.internal.query.TreeQueries;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.Xattrs;
+import io.sandstore.namespace.internal.table.CacheMark;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

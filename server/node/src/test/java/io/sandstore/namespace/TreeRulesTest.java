@@ -19,6 +19,10 @@ import static io.sandstore.namespace.TestTrees.unlink;
 import static io.sandstore.namespace.TestTrees.xattr;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.effect.SnapshotCommands;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.Errno;
@@ -223,7 +227,7 @@ class TreeRulesTest {
 
   @Test
   void largestTreeWorksAndOneMoreEntryIsRejected() {
-    for (int i = 3; i < TreeWalk.ENTRIES_MAX; i++) {
+    for (int i = 3; i < Limits.TREE_ENTRIES_MAX; i++) {
       trees.apply(
           Command.newBuilder()
               .setCreate(Create.newBuilder().setLocation(TestNamespace.at("/src/d/" + i)))
@@ -236,7 +240,7 @@ class TreeRulesTest {
     assertThat(trees.diff("/w", "/src"))
         .extracting(PathDifference::getPath)
         .containsExactly("more");
-    assertThat(trees.diff("/home", "/w")).hasSize(TreeWalk.ENTRIES_MAX);
+    assertThat(trees.diff("/home", "/w")).hasSize(Limits.TREE_ENTRIES_MAX);
     trees.ok(discard("/w"), quota("/src/d", 1, 1), quota("/src", 1, 1));
   }
 }

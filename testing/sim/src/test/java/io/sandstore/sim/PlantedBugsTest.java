@@ -64,7 +64,7 @@ class PlantedBugsTest {
     RETRY_APPLIED_TWICE(
         edit(
             "node",
-            "namespace/Sessions",
+            "namespace/internal/state/Sessions",
             "    if (known != null) {",
             "    if (known != null && id < 0) {")),
     RENAME_WITHOUT_FORCING_THE_DIRECTORY(
@@ -98,8 +98,8 @@ class PlantedBugsTest {
         Guests.COPYING,
         edit(
             "node",
-            "namespace/Cost",
-            "TreeCopies.peakBytes(command.getCopyTree().getBytesMax())",
+            "namespace/internal/command/WorkspaceOperations",
+            "TreeCopies.peakBytes(op.getBytesMax())",
             "0")),
     MERGE_PROPOSED_BELOW_ITS_LEVEL(
         edit(
@@ -112,18 +112,18 @@ class PlantedBugsTest {
         edit("node", "namespace/Namespace", "    commands.requireKnown(index, batch);\n", ""),
         edit(
             "node",
-            "namespace/NamespaceState",
+            "namespace/internal/state/NamespaceState",
             ".filter(known::includes)",
             ".map(l -> known.includes(l) ? l : known)"),
         edit(
             "node",
-            "namespace/CommandExecutor",
-            "    if (!listsCurrentMembers(op)) {",
-            "    if (!listsCurrentMembers(op) || op.getLevel() > state.known.number()) {")),
+            "namespace/internal/command/ClusterOperations",
+            "    if (!listsCurrentMembers(state)) {",
+            "    if (!listsCurrentMembers(state) || op.getLevel() > state.known.number()) {")),
     ATTRIBUTES_LEFT_OUT_OF_SNAPSHOTS(
         edit(
             "node",
-            "namespace/NamespaceSnapshot",
+            "namespace/internal/checkpoint/NamespaceSnapshot",
             "records(namespace.xattrs.values, NamespaceSnapshot::record)",
             "records(new FrozenMap<Keys.Xattr, ByteString>((k, v) -> 0), NamespaceSnapshot::record)")),
     A_FOLLOWER_ANSWERS_BEFORE_IT_HAS_WHAT_IS_COMMITTED(
@@ -150,21 +150,21 @@ class PlantedBugsTest {
         Guests.LOCKING,
         edit(
             "node",
-            "namespace/NamespaceState",
+            "namespace/internal/state/NamespaceState",
             "new Sessions(locks::endSession)",
             "new Sessions(session -> {})")),
     WHO_WATCHES_MISSES_WHAT_A_MEMBER_FORGOT(
         Guests.WATCHING,
         edit(
             "node",
-            "namespace/Changes",
+            "namespace/internal/state/Changes",
             "return begun && position.compareTo(since) >= 0 && position.compareTo(now) <= 0;",
             "return begun && position.compareTo(now) <= 0;")),
     WHO_WATCHES_IS_TOLD_TWICE(
         Guests.WATCHING,
         edit(
             "node",
-            "namespace/Changes",
+            "namespace/internal/state/Changes",
             "if (number(middle).at.compareTo(position) > 0) {",
             "if (number(middle).at.compareTo(position) >= 0) {")),
     A_LEASE_OF_WHAT_IS_BEING_CHANGED(
@@ -186,13 +186,16 @@ class PlantedBugsTest {
         Guests.WRITING_BACK,
         edit(
             "node",
-            "namespace/CompoundCommands",
+            "namespace/internal/command/CompoundCommands",
             "place.inode().map(Inode::id).orElse(0L) != expected",
             "expected < 0")),
     STEP_IGNORES_ITS_PRECONDITION(
         Guests.WRITING_BACK,
         edit(
-            "node", "namespace/CompoundCommands", "matches(step.getPrecondition(), file)", "true")),
+            "node",
+            "namespace/internal/command/CompoundCommands",
+            "matches(step.getPrecondition(), file)",
+            "true")),
     TENURE_IS_RETURNED_BEFORE_THE_JOURNAL_IS_DRAINED(
         Guests.WRITING_BACK,
         edit(

@@ -32,7 +32,7 @@ class PlantedInTestsTest {
         "namespace.TreeModelTest",
         edit(
             "node",
-            "namespace/Extents",
+            "namespace/internal/state/Extents",
             "blocks.reference(entry.getValue().block());",
             "// unreferenced")),
     A_MEMBER_IS_REMOVED_WITH_ITS_BLOCKS(
@@ -82,30 +82,33 @@ class PlantedInTestsTest {
         edit("node", "node/Handshake", "node.book().announce(name, hello.getAddress());", "")),
     A_SNAPSHOT_IS_WRITABLE(
         "namespace.TreeModelTest",
-        edit("node", "namespace/Inode", "if (has(READ_ONLY)) {", "if (id < 0) {")),
+        edit("node", "namespace/internal/table/Inode", "if (has(READ_ONLY)) {", "if (id < 0) {")),
     A_DELETED_SNAPSHOT_KEEPS_ITS_SPACE(
         "namespace.TreeModelTest",
         edit(
             "node",
-            "namespace/SnapshotDirectories",
+            "namespace/internal/effect/SnapshotDirectories",
             "state.orphans.put(root.id(), 0L);",
             "// leaked")),
     QUOTAS_ARE_NOT_RECOUNTED_AT_START(
         "namespace.TreeModelTest",
         edit(
             "node",
-            "namespace/SnapshotLoader",
+            "namespace/internal/checkpoint/SnapshotLoader",
             "namespace.quotas.recount(namespace.tree.inodes.all().values());",
             "// uncounted")),
     A_PROMOTION_MISSES_AN_OVERWRITE(
         "namespace.TreeRulesTest",
         edit(
-            "node", "namespace/TreeVersion", "buffer.unsigned(inode.overwrites());", "// ignored")),
+            "node",
+            "namespace/internal/effect/TreeVersion",
+            "buffer.unsigned(inode.overwrites());",
+            "// ignored")),
     A_CLONE_READS_WITHOUT_PERMISSION(
         "namespace.TreeRulesTest",
         edit(
             "node",
-            "namespace/TreeSync",
+            "namespace/internal/effect/TreeSync",
             "TreeWalk.requireRead(state.caller, source, name);",
             "// unchecked")),
     A_CLONE_MISSES_PENDING_WRITE_BACK(
@@ -119,14 +122,14 @@ class PlantedInTestsTest {
         "sim.BatchWriteTest",
         edit(
             "node",
-            "namespace/CompoundCommands",
+            "namespace/internal/command/CompoundCommands",
             "op.getAtomic() ? firstRefusal(op) : Optional.empty()",
             "Optional.empty()")),
     A_BATCH_READS_WITHOUT_PERMISSION(
         "sim.BatchReadTest",
         edit(
             "node",
-            "namespace/Queries",
+            "namespace/internal/query/Queries",
             "caller.require(file, Access.READ, place.name());",
             "// unchecked")),
     A_USED_SEGMENT_IS_EMPTIED_UNDER_ITS_OLD_NAME(
@@ -153,14 +156,14 @@ class PlantedInTestsTest {
         "sim.CacheTest",
         edit(
             "node",
-            "namespace/CacheMark",
+            "namespace/internal/table/CacheMark",
             "        return NONE; // pin, off, or a word of a later release",
             "        return new CacheMark(true, 0);")),
     WHAT_IS_NO_CACHE_IS_EVICTED(
         "sim.CacheTest",
         edit(
             "node",
-            "namespace/CacheRules",
+            "namespace/internal/effect/CacheRules",
             "return CacheMark.NONE;",
             "return new CacheMark(true, 0);")),
     WHAT_WAS_USED_LAST_LEAVES_FIRST(
@@ -181,7 +184,7 @@ class PlantedInTestsTest {
         "namespace.CacheFilesTest",
         edit(
             "node",
-            "namespace/CacheFiles",
+            "namespace/internal/effect/CacheEviction",
             "            && inode.ctimeMs() == entry.getCtimeMs();",
             "            && inode.ctimeMs() >= 0;")),
     THE_MEMORY_OF_TABLES_DOES_NOT_COUNT(
@@ -384,11 +387,13 @@ class PlantedInTestsTest {
     A_TRIM_TRUSTS_THE_OTHER_HOLDERS(
         "sim.BlockMoveTest", edit("blocks", "block/BlockMover", "& ~task.sources & ~own", "& 0")),
     A_MOVE_MAY_LEAVE_TWO_COPIES(
-        "namespace.BlocksTest", edit("node", "namespace/Blocks", " && isComplete(after)", "")),
+        "namespace.internal.state.BlocksTest",
+        edit("node", "namespace/internal/state/Blocks", " && isComplete(after)", "")),
     A_REUSED_SLOT_INHERITS_BLOCKS(
-        "namespace.BlocksTest", edit("node", "namespace/Blocks", "keepOnly(staying);", "")),
+        "namespace.internal.state.BlocksTest",
+        edit("node", "namespace/internal/state/Blocks", "keepOnly(staying);", "")),
     COPIES_ON_OUT_MEMBERS_COUNT(
-        "namespace.BlocksTest",
+        "namespace.internal.state.BlocksTest",
         edit("blocks", "block/HolderMask", "Long.bitCount(counted)", "Long.bitCount(where)")),
     PLACEMENT_IGNORES_ZONES(
         "sim.RebalanceTest#aLostZoneLosesNothingAndGetsItsCopiesBack",
@@ -400,10 +405,10 @@ class PlantedInTestsTest {
         "sim.RebalanceTest#movesWaitForRepairButNotForOneThatIsStuck",
         edit("blocks", "block/MoveThrottle", "&& isRepairing()", "&& cost < 0")),
     WHO_WAITS_FOR_A_LOCK_IS_OVERTAKEN(
-        "namespace.LocksTest",
+        "namespace.internal.state.LocksTest",
         edit(
             "node",
-            "namespace/Locks",
+            "namespace/internal/state/Locks",
             "if (now.isHeldAgainst(wanted) || ahead.stream().anyMatch(wanted::conflicts)) {",
             "if (now.isHeldAgainst(wanted)) {")),
     SMALL_PIECES_ARE_NEVER_MERGED(
@@ -413,14 +418,14 @@ class PlantedInTestsTest {
         "namespace.CompactTest",
         edit(
             "node",
-            "namespace/Extents",
+            "namespace/internal/state/Extents",
             "run.blockOffset() == move.getOldOffset() + within",
             "run.blockOffset() >= 0")),
     A_CLOCK_IS_BELIEVED_AT_ONCE(
         "sim.ClockJumpTest",
         edit(
             "node",
-            "namespace/ClusterTime",
+            "namespace/internal/state/ClusterTime",
             "    if (isSmall(ahead)) {",
             "    if (ahead > -STEP_MAX_MS) {")),
     A_START_OF_A_PROFILE_IN_MEMORY_IS_WHO_IT_WAS(
@@ -476,7 +481,11 @@ class PlantedInTestsTest {
             "    for (int i = 0; i < 1; i++) {")),
     NO_ROOM_IS_MADE_FOR_A_NEW_CLIENT(
         "namespace.SessionsTest",
-        edit("node", "namespace/Sessions", "      makeRoom(nowMs);", "      // full is full")),
+        edit(
+            "node",
+            "namespace/internal/state/Sessions",
+            "      makeRoom(nowMs);",
+            "      // full is full")),
     A_LEARNER_NEVER_HEARD_OF_HAS_CAUGHT_UP(
         "raft.LeaseTest#aMemberThatNeverAnsweredHasNotCaughtUp",
         edit(
@@ -526,7 +535,7 @@ class PlantedInTestsTest {
         "namespace.CommandCheckTest#aNegativeInlineOffsetIsRefusedAndLeaksNoBlock",
         edit(
             "node",
-            "namespace/CommandCheck",
+            "namespace/internal/command/FileOperations",
             "checkRange(op.getInlineOffset(), op.getInlineData().size());",
             "// as it comes")),
     A_HOLDER_THAT_TIMED_OUT_IS_FORGOTTEN(

@@ -1,0 +1,125 @@
+package io.sandstore.namespace.internal.checkpoint;
+
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.Packed;
+import io.sandstore.replication.SortedStore;
+import io.sandstore.replication.StateMachine;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.Iterator;
+import java.util.Optional;
+import java.util.concurrent.locks.Lock;
+
+/**
+ * A snapshot of a namespace whose large tables are on disk (decision 65). It commits their changes
+ * and refers to the resulting checkpoint. Only a snapshot for another member contains the
+ * checkpoint.
+ *
+ * <pre>
+ *   0 | version 6 | checkpoint ID 8 | contained 1 | [checkpoint]
+ *     | length 4 | {@link Totals} | {@link NamespaceSnapshot} of the tables on the heap
+ * </pre>
+ */
+public final class DiskSnapshot implements StateMachine.Frozen {
+  static final int VERSION = 6;
+
+  private final DiskTables disk;
+  private final Lock lock;
+  private final NamespaceSnapshot onHeap;
+  private final Runnable onCommit;
+  private final Packed.Out totals;
+  private final Iterator<SortedStore.Row> changes;
+  private final long base;
+  private long checkpoint;
+
+  /**
+   * Freezes the tables. The caller holds the lock.
+   *
+   * @param onCommit runs under the lock when the changes have left the heap
+   */
+  public DiskSnapshot(
+      NamespaceState state,
+      DiskTables disk,
+      Lock lock,
+      NamespaceSnapshot onHeap,
+      Runnable onCommit) {
+    this.disk = disk;
+    this.lock = lock;
+    this.onHeap = onHeap;
+    this.onCommit = onCommit;
+    this.totals = Totals.write(state, disk);
+    this.changes = disk.freeze();
+    this.base = disk.checkpoint;
+  }
+
+  @Override
+  public void writeTo(OutputStream out) throws IOException {
+    checkpoint = disk.store.commit(base, changes);
+    lock.lock();
+    try {
+      disk.committed(base, checkpoint);
+      onCommit.run();
+    } finally {
+      lock.unlock();
+    }
+    writeHeader(out, checkpoint, false);
+    new DataOutputStream(out).writeInt(totals.length());
+    out.write(totals.bytes(), 0, totals.length());
+    onHeap.writeTo(out);
+  }
+
+  @Override
+  public void published() throws IOException {
+    disk.store.keepOnly(checkpoint);
+  }
+
+  @Override
+  public void close() {
+    onHeap.close();
+  }
+
+  /** Replaces the whole state. The caller holds the lock. */
+  public static void load(NamespaceState state, DiskTables disk, InputStream in)
+      throws IOException {
+    disk.checkpoint = readCheckpoint(disk.store, in);
+    disk.store.open(disk.checkpoint);
+    byte[] totals = in.readNBytes(new DataInputStream(in).readInt());
+    new SnapshotLoader(state, Optional.empty()).load(in);
+    Totals.read(state, disk, new Packed.In(totals));
+  }
+
+  /** Copies a snapshot, with its checkpoint. */
+  public static void export(SortedStore store, InputStream in, OutputStream out)
+      throws IOException {
+    long checkpoint = readCheckpoint(store, in);
+    writeHeader(out, checkpoint, true);
+    store.export(checkpoint, out);
+    in.transferTo(out);
+  }
+
+  private static void writeHeader(OutputStream out, long checkpoint, boolean contained)
+      throws IOException {
+    DataOutputStream data = new DataOutputStream(out);
+    data.writeShort(VERSION);
+    data.writeLong(checkpoint);
+    data.writeBoolean(contained);
+  }
+
+  private static long readCheckpoint(SortedStore store, InputStream in) throws IOException {
+    DataInputStream data = new DataInputStream(in);
+    int version = data.readShort();
+    if (version != VERSION) {
+      throw new IOException(
+          "the namespace snapshot has format version %d; with metadata on disk this release reads %d"
+              .formatted(version, VERSION));
+    }
+    long checkpoint = data.readLong();
+    if (data.readBoolean()) {
+      store.receive(checkpoint, in);
+    }
+    return checkpoint;
+  }
+}

@@ -1,0 +1,360 @@
+package io.sandstore.namespace.internal.checkpoint;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.namespace.internal.effect.LockCommands;
+import io.sandstore.namespace.internal.state.LinkedFiles;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.FileLocks;
+import io.sandstore.namespace.internal.table.FrozenMap;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Packed;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.replication.BlockSink;
+import io.sandstore.replication.Format;
+import io.sandstore.replication.StateMachine;
+import io.sandstore.wire.LinkedRecord;
+import io.sandstore.wire.NamespaceHeader;
+import io.sandstore.wire.OrphanRecord;
+import io.sandstore.wire.OutcomeRecord;
+import io.sandstore.wire.SessionRecord;
+import io.sandstore.wire.SnapshotRecord;
+import io.sandstore.wire.XattrRecord;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedOutputStream;
+
+/**
+ * The namespace at one moment, in key order: equal states give equal bytes. Slices are copied under
+ * the lock and written without it.
+ *
+ * <pre>
+ *   0 | version 3 to 5 | frames, the first with the header, then those of one map after the other
+ * </pre>
+ *
+ * <p>A frame's kind says what its entries are: records of protobuf, each behind its length, or
+ * those of one of the large maps as {@link Packing} lays them out. Versions 1 and 2 were a stream
+ * of records and nothing else; to them this one begins with an empty record, which they refuse.
+ * Version 4 is what version 3 is, with what came with {@code FeatureLevel.POSIX}: parts of
+ * milliseconds and devices in inodes, names in another order, extended attributes. Version 5 has
+ * flags and a project above the mode of each inode, and records of quotas, snapshots and clones.
+ *
+ * <p>The version written is the newest that the state's feature level allows: see {@link Format}.
+ * {@link RecordStream} encodes version 2.
+ */
+public final class NamespaceSnapshot implements StateMachine.Frozen {
+
+  /** Of a state at a feature level of which version 3 knows all: that release can read it. */
+  static final int VERSION_BEFORE_POSIX = 3;
+
+  static final int VERSION_POSIX = 4;
+  static final int VERSION = 5;
+  private static final int SLICE = 1024;
+
+  private final ReentrantReadWriteLock lock;
+  private final BlockSink sink;
+
+  /** Runs under the write lock, after the rows that were kept for this snapshot are dropped. */
+  private final Runnable onRelease;
+
+  private final NamespaceHeader header;
+  private final List<Part<?, ?>> parts;
+
+  /** Under the lock. */
+  private boolean closed;
+
+  /** Freezes the tables that are on the heap; the caller holds the write lock. */
+  public NamespaceSnapshot(
+      NamespaceState namespace, ReentrantReadWriteLock lock, BlockSink sink, Runnable onRelease) {
+    this.onRelease = onRelease;
+    this.lock = lock;
+    this.sink = sink;
+    NamespaceHeader all = header(namespace);
+    this.header =
+        namespace.tree.inodes instanceof FrozenMap<?, ?>
+            ? all
+            : all.toBuilder().clearInodes().clearDentries().clearExtents().clearBlocks().build();
+    this.parts =
+        parts(namespace).stream().filter(part -> part.map instanceof FrozenMap<?, ?>).toList();
+    parts.forEach(part -> part.onHeap().freeze());
+  }
+
+  private static NamespaceHeader header(NamespaceState namespace) {
+    NamespaceHeader.Builder header =
+        NamespaceHeader.newBuilder()
+            .setNextInode(namespace.tree.nextInode)
+            .setNextBlock(namespace.blocks.next)
+            .setBlockFloor(namespace.blocks.floor)
+            .setNextSession(namespace.sessions.next)
+            .setInodes((int) namespace.tree.inodes.size())
+            .setDentries((int) namespace.tree.dentries.size())
+            .setExtents((int) namespace.extents.runs.size())
+            .setBlocks((int) namespace.blocks.blocks.size())
+            .setChosenIds(namespace.accounts.chosen)
+            .setLevel(namespace.level.number());
+    namespace.time.writeTo(header);
+    namespace.dateJumps.writeTo(header);
+    return header.build();
+  }
+
+  /** Inodes are read before the names that share their keys. */
+  private static List<Part<?, ?>> parts(NamespaceState namespace) {
+    boolean posix = namespace.isPosix();
+    return List.of(
+        new Part<>(
+            NamespaceFrame.INODES,
+            namespace.tree.inodes,
+            () -> new Packing.Inodes(new Packing.Index(), posix)::pack,
+            RecordStream::inode),
+        new Part<>(
+            NamespaceFrame.DENTRIES,
+            namespace.tree.dentries,
+            () -> new Packing.Dentries(new Packing.Index())::pack,
+            RecordStream::dentry),
+        new Part<>(
+            NamespaceFrame.EXTENTS,
+            namespace.extents.runs,
+            () -> new Packing.Extents()::pack,
+            RecordStream::extent),
+        new Part<>(
+            NamespaceFrame.BLOCKS,
+            namespace.blocks.blocks,
+            () -> new Packing.Blocks()::pack,
+            RecordStream::block),
+        records(namespace.sessions.sessions, NamespaceSnapshot::record),
+        records(namespace.sessions.outcomes, NamespaceSnapshot::record),
+        records(namespace.orphans, NamespaceSnapshot::orphan),
+        records(namespace.xattrs.values, NamespaceSnapshot::record),
+        records(namespace.locks.files, NamespaceSnapshot::locks),
+        records(namespace.linked.names, NamespaceSnapshot::linked),
+        records(namespace.copies, (_, copy) -> SnapshotRecord.newBuilder().setTree(copy).build()),
+        records(
+            namespace.quotas.records,
+            (_, quota) -> SnapshotRecord.newBuilder().setQuota(quota).build()),
+        records(
+            namespace.blocks.spent,
+            (block, spent) -> SnapshotRecord.newBuilder().setSpentBlock(block).build()),
+        records(
+            namespace.accounts.all,
+            (key, account) -> SnapshotRecord.newBuilder().setAccount(account).build()));
+  }
+
+  /** A map, and how its entries are encoded: packed into frames, or as records of version 2. */
+  private record Part<K extends Comparable<K>, V>(
+      int kind,
+      Table<K, V> map,
+      Supplier<Packer<K, V>> packer,
+      BiFunction<K, V, SnapshotRecord> record) {
+
+    FrozenMap<K, V> onHeap() {
+      return (FrozenMap<K, V>) map;
+    }
+
+    void writeLive(OutputStream out) throws IOException {
+      FrameWriter<K, V> frames = new FrameWriter<>(out, this);
+      frames.write(map.all().entrySet());
+      frames.flush();
+    }
+  }
+
+  /** Lays one entry after the other into a frame. */
+  @FunctionalInterface
+  private interface Packer<K, V> {
+    void pack(Packed.Out out, K key, V value);
+  }
+
+  private static <K extends Comparable<K>, V> Part<K, V> records(
+      Table<K, V> map, BiFunction<K, V, SnapshotRecord> record) {
+    return new Part<>(
+        NamespaceFrame.RECORDS,
+        map,
+        () -> (out, key, value) -> pack(out, record.apply(key, value)),
+        record);
+  }
+
+  private static void pack(Packed.Out out, SnapshotRecord record) {
+    byte[] bytes = record.toByteArray();
+    out.unsigned(bytes.length);
+    out.raw(bytes, 0, bytes.length);
+  }
+
+  private static final class FrameWriter<K extends Comparable<K>, V> {
+    private final OutputStream out;
+    private final Part<K, V> part;
+    private final Packed.Out frame = new Packed.Out();
+    private Packer<K, V> packer;
+    private int entries;
+
+    FrameWriter(OutputStream out, Part<K, V> part) {
+      this.out = out;
+      this.part = part;
+      this.packer = part.packer.get();
+    }
+
+    void write(Iterable<Map.Entry<K, V>> some) throws IOException {
+      for (Map.Entry<K, V> entry : some) {
+        packer.pack(frame, entry.getKey(), entry.getValue());
+        if (++entries == NamespaceFrame.ENTRIES || frame.length() >= NamespaceFrame.BYTES) {
+          flush();
+        }
+      }
+    }
+
+    void flush() throws IOException {
+      if (entries > 0) {
+        NamespaceFrame.write(out, part.kind, entries, frame);
+        frame.clear();
+        entries = 0;
+        packer = part.packer.get();
+      }
+    }
+  }
+
+  private static void writeHeader(OutputStream out, NamespaceHeader header) throws IOException {
+    boolean posix = Format.NAMESPACE_V4.isAllowedAt(header.getLevel());
+    int before = posix ? VERSION_POSIX : VERSION_BEFORE_POSIX;
+    out.write(
+        new byte[] {
+          0, (byte) (Format.NAMESPACE_V5.isAllowedAt(header.getLevel()) ? VERSION : before)
+        });
+    Packed.Out frame = new Packed.Out();
+    pack(frame, SnapshotRecord.newBuilder().setHeader(header).build());
+    NamespaceFrame.write(out, NamespaceFrame.RECORDS, 1, frame);
+  }
+
+  @Override
+  public void writeTo(OutputStream out) throws IOException {
+    if (Format.NAMESPACE_V3.isAllowedAt(header.getLevel())) {
+      writeHeader(out, header);
+      for (Part<?, ?> part : parts) {
+        writeFrozen(part, out);
+      }
+    } else {
+      RecordStream records = new RecordStream(out, header);
+      for (Part<?, ?> part : parts) {
+        writeRecords(part, records);
+      }
+      records.flush();
+    }
+    close();
+    sink.force();
+  }
+
+  private <K extends Comparable<K>, V> void writeFrozen(Part<K, V> part, OutputStream out)
+      throws IOException {
+    FrameWriter<K, V> frames = new FrameWriter<>(out, part);
+    for (var slice = nextSlice(part); !slice.isEmpty(); slice = nextSlice(part)) {
+      frames.write(slice);
+    }
+    frames.flush();
+  }
+
+  private <K extends Comparable<K>, V> void writeRecords(Part<K, V> part, RecordStream records)
+      throws IOException {
+    for (var slice = nextSlice(part); !slice.isEmpty(); slice = nextSlice(part)) {
+      for (Map.Entry<K, V> entry : slice) {
+        records.write(part.record.apply(entry.getKey(), entry.getValue()));
+      }
+    }
+  }
+
+  private <K extends Comparable<K>, V> List<Map.Entry<K, V>> nextSlice(Part<K, V> part)
+      throws IOException {
+    lock.writeLock().lock();
+    try {
+      if (closed) {
+        throw new IOException("the state was released before the snapshot was written");
+      }
+      return part.onHeap().nextSlice(SLICE);
+    } finally {
+      lock.writeLock().unlock();
+    }
+  }
+
+  /** A checksum of what a snapshot of this moment would hold; the caller holds a lock. */
+  public static long digest(NamespaceState namespace) {
+    CRC32C crc = new CRC32C();
+    OutputStream out = new CheckedOutputStream(OutputStream.nullOutputStream(), crc);
+    try {
+      writeHeader(out, header(namespace));
+      for (Part<?, ?> part : parts(namespace)) {
+        part.writeLive(out);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return crc.getValue();
+  }
+
+  @Override
+  public void close() {
+    lock.writeLock().lock();
+    try {
+      if (!closed) { // else another one may have frozen it since
+        closed = true;
+        parts.forEach(part -> part.onHeap().thaw());
+        onRelease.run();
+      }
+    } finally {
+      lock.writeLock().unlock();
+    }
+  }
+
+  private static SnapshotRecord record(Long id, Keys.Session session) {
+    return SnapshotRecord.newBuilder()
+        .setSession(
+            SessionRecord.newBuilder()
+                .setId(id)
+                .setNonce(session.nonce())
+                .setOwner(session.owner())
+                .setUsedMs(session.usedMs())
+                .setAcknowledgedBelow(session.acknowledgedBelow())
+                .setOutcomes(session.outcomes())
+                .setReservedFrom(session.reserved().from())
+                .setReservedEnd(session.reserved().end()))
+        .build();
+  }
+
+  private static SnapshotRecord record(Keys.Request key, ByteString outcome) {
+    return SnapshotRecord.newBuilder()
+        .setOutcome(
+            OutcomeRecord.newBuilder()
+                .setSession(key.session())
+                .setSequence(key.sequence())
+                .setOutcome(outcome))
+        .build();
+  }
+
+  private static SnapshotRecord locks(Long inode, FileLocks locks) {
+    return SnapshotRecord.newBuilder().setLocks(LockCommands.record(inode, locks)).build();
+  }
+
+  private static SnapshotRecord record(Keys.Xattr key, ByteString value) {
+    return SnapshotRecord.newBuilder()
+        .setXattr(
+            XattrRecord.newBuilder().setInode(key.inode()).setName(key.name()).setValue(value))
+        .build();
+  }
+
+  private static SnapshotRecord orphan(Long inode, Long usedMs) {
+    return SnapshotRecord.newBuilder()
+        .setOrphan(OrphanRecord.newBuilder().setInode(inode).setUsedMs(usedMs))
+        .build();
+  }
+
+  private static SnapshotRecord linked(LinkedFiles.In in, Integer names) {
+    return SnapshotRecord.newBuilder()
+        .setLinked(
+            LinkedRecord.newBuilder()
+                .setFile(in.file())
+                .setDirectory(in.directory())
+                .setNames(names))
+        .build();
+  }
+}

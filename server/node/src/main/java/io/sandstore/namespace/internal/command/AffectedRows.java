@@ -1,0 +1,183 @@
+package io.sandstore.namespace.internal.command;
+
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.effect.TreeCopies;
+import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.SetQuota;
+import io.sandstore.wire.Write;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+
+/**
+ * Estimates the heap that a command takes for the existing rows that it changes, where the command
+ * itself does not bound their number: the trees that it deletes or moves between quotas, and the
+ * extents that it covers. With metadata on disk, each such row is on the heap until the next
+ * checkpoint, even if it is deleted.
+ *
+ * <p>Only reads the state, and keeps no more than one number per directory. For one command.
+ */
+public final class AffectedRows {
+
+  /** The tombstone of an extent, the row of its block, and an entry among the released blocks. */
+  private static final int CUT_EXTENT_BYTES = 200;
+
+  /** An entry in the plan of a deletion and in {@code Touched}, and its orphan. */
+  private static final int DELETED_FILE_BYTES = 128;
+
+  /** Plans have further entries for a directory and for a file with hard links. */
+  private static final int DELETED_DIRECTORY_BYTES = 320;
+
+  /** An entry in the plan of a {@code ProjectMove}. */
+  private static final int MOVED_BYTES = 64;
+
+  /** Counts the rows of one command, in bytes of heap. */
+  public interface Estimate {
+    long heapBytes(AffectedRows rows);
+  }
+
+  /** The estimate that is 0 in every state, so that it needs no lock. */
+  public static final Estimate NONE = _ -> 0;
+
+  public final NamespaceState state;
+  private final Tree tree;
+  private final boolean onDisk;
+  private final Command request;
+
+  private AffectedRows(NamespaceState state, boolean onDisk, Command request) {
+    this.state = state;
+    this.tree = state.tree;
+    this.onDisk = onDisk;
+    this.request = request;
+  }
+
+  public static long heapBytes(
+      NamespaceState state, boolean onDisk, Command command, Estimate estimate) {
+    return state.sessions.hasAnswered(command)
+        ? 0
+        : new AffectedRows(state, onDisk, command).of(estimate);
+  }
+
+  public long of(Estimate estimate) {
+    try {
+      return estimate.heapBytes(this);
+    } catch (Refused refused) {
+      return 0; // The command is rejected as well.
+    }
+  }
+
+  private Access caller() {
+    return Callers.identify(state, request.hasCredentials(), request.getCredentials());
+  }
+
+  private Inode find(Location location) {
+    return tree.find(location, true, caller());
+  }
+
+  long ofInode(Location location) {
+    return TreeCopies.weight(state, find(location));
+  }
+
+  long ofDeletedTree(Location top) {
+    return sum(find(top), _ -> true, this::deleted);
+  }
+
+  long truncated(long id, Location location, long size) {
+    return cut(id == 0 ? find(location).id() : id, size, Limits.FILE_BYTES_MAX);
+  }
+
+  long ofWrite(Write op) {
+    long bytes = cut(op.getInode(), op.getInlineOffset(), op.getInlineData().size());
+    for (NewExtent extent : op.getExtentsList()) {
+      bytes += cut(op.getInode(), extent.getOffset(), extent.getLength());
+    }
+    return bytes;
+  }
+
+  long cut(long id, long offset, long length) {
+    Inode file = tree.inodes.get(id);
+    if (file == null || length <= 0 || offset < 0 || offset >= file.size()) {
+      return 0;
+    }
+    long end = offset + Math.min(length, file.size() - offset);
+    return (long) CUT_EXTENT_BYTES * state.extents.touching(id, offset, end).size();
+  }
+
+  long ofQuota(SetQuota op) {
+    if (!op.hasDirectory() || !caller().isRoot()) {
+      return 0;
+    }
+    Inode top = find(op.getDirectory());
+    boolean limited = op.getBytesMax() != 0 || op.getFilesMax() != 0;
+    return limited == state.quotas.projectAt(top).isPresent() ? 0 : moved(top);
+  }
+
+  long ofMove(Location from, Location to) {
+    if (!state.quotas.isEnforced()) {
+      return 0;
+    }
+    Tree.Place source = tree.resolve(from, false, caller());
+    Inode top = source.require();
+    boolean movesTree =
+        top.isDirectory()
+            && state.quotas.projectAt(top).isEmpty()
+            && source.directory().project()
+                != tree.resolve(to, false, caller()).directory().project();
+    return movesTree ? moved(top) : 0;
+  }
+
+  private long moved(Inode top) {
+    return sum(
+        top,
+        directory -> directory.project() == top.project(),
+        entry -> MOVED_BYTES + (onDisk ? Weights.inode(0L, entry.inode()) : 0));
+  }
+
+  private long deleted(TreeWalk.Entry entry) {
+    Inode inode = entry.inode();
+    long planned = inode.links() > 1 ? DELETED_DIRECTORY_BYTES : DELETED_FILE_BYTES;
+    if (!onDisk) {
+      return planned;
+    }
+    long loaded = Weights.inode(0L, inode);
+    // A regular file keeps its extents and attributes until it is reaped.
+    long changed = inode.isRegular() ? loaded : TreeCopies.weight(state, inode);
+    return planned + loaded + changed + Weights.dentry(entry.key(), 0L);
+  }
+
+  /** Sums a weight over as many entries below a directory as a command may walk. */
+  private long sum(Inode top, Predicate<Inode> descends, ToLongFunction<TreeWalk.Entry> weight) {
+    ArrayDeque<Long> pending = new ArrayDeque<>(List.of(top.id()));
+    long bytes = 0;
+    int entries = 0;
+    while (!pending.isEmpty()) {
+      for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(pending.removeFirst()).entrySet()) {
+        Inode inode = tree.inode(entry.getValue());
+        if (inode.has(Inode.READ_ONLY)) {
+          continue;
+        }
+        if (++entries > tree.walkLimit) {
+          return bytes;
+        }
+        bytes += weight.applyAsLong(new TreeWalk.Entry(entry.getKey(), inode));
+        if (inode.isDirectory() && descends.test(inode)) {
+          pending.add(inode.id());
+        }
+      }
+    }
+    return bytes;
+  }
+}

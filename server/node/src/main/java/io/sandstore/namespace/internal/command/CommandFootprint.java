@@ -1,0 +1,180 @@
+package io.sandstore.namespace.internal.command;
+
+import io.sandstore.namespace.Touched;
+import io.sandstore.namespace.Touched.Name;
+import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.wire.Compound;
+import io.sandstore.wire.Evict;
+import io.sandstore.wire.Location;
+import java.util.HashSet;
+import java.util.Set;
+
+/** Collects the files and names that one command may change in the current state. */
+final class CommandFootprint {
+  /** What a command does to a name. One that adds it leaves an existing name as it is. */
+  private enum Effect {
+    NONE,
+    ADDS,
+    CHANGES
+  }
+
+  final NamespaceState state;
+  private final Tree tree;
+  private boolean everything;
+  private final Set<Long> inodes = new HashSet<>();
+  private final Set<Name> looked = new HashSet<>();
+  private final Set<Name> changed = new HashSet<>();
+
+  CommandFootprint(NamespaceState state) {
+    this.state = state;
+    this.tree = state.tree;
+  }
+
+  Touched build() {
+    return new Touched(everything, inodes, looked, changed);
+  }
+
+  void everything() {
+    everything = true;
+  }
+
+  void inode(long id) {
+    inodes.add(id);
+  }
+
+  void snapshot(Location directory) {
+    place(directory, Effect.NONE);
+    try {
+      snapshotsOf(tree.find(directory, true, Access.unchecked()));
+    } catch (Refused refused) {
+      // The command is refused as well.
+    }
+  }
+
+  /** The files in a deleted snapshot vanish without notice, as unlinked ones do. */
+  private void snapshotsOf(Inode directory) {
+    changed.add(new Name(directory.id(), Tree.SNAPSHOTS));
+    tree.snapshotsOf(directory)
+        .ifPresent(
+            hidden -> {
+              inode(hidden.id());
+              changed.add(new Name(hidden.id(), ""));
+              inodes.addAll(tree.entries(hidden.id()).values());
+            });
+  }
+
+  void subtree(Location location) {
+    try {
+      Inode top = tree.find(location, true, Access.unchecked());
+      wholeDirectory(top);
+      new TreeWalk(tree, Access.unchecked())
+          .forEach(
+              top,
+              (_, entry) -> {
+                inode(entry.inode().id());
+                if (entry.inode().isDirectory()) {
+                  wholeDirectory(entry.inode());
+                  changed.add(new Name(entry.inode().id(), ".."));
+                }
+              });
+    } catch (Refused refused) {
+      // The tree is missing or too large, so the command is refused as well.
+    }
+  }
+
+  private void wholeDirectory(Inode directory) {
+    changed.add(new Name(directory.id(), ""));
+    if (tree.snapshotsOf(directory).isPresent()) {
+      snapshotsOf(directory);
+    }
+  }
+
+  /** A step with single names is refused unless they have the inodes that it states. */
+  void step(Compound.Step step) {
+    for (long id : new long[] {CompoundCommands.inode(step), step.getReplaced()}) {
+      Inode known = tree.inodes.get(id);
+      if (id != 0) {
+        inode(id);
+      }
+      if (known != null && known.isDirectory() && !CompoundCommands.names(step).isEmpty()) {
+        changed.add(new Name(id, ".."));
+      }
+    }
+    for (Location location : CompoundCommands.names(step)) {
+      Name name = new Name(location.getBase(), location.getPath());
+      inode(name.directory());
+      looked.add(name);
+      changed.add(name);
+    }
+  }
+
+  void evicted(Evict.Entry entry) {
+    inode(entry.getDirectory());
+    inode(entry.getInode());
+    changed.add(new Name(entry.getDirectory(), entry.getName()));
+    Inode evicted = tree.inodes.get(entry.getInode());
+    if (evicted != null && evicted.isDirectory()) {
+      changed.add(new Name(evicted.id(), ".."));
+    }
+  }
+
+  /** What an id names, or else what a path leads to, over a link at its end or not. */
+  void content(long id, Location location) {
+    if (id != 0) {
+      inode(id);
+    } else {
+      place(location, Effect.NONE);
+    }
+  }
+
+  /** A name that comes or goes, and what it names. */
+  void name(Location location) {
+    place(location, Effect.CHANGES);
+  }
+
+  void newName(Location location) {
+    place(location, Effect.ADDS);
+  }
+
+  private void place(Location location, Effect effect) {
+    place(location, effect, false);
+    place(location, effect, true);
+  }
+
+  private void place(Location location, Effect effect, boolean follow) {
+    if (location.getBase() >= tree.nextInode) {
+      everything = true; // of a directory that may come to be: nobody was told of it
+      return;
+    }
+    if (location.getBase() != 0 && tree.inodes.get(location.getBase()) == null) {
+      inode(location.getBase()); // The number may be reserved for a directory.
+    }
+    try {
+      Tree.Place place =
+          tree.resolve(location, follow, name -> looked.add(new Name(name.parent(), name.name())));
+      boolean names =
+          effect == Effect.CHANGES || (effect == Effect.ADDS && place.inode().isEmpty());
+      place
+          .inode()
+          .ifPresent(
+              inode -> {
+                inode(inode.id());
+                if (names && inode.isDirectory()) {
+                  changed.add(new Name(inode.id(), ".."));
+                }
+              });
+      if (names) {
+        inode(place.directory().id());
+        changed.add(new Name(place.directory().id(), place.name()));
+      }
+    } catch (Refused refused) {
+      // For what is missing, or no directory: it will be, unless a name changes that was looked
+      // at.
+    }
+  }
+}

@@ -1,0 +1,291 @@
+package io.sandstore.namespace.internal.command;
+
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Steps;
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.Contents;
+import io.sandstore.namespace.internal.effect.Names;
+import io.sandstore.namespace.internal.effect.Outcomes;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.ClusterTime;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.QuotaDemand;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Publish;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** Applies compound commands, and reserves the inode numbers that they give to new files. */
+public final class CompoundCommands {
+
+  /** How far a client may backdate a step. */
+  static final long BACKDATED_MS_MAX = 10_000;
+
+  private static final long NO_BLOCK = -1;
+
+  private final NamespaceState state;
+  private final Names names;
+  private final Contents contents;
+  private final Function<Command, Outcome> executor;
+  private final BiConsumer<Command, Confined> scopeCheck;
+
+  /**
+   * @param executor applies one step with all the checks of a command
+   */
+  public CompoundCommands(
+      NamespaceState state,
+      Names names,
+      Contents contents,
+      Function<Command, Outcome> executor,
+      BiConsumer<Command, Confined> scopeCheck) {
+    this.state = state;
+    this.names = names;
+    this.contents = contents;
+    this.executor = executor;
+    this.scopeCheck = scopeCheck;
+  }
+
+  Outcome reserveInodes(Command command) {
+    long first = state.tree.nextInode;
+    state.tree.nextInode += command.getReserveInodes().getCount();
+    state.sessions.setReserved(command.getSession(), first, state.tree.nextInode);
+    return Outcomes.value(first);
+  }
+
+  public Outcome apply(Command command) {
+    Compound op = command.getCompound();
+    Optional<Outcome> refusal = op.getAtomic() ? firstRefusal(op) : Optional.empty();
+    if (refusal.isPresent()) {
+      if (op.hasBlock() && refusal.get().getStepFault().getErrno() == Errno.EDQUOT) {
+        state.blocks.release(addSharedBlock(op));
+      }
+      return refusal.get();
+    }
+    long block = addSharedBlock(op);
+    Supplier<Outcome> steps =
+        () -> Steps.publishes(op) ? applyEach(command, block) : applyInOrder(command, block);
+    Outcome outcome = op.getAtomic() ? state.quotas.unenforced(steps) : steps.get();
+    if (block != NO_BLOCK) {
+      state.blocks.release(block); // Each step has taken its own reference.
+    }
+    return outcome;
+  }
+
+  /**
+   * Checks all steps of an atomic command before any is applied. No step may replace a name that
+   * another one uses, so the checks still hold when the steps are applied.
+   */
+  private Optional<Outcome> firstRefusal(Compound op) {
+    QuotaDemand demand = new QuotaDemand(state.quotas);
+    Set<Keys.Dentry> used = new HashSet<>();
+    Set<Keys.Dentry> replaced = new HashSet<>();
+    for (int i = 0; i < op.getStepsCount(); i++) {
+      Publish step = op.getSteps(i).getPublish();
+      try {
+        if (step.hasUnlessFile() && state.level.includes(FeatureLevel.RELEASE_0_4)) {
+          throw new Refused(Errno.EINVAL, Reason.BATCH_DEPENDENCY);
+        }
+        Tree.Place place = names.placeToPublish(step);
+        if (state.quotas.isEnforced()) {
+          names.addDemand(demand, step, size(op.getSteps(i)), place);
+          demand.require();
+        }
+        Keys.Dentry target = place.key();
+        List<Keys.Dentry> path = new ArrayList<>();
+        state.tree.resolve(step.getTo(), false, path::add);
+        if (used.contains(target) || !Collections.disjoint(replaced, path)) {
+          throw new Refused(Errno.EINVAL, Reason.BATCH_CONFLICT);
+        }
+        used.addAll(path);
+        replaced.add(target);
+      } catch (Refused refused) {
+        return Optional.of(Outcome.newBuilder().setValue(i).setStepFault(refused.coded()).build());
+      }
+    }
+    return Optional.empty();
+  }
+
+  private long addSharedBlock(Compound op) {
+    if (!op.hasBlock()) {
+      return op.getData().isEmpty() ? NO_BLOCK : contents.newBlock(op.getData());
+    }
+    NewExtent block = op.getBlock();
+    state.blocks.checkNew(block.getBlock(), block.getWhere());
+    state.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
+    state.blocks.spent.put(block.getBlock(), true); // It may be deleted right away.
+    return block.getBlock();
+  }
+
+  private Outcome applyEach(Command command, long block) {
+    Outcome.Builder outcome = Outcome.newBuilder();
+    for (Compound.Step step : command.getCompound().getStepsList()) {
+      try {
+        outcome.addSteps(apply(command, step, block));
+      } catch (Refused refused) {
+        outcome.addSteps(Outcomes.fault(refused));
+      }
+    }
+    return outcome.build();
+  }
+
+  private Outcome applyInOrder(Command command, long block) {
+    ClusterTime now = state.time;
+    Outcome.Builder outcome = Outcome.newBuilder();
+    try {
+      for (Compound.Step step : command.getCompound().getStepsList()) {
+        boolean current = checkPrecondition(command, step);
+        state.time = step.getTimeMs() == 0 || !current ? now : backdated(now, step.getTimeMs());
+        Outcome applied = apply(command, step, block);
+        outcome.setValue(outcome.getValue() + 1).setAttributes(applied.getAttributes());
+      }
+    } catch (Refused refused) {
+      outcome.setStepFault(refused.coded());
+    } finally {
+      state.time = now;
+    }
+    return outcome.build();
+  }
+
+  /**
+   * Keeps a client that has lost its lease from overwriting a newer change.
+   *
+   * @return false for an append that follows such a change
+   */
+  private boolean checkPrecondition(Command command, Compound.Step step) {
+    if (!step.hasPrecondition() || !state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      return true;
+    }
+    Inode file = state.tree.inodes.get(step.hasRename() ? step.getReplaced() : inode(step));
+    if (file == null) {
+      return true; // The step itself fails.
+    }
+    // The result must reveal nothing about a file that the caller cannot reach.
+    Callers.identify(state, command.hasCredentials(), command.getCredentials()).requireWayTo(file);
+    boolean current = matches(step.getPrecondition(), file);
+    if ((!current && !step.getWrite().getAppend()) || (step.hasWrite() && file.links() == 0)) {
+      throw new Refused(Errno.ESTALE, Reason.INODE_CHANGED, file.id());
+    }
+    return current;
+  }
+
+  private static boolean matches(Compound.Precondition seen, Inode file) {
+    return (!seen.hasSize() || seen.getSize() == file.size())
+        && (!seen.hasOverwrites() || seen.getOverwrites() == file.overwrites())
+        && (!seen.hasMode() || seen.getMode() == file.mode())
+        && (!seen.hasUid() || seen.getUid() == file.uid())
+        && (!seen.hasGid() || seen.getGid() == file.gid())
+        && (!seen.hasCtimeMs() || seen.getCtimeMs() == file.ctimeMs());
+  }
+
+  private static ClusterTime backdated(ClusterTime now, long timeMs) {
+    long date = Math.clamp(timeMs, now.dateMs() - BACKDATED_MS_MAX, now.dateMs());
+    return new ClusterTime(date, now.ageMs(), now.strayedBy(), now.strayedMs());
+  }
+
+  private Outcome apply(Command compound, Compound.Step step, long block) {
+    Command.Builder command = Steps.command(step);
+    if (compound.hasCredentials()) {
+      command.setCredentials(compound.getCredentials());
+    }
+    if (creates(step)) {
+      return create(command.build(), compound.getSession(), step.getInode());
+    }
+    if (step.hasPublish() || step.getBlockLength() > 0) {
+      if (state.caller instanceof Confined user) {
+        scopeCheck.accept(command.build(), user);
+      }
+      Keys.Run data = new Keys.Run(step.getBlockLength(), block, step.getBlockOffset());
+      return step.hasPublish()
+          ? names.publish(step.getPublish(), size(step), made -> fill(made, step, data))
+          : contents.writeShared(step.getWrite(), data);
+    }
+    List<Location> changed = names(step);
+    for (int i = 0; i < changed.size(); i++) {
+      requireUnchanged(changed.get(i), i == 0 ? step.getInode() : step.getReplaced());
+    }
+    return executor.apply(command.build());
+  }
+
+  private static int size(Compound.Step step) {
+    return step.getBlockLength() > 0 ? step.getBlockLength() : step.getPublish().getData().size();
+  }
+
+  private Inode fill(Inode empty, Compound.Step step, Keys.Run shared) {
+    Inode file =
+        shared.length() > 0
+            ? contents.begin(empty, shared)
+            : contents.begin(empty, step.getPublish().getData());
+    return step.hasMtimeMs()
+        ? file.withTimes(file.atimeMs(), 0, step.getMtimeMs(), step.getMtimeNs())
+        : file;
+  }
+
+  private Outcome create(Command command, long session, long inode) {
+    Keys.Reserved reserved = state.sessions.reserved(session);
+    if (inode < reserved.from() || inode >= reserved.end()) {
+      throw new Refused(Errno.ESTALE, Reason.INODE_NOT_RESERVED, inode);
+    }
+    state.sessions.setReserved(session, inode + 1, reserved.end());
+    long next = state.tree.nextInode;
+    state.tree.nextInode = inode;
+    try {
+      return executor.apply(command);
+    } finally {
+      state.tree.nextInode = next;
+    }
+  }
+
+  /** A client that has lost its lease must not remove a file that another one has put there. */
+  private void requireUnchanged(Location name, long expected) {
+    Tree.Place place = state.tree.resolve(name, false, state.caller);
+    if (place.inode().map(Inode::id).orElse(0L) != expected) {
+      throw new Refused(Errno.ESTALE, Reason.NAME_CHANGED, place.name());
+    }
+  }
+
+  /**
+   * Returns the names that a step adds or removes, unless it gives a path. A rename has its source
+   * first.
+   */
+  static List<Location> names(Compound.Step step) {
+    return switch (step.getOpCase()) {
+      case CREATE -> List.of(step.getCreate().getLocation());
+      case MKDIR -> List.of(step.getMkdir().getLocation());
+      case SYMLINK -> List.of(step.getSymlink().getLocation());
+      case UNLINK -> List.of(step.getUnlink().getLocation());
+      case RMDIR -> List.of(step.getRmdir().getLocation());
+      case RENAME -> List.of(step.getRename().getFrom(), step.getRename().getTo());
+      case SET_ATTRIBUTES, WRITE, PUBLISH, OP_NOT_SET -> List.of();
+    };
+  }
+
+  /** Returns the file that a step creates, removes or changes. */
+  static long inode(Compound.Step step) {
+    return switch (step.getOpCase()) {
+      case SET_ATTRIBUTES -> step.getSetAttributes().getInode();
+      case WRITE -> step.getWrite().getInode();
+      default -> step.getInode();
+    };
+  }
+
+  static boolean creates(Compound.Step step) {
+    return step.hasCreate() || step.hasMkdir() || step.hasSymlink();
+  }
+}

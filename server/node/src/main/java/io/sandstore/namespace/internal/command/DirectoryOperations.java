@@ -1,0 +1,502 @@
+package io.sandstore.namespace.internal.command;
+
+import static io.sandstore.namespace.internal.command.Checks.checkFile;
+import static io.sandstore.namespace.internal.command.Checks.checkId;
+import static io.sandstore.namespace.internal.command.Checks.checkLocation;
+import static io.sandstore.namespace.internal.table.Limits.checkCount;
+
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.query.Consulted;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.Xattrs;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Create;
+import io.sandstore.wire.CreateUnnamed;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Exchange;
+import io.sandstore.wire.Expected;
+import io.sandstore.wire.Link;
+import io.sandstore.wire.MakeNode;
+import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Publish;
+import io.sandstore.wire.Rename;
+import io.sandstore.wire.Rmdir;
+import io.sandstore.wire.Symlink;
+import io.sandstore.wire.Unlink;
+import io.sandstore.wire.Xattr;
+import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
+import java.util.Set;
+
+/** The commands that create files, and that add, move or remove directory entries. */
+final class DirectoryOperations {
+  /** An extended attribute without the bytes of its name and value. */
+  private static final int XATTR_BYTES = 144;
+
+  private DirectoryOperations() {}
+
+  static final class CreateOp extends Operation<Create> {
+    CreateOp(Command command) {
+      super(command, command.getCreate(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getLocation());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return op.getNoCreate() ? frees() : grows(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      if (op.getNoCreate()) {
+        footprint.content(0, op.getLocation());
+      } else {
+        footprint.newName(op.getLocation());
+      }
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().create(op);
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return onDisk && op.getTruncate()
+          ? rows -> rows.truncated(0, op.getLocation(), 0)
+          : AffectedRows.NONE;
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      if (!op.getNoCreate()) {
+        quotas.named(op.getLocation(), 0);
+      }
+    }
+  }
+
+  static final class CreateUnnamedOp extends Operation<CreateUnnamed> {
+    CreateUnnamedOp(Command command) {
+      super(command, command.getCreateUnnamed(), FeatureLevel.POSIX, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getDirectory());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return grows(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {}
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().createUnnamed(op);
+    }
+
+    @Override
+    public void consult(Consulted consulted) {
+      consulted.file(0, op.getDirectory(), true);
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      quotas.unnamed(op.getDirectory());
+    }
+  }
+
+  static final class MkdirOp extends Operation<Mkdir> {
+    MkdirOp(Command command) {
+      super(command, command.getMkdir(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getLocation());
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      if (op.getQuotaOf() != 0) {
+        user.requireGateway(command.getCredentials());
+      }
+    }
+
+    @Override
+    public Charge cost() {
+      return grows(op.getImplicit() ? 2L * XATTR_BYTES : 0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.newName(op.getLocation());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().mkdir(op);
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      quotas.named(op.getLocation(), 0);
+    }
+  }
+
+  static final class SymlinkOp extends Operation<Symlink> {
+    private static final int TARGET_BYTES_MAX = 4095;
+
+    SymlinkOp(Command command) {
+      super(command, command.getSymlink(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getLocation());
+      String target = op.getTarget();
+      if (target.isEmpty() || target.indexOf('\0') >= 0) {
+        throw new Refused(Errno.EINVAL, Reason.SYMLINK_TARGET_MISSING);
+      }
+      if (target.getBytes(StandardCharsets.UTF_8).length > TARGET_BYTES_MAX) {
+        throw new Refused(Errno.ENAMETOOLONG, Reason.SYMLINK_TARGET_TOO_LONG, TARGET_BYTES_MAX);
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return grows(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.newName(op.getLocation());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().symlink(op);
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      quotas.named(op.getLocation(), 0);
+    }
+  }
+
+  static final class MakeNodeOp extends Operation<MakeNode> {
+    MakeNodeOp(Command command) {
+      super(command, command.getMakeNode(), FeatureLevel.POSIX, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getLocation());
+      switch (op.getType()) {
+        case REGULAR, FIFO, SOCKET, CHARACTER_DEVICE, BLOCK_DEVICE -> {}
+        case DIRECTORY, SYMLINK, FILE_TYPE_UNKNOWN, UNRECOGNIZED ->
+            throw new Refused(Errno.EINVAL, Reason.MKNOD_TYPE, op.getTypeValue());
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return grows(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.newName(op.getLocation());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().makeNode(op);
+    }
+  }
+
+  static final class LinkOp extends Operation<Link> {
+    LinkOp(Command command) {
+      super(command, command.getLink(), FeatureLevel.POSIX, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkFile(op.getInode(), op.getFrom());
+      checkLocation(op.getTo());
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      // Like protected_hardlinks on Linux: a new name could put the file into another tree.
+      Inode linked = user.find(op.getInode(), op.getFrom(), op.getFollow());
+      user.requireOpen(linked.id(), Access.READ | Access.WRITE);
+    }
+
+    @Override
+    public Charge cost() {
+      return grows(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.content(op.getInode(), op.getFrom());
+      footprint.name(op.getTo());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().link(op);
+    }
+  }
+
+  static final class PublishOp extends Operation<Publish> {
+    PublishOp(Command command) {
+      super(command, command.getPublish(), FeatureLevel.OBJECTS, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getTo());
+      checkExpected(op.getExpected());
+      checkCount("inline bytes", op.getData().size(), 0, Limits.INLINE_BYTES_MAX);
+      if (op.getInode() != 0) {
+        checkId("inode", op.getInode());
+        checkCount("inline bytes for an existing file", op.getData().size(), 0, 0);
+      }
+      checkCount("attributes", op.getXattrsCount(), 0, Limits.PUBLISHED_XATTRS_MAX);
+      Set<String> names = new HashSet<>();
+      long bytes = 0;
+      for (Xattr xattr : op.getXattrsList()) {
+        Xattrs.checkName(xattr.getName());
+        boolean ofUsers = xattr.getName().startsWith("user.") && !xattr.getName().equals("user.");
+        if (!ofUsers || !names.add(xattr.getName())) {
+          throw new Refused(Errno.EINVAL, Reason.PUBLISH_XATTR_INVALID, xattr.getName());
+        }
+        bytes += Xattrs.bytes(xattr);
+      }
+      if (bytes > Xattrs.TOTAL_BYTES_MAX) {
+        throw new Refused(Errno.ENOSPC, Reason.PUBLISH_XATTRS_TOO_LARGE, Xattrs.TOTAL_BYTES_MAX);
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      user.requireOpen(op.getInode(), Access.READ | Access.WRITE);
+    }
+
+    @Override
+    public Charge cost() {
+      return grows((long) XATTR_BYTES * op.getXattrsCount());
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      if (op.getInode() != 0) {
+        footprint.inode(op.getInode());
+      }
+      if (op.getWhileLinked() != 0) {
+        // A write-back client may have unlinked it in its cache.
+        footprint.inode(op.getWhileLinked());
+      }
+      if (op.hasUnlessFile()) {
+        footprint.content(0, op.getUnlessFile());
+      }
+      footprint.name(op.getTo());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().publish(op);
+    }
+
+    @Override
+    int inlineBytes() {
+      return op.getData().size();
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      if (op.getInode() == 0) {
+        quotas.named(op.getTo(), sharedBytes + inlineBytes());
+      }
+    }
+  }
+
+  static final class UnlinkOp extends Operation<Unlink> {
+    UnlinkOp(Command command) {
+      super(
+          command,
+          command.getUnlink(),
+          command.getUnlink().hasExpected() ? FeatureLevel.OBJECTS : FeatureLevel.BEFORE_LEVELS,
+          WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getLocation());
+      checkExpected(op.getExpected());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.name(op.getLocation());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().unlink(op);
+    }
+  }
+
+  static final class RmdirOp extends Operation<Rmdir> {
+    RmdirOp(Command command) {
+      super(command, command.getRmdir(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getLocation());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.name(op.getLocation());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().rmdir(op);
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return onDisk ? rows -> rows.ofInode(op.getLocation()) : AffectedRows.NONE;
+    }
+  }
+
+  static final class RenameOp extends Operation<Rename> {
+    RenameOp(Command command) {
+      super(command, command.getRename(), FeatureLevel.BEFORE_LEVELS, WRITERS, Trait.MOVES_NAMES);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getFrom());
+      checkLocation(op.getTo());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return adjusts(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.name(op.getFrom());
+      footprint.name(op.getTo());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().rename(op);
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return rows -> rows.ofMove(op.getFrom(), op.getTo());
+    }
+
+    @Override
+    public Errno errnoIfTooLarge() {
+      return Errno.EXDEV; // Programs such as mv then move the files one by one.
+    }
+  }
+
+  static final class ExchangeOp extends Operation<Exchange> {
+    ExchangeOp(Command command) {
+      super(command, command.getExchange(), FeatureLevel.POSIX, WRITERS, Trait.MOVES_NAMES);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getFirst());
+      checkLocation(op.getSecond());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return adjusts(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.name(op.getFirst());
+      footprint.name(op.getSecond());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.names().exchange(op);
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return rows ->
+          rows.ofMove(op.getFirst(), op.getSecond()) + rows.ofMove(op.getSecond(), op.getFirst());
+    }
+  }
+
+  private static void checkExpected(Expected expected) {
+    if (expected.getInode() < 0) {
+      throw new Refused(Errno.EINVAL, Reason.NO_SUCH_INODE, expected.getInode());
+    }
+  }
+}

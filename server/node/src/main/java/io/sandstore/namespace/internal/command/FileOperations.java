@@ -1,0 +1,332 @@
+package io.sandstore.namespace.internal.command;
+
+import static io.sandstore.namespace.internal.command.Checks.checkExtent;
+import static io.sandstore.namespace.internal.command.Checks.checkFile;
+import static io.sandstore.namespace.internal.command.Checks.checkId;
+import static io.sandstore.namespace.internal.table.Limits.checkCount;
+import static io.sandstore.namespace.internal.table.Limits.checkRange;
+
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.Outcomes;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.query.Consulted;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Xattrs;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.wire.Allocate;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.CopyRange;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.SetAttributes;
+import io.sandstore.wire.SetXattr;
+import io.sandstore.wire.Write;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.Set;
+
+/** The commands that change a file's data or attributes. */
+final class FileOperations {
+  private FileOperations() {}
+
+  static final class WriteOp extends Operation<Write> {
+    /** Extents that one {@code Write} may name. */
+    private static final int EXTENTS_MAX = 8192;
+
+    /** An extent, its block, and the remainder of an extent that it splits. */
+    private static final int WRITTEN_BYTES = 256;
+
+    WriteOp(Command command) {
+      super(command, command.getWrite(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkId("inode", op.getInode());
+      checkCount("extents", op.getExtentsCount(), 0, EXTENTS_MAX);
+      Set<Long> blocks = new HashSet<>();
+      for (NewExtent extent : op.getExtentsList()) {
+        checkExtent(extent);
+        if (!blocks.add(extent.getBlock())) {
+          throw new Refused(Errno.EINVAL, Reason.BLOCK_LISTED_TWICE, extent.getBlock());
+        }
+      }
+      checkCount("inline bytes", op.getInlineData().size(), 0, Limits.INLINE_BYTES_MAX);
+      checkRange(op.getInlineOffset(), op.getInlineData().size());
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      user.requireOpen(op.getInode(), Access.WRITE);
+    }
+
+    @Override
+    public Charge cost() {
+      return grows((long) WRITTEN_BYTES * op.getExtentsCount());
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.inode(op.getInode());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.contents().write(op);
+    }
+
+    @Override
+    int inlineBytes() {
+      return op.getInlineData().size();
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return onDisk && !op.getAppend() ? rows -> rows.ofWrite(op) : AffectedRows.NONE;
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      long end = op.getInlineOffset() + inlineBytes() + sharedBytes;
+      for (NewExtent extent : op.getExtentsList()) {
+        end = Math.max(end, extent.getOffset() + extent.getLength());
+      }
+      quotas.extended(op.getInode(), end, op.getAppend());
+    }
+
+    @Override
+    public long resizedInode() {
+      return op.getInode();
+    }
+
+    @Override
+    public boolean hasNewBlocks() {
+      return op.getExtentsCount() > 0;
+    }
+
+    @Override
+    public Command withReplicas(Replicator replicator) throws IOException, InterruptedException {
+      Write.Builder updated = op.toBuilder();
+      for (NewExtent.Builder extent : updated.getExtentsBuilderList()) {
+        extent.setWhere(replicator.topUp(extent.getBlock(), extent.getLength(), extent.getWhere()));
+      }
+      return command.toBuilder().setWrite(updated).build();
+    }
+  }
+
+  static final class AllocateOp extends Operation<Allocate> {
+    AllocateOp(Command command) {
+      super(command, command.getAllocate(), FeatureLevel.POSIX, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkId("inode", op.getInode());
+      checkRange(op.getOffset(), op.getLength());
+      if (op.getLength() == 0) {
+        throw new Refused(Errno.EINVAL, Reason.ALLOCATE_NOTHING);
+      }
+      if (op.getHow() == Allocate.How.UNRECOGNIZED) {
+        throw new Refused(Errno.EOPNOTSUPP, Reason.UNKNOWN_ALLOCATE_MODE, op.getHowValue());
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      user.requireOpen(op.getInode(), Access.WRITE);
+    }
+
+    @Override
+    public Charge cost() {
+      return adjusts(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.inode(op.getInode());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.contents().allocate(op);
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return onDisk && op.getHow() != Allocate.How.EXTEND
+          ? rows -> rows.cut(op.getInode(), op.getOffset(), op.getLength())
+          : AffectedRows.NONE;
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      if (!op.getKeepSize() && op.getHow() != Allocate.How.PUNCH) {
+        quotas.extended(op.getInode(), op.getOffset() + op.getLength(), false);
+      }
+    }
+
+    @Override
+    public long resizedInode() {
+      return op.getInode();
+    }
+  }
+
+  static final class CopyRangeOp extends Operation<CopyRange> {
+    CopyRangeOp(Command command) {
+      super(command, command.getCopyRange(), FeatureLevel.POSIX, WRITERS, Trait.LOADS_ROWS);
+    }
+
+    @Override
+    public void validate() {
+      checkId("inode", op.getSource());
+      checkId("inode", op.getTarget());
+      checkRange(op.getSourceOffset(), op.getLength());
+      checkRange(op.getTargetOffset(), op.getLength());
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      if (op.getPrepaid()) {
+        user.requireGateway(command.getCredentials());
+      }
+      user.requireOpen(op.getSource(), Access.READ);
+      user.requireOpen(op.getTarget(), Access.WRITE);
+    }
+
+    @Override
+    public Charge cost() {
+      return grows(
+          (long) Weights.EXTENT * Math.clamp(op.getLength(), 0, Limits.COPIED_EXTENTS_MAX));
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.inode(op.getTarget());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.contents().copyRange(op);
+    }
+
+    @Override
+    public void consult(Consulted consulted) {
+      consulted.inode(op.getSource());
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return onDisk
+          ? rows -> rows.cut(op.getTarget(), op.getTargetOffset(), op.getLength())
+          : AffectedRows.NONE;
+    }
+  }
+
+  static final class SetAttributesOp extends Operation<SetAttributes> {
+    SetAttributesOp(Command command) {
+      super(command, command.getSetAttributes(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkFile(op.getInode(), op.getLocation());
+      if (op.hasSize()) {
+        checkRange(op.getSize(), 0);
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      Inode inode = user.find(op.getInode(), op.getLocation(), !op.getNoFollow());
+      user.requireOpen(op.getInode(), op.hasSize() ? Access.WRITE : 0);
+      // Even an empty change sets the ctime. A change of mode or owner fails later, with EPERM.
+      if (!user.owns(inode) && !setsModeOrOwner()) {
+        user.require(inode, Access.WRITE, "");
+      }
+    }
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.content(op.getInode(), op.getLocation());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.contents().setAttributes(op);
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return onDisk && op.hasSize()
+          ? rows -> rows.truncated(op.getInode(), op.getLocation(), op.getSize())
+          : AffectedRows.NONE;
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      if (op.getInode() != 0) {
+        quotas.extended(op.getInode(), op.getSize(), false);
+      }
+    }
+
+    @Override
+    public long resizedInode() {
+      return op.getInode();
+    }
+
+    @Override
+    public boolean setsModeOrOwner() {
+      return op.hasMode() || op.hasUid() || op.hasGid();
+    }
+  }
+
+  static final class SetXattrOp extends Operation<SetXattr> {
+    SetXattrOp(Command command) {
+      super(command, command.getSetXattr(), FeatureLevel.POSIX, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      checkFile(op.getInode(), op.getLocation());
+      Xattrs.checkName(op.getName());
+      if (op.getValue().size() > Xattrs.VALUE_BYTES_MAX) {
+        throw new Refused(Errno.E2BIG, Reason.XATTR_TOO_LARGE, Xattrs.VALUE_BYTES_MAX);
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      user.requireOpen(op.getInode(), 0);
+    }
+
+    @Override
+    public Charge cost() {
+      return op.getRemove() ? frees() : grows(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.content(op.getInode(), op.getLocation());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      NamespaceState state = effects.state();
+      boolean caches = state.level.includes(FeatureLevel.CACHE);
+      Inode changed = state.xattrs.set(op, state.time.dateMs(), state.caller, caches);
+      state.changes.attributes(changed);
+      return Outcomes.attributes(changed);
+    }
+  }
+}

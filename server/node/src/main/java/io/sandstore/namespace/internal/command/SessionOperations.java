@@ -1,0 +1,341 @@
+package io.sandstore.namespace.internal.command;
+
+import static io.sandstore.namespace.internal.command.Checks.checkId;
+import static io.sandstore.namespace.internal.command.Checks.checkIds;
+import static io.sandstore.namespace.internal.table.Limits.checkCount;
+
+import io.sandstore.host.Subject.Role;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.LockCommands;
+import io.sandstore.namespace.internal.effect.Outcomes;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.wire.CancelLock;
+import io.sandstore.wire.CloseSession;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.ExpireLocks;
+import io.sandstore.wire.ExpireSessions;
+import io.sandstore.wire.KeepSession;
+import io.sandstore.wire.LockFile;
+import io.sandstore.wire.OpenSession;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.ReapOrphans;
+import io.sandstore.wire.ReserveInodes;
+import io.sandstore.wire.RetainOrphans;
+import java.util.Set;
+
+/** The commands for what a client holds: its session, inode numbers, locks and unlinked files. */
+final class SessionOperations {
+  private SessionOperations() {}
+
+  static final class OpenSessionOp extends Operation<OpenSession> {
+    OpenSessionOp(Command command) {
+      super(
+          command, command.getOpenSession(), FeatureLevel.BEFORE_LEVELS, READERS, Trait.UNAUDITED);
+    }
+
+    @Override
+    public void validate() {}
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return charge(Charge.Growth.FREES, 0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {}
+
+    @Override
+    public Outcome apply(Effects effects) {
+      NamespaceState state = effects.state();
+      int owner = Callers.sessionOwner(state, command);
+      return Outcomes.value(state.sessions.open(op.getNonce(), owner, state.time.ageMs()));
+    }
+  }
+
+  static final class KeepSessionOp extends Operation<KeepSession> {
+    KeepSessionOp(Command command) {
+      super(command, command.getKeepSession(), FeatureLevel.LOCKS, READERS, Trait.UNAUDITED);
+    }
+
+    @Override
+    public void validate() {
+      checkSession(command);
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {}
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return Outcome.getDefaultInstance(); // Every command renews its session.
+    }
+  }
+
+  static final class CloseSessionOp extends Operation<CloseSession> {
+    CloseSessionOp(Command command) {
+      super(command, command.getCloseSession(), FeatureLevel.BASE, READERS, Trait.UNAUDITED);
+    }
+
+    @Override
+    public void validate() {
+      checkId("session", op.getSession());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {}
+
+    @Override
+    public Outcome apply(Effects effects) {
+      effects.state().sessions.close(op.getSession(), op.getNonce());
+      return Outcome.getDefaultInstance();
+    }
+  }
+
+  static final class ExpireSessionsOp extends NodeOperation.Bookkeeping<ExpireSessions> {
+    ExpireSessionsOp(Command command) {
+      super(command, command.getExpireSessions(), FeatureLevel.BEFORE_LEVELS);
+    }
+
+    @Override
+    public void validate() {
+      checkTime(op.getUnusedSinceMs());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      effects.state().sessions.expire(op.getUnusedSinceMs());
+      return Outcome.getDefaultInstance();
+    }
+  }
+
+  static final class ReserveInodesOp extends Operation<ReserveInodes> {
+    /** Numbers that one {@code ReserveInodes} may take. */
+    private static final int RESERVED_MAX = 4096;
+
+    ReserveInodesOp(Command command) {
+      super(
+          command, command.getReserveInodes(), FeatureLevel.RELEASE_0_3, WRITERS, Trait.UNAUDITED);
+    }
+
+    @Override
+    public void validate() {
+      checkId("session", command.getSession());
+      checkCount("inodes", op.getCount(), 1, RESERVED_MAX);
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return grows(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {}
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.compounds().reserveInodes(command);
+    }
+  }
+
+  static final class LockFileOp extends Operation<LockFile> {
+    LockFileOp(Command command) {
+      super(
+          command,
+          command.getLockFile(),
+          FeatureLevel.LOCKS,
+          rolesFor(command.getLockFile()),
+          Trait.UNAUDITED);
+    }
+
+    @Override
+    public void validate() {
+      checkSession(command);
+      checkId("inode", op.getInode());
+      if (op.getHow() == LockFile.How.UNRECOGNIZED) {
+        throw new Refused(Errno.EPROTO, Reason.UNKNOWN_LOCK_MODE);
+      }
+      if (LockCommands.isNoRange(op.getStart(), op.getLength())) {
+        throw new Refused(Errno.EINVAL, Reason.LOCK_RANGE_INVALID);
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      if (acquires(op)) {
+        user.requireOpen(
+            op.getInode(), op.getShared() || op.getWhole() ? Access.READ : Access.WRITE);
+      }
+    }
+
+    @Override
+    public Charge cost() {
+      boolean maySplitLock = !op.getWhole() && op.getStart() != 0 && op.getLength() != 0;
+      return switch (op.getHow()) {
+        case TRY, WAIT -> grows(0);
+        case UNLOCK -> maySplitLock ? adjusts(0) : frees();
+        case RELEASE, UNRECOGNIZED -> frees();
+      };
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {}
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.locks().lock(command);
+    }
+
+    @Override
+    public Errno errnoIfFull() {
+      return Errno.ENOLCK;
+    }
+
+    private static Set<Role> rolesFor(LockFile op) {
+      return acquires(op) && !op.getShared() ? WRITERS : READERS;
+    }
+
+    private static boolean acquires(LockFile op) {
+      return op.getHow() == LockFile.How.TRY || op.getHow() == LockFile.How.WAIT;
+    }
+  }
+
+  static final class CancelLockOp extends Operation<CancelLock> {
+    CancelLockOp(Command command) {
+      super(command, command.getCancelLock(), FeatureLevel.LOCKS, READERS, Trait.UNAUDITED);
+    }
+
+    @Override
+    public void validate() {
+      checkSession(command);
+      checkId("inode", op.getInode());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {}
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.locks().cancel(command);
+    }
+  }
+
+  static final class ExpireLocksOp extends NodeOperation.Bookkeeping<ExpireLocks> {
+    ExpireLocksOp(Command command) {
+      super(command, command.getExpireLocks(), FeatureLevel.LOCKS);
+    }
+
+    @Override
+    public void validate() {
+      checkTime(op.getUnusedSinceMs());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.locks().expire(op);
+    }
+  }
+
+  static final class RetainOrphansOp extends Operation<RetainOrphans> {
+    /** Files that one {@code RetainOrphans} may name. */
+    private static final int RETAINED_MAX = 4096;
+
+    RetainOrphansOp(Command command) {
+      super(
+          command,
+          command.getRetainOrphans(),
+          FeatureLevel.BEFORE_LEVELS,
+          command.getRetainOrphans().getLowestBlock() == 0 ? READERS : WRITERS,
+          Trait.UNAUDITED);
+    }
+
+    @Override
+    public void validate() {
+      checkCount("files", op.getInodesCount(), 0, RETAINED_MAX);
+      checkIds("inode", op.getInodesList());
+      if (op.getLowestBlock() < 0) {
+        throw new Refused(Errno.EINVAL, Reason.NO_SUCH_BLOCK, op.getLowestBlock());
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {}
+
+    @Override
+    public Outcome apply(Effects effects) {
+      effects.reaper().retain(op);
+      return Outcome.getDefaultInstance();
+    }
+  }
+
+  static final class ReapOrphansOp extends NodeOperation.Bookkeeping<ReapOrphans> {
+    ReapOrphansOp(Command command) {
+      super(command, command.getReapOrphans(), FeatureLevel.BEFORE_LEVELS);
+    }
+
+    @Override
+    public void validate() {
+      checkTime(op.getUnusedSinceMs());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return Outcomes.value(effects.reaper().reap(op.getUnusedSinceMs()));
+    }
+  }
+
+  private static void checkSession(Command command) {
+    if (command.getSession() == 0) {
+      throw new Refused(Errno.EINVAL, Reason.LOCK_WITHOUT_SESSION);
+    }
+  }
+
+  private static void checkTime(long timeMs) {
+    if (timeMs == Long.MIN_VALUE || timeMs == Long.MAX_VALUE) {
+      throw new Refused(Errno.EINVAL, Reason.TIME_OUT_OF_RANGE);
+    }
+  }
+}

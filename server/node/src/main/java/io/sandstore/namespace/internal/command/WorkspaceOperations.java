@@ -1,0 +1,394 @@
+package io.sandstore.namespace.internal.command;
+
+import static io.sandstore.namespace.internal.command.Checks.checkLimit;
+import static io.sandstore.namespace.internal.command.Checks.checkLocation;
+
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.QuotaCommands;
+import io.sandstore.namespace.internal.effect.SnapshotDirectories;
+import io.sandstore.namespace.internal.effect.TreeCopies;
+import io.sandstore.namespace.internal.effect.TreeVersion;
+import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.wire.CloneTree;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.CopyTree;
+import io.sandstore.wire.CreateSnapshot;
+import io.sandstore.wire.DeleteSnapshot;
+import io.sandstore.wire.DiscardClone;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.PromoteClone;
+import io.sandstore.wire.RestoreSnapshot;
+import io.sandstore.wire.SetQuota;
+import io.sandstore.wire.TreeRecord;
+import java.util.List;
+import java.util.OptionalLong;
+
+/** The commands for snapshots, clones, quotas and tree copies. */
+final class WorkspaceOperations {
+  private WorkspaceOperations() {}
+
+  static final class CreateSnapshotOp extends TreeOperation<CreateSnapshot> {
+    /** 100 years. */
+    private static final long TTL_MS_MAX = 36_525L * 86_400_000;
+
+    CreateSnapshotOp(Command command) {
+      super(command, command.getCreateSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      validateTrees();
+      checkName(op.getName());
+      checkLimit("snapshot lifetime in ms", op.getTtlMs(), TTL_MS_MAX);
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.snapshot(op.getDirectory());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.snapshots().create(op, command.getHeapBytesMax());
+    }
+
+    @Override
+    public List<Location> treesRead() {
+      return List.of(op.getDirectory());
+    }
+
+    @Override
+    public OptionalLong heapLimit() {
+      return OptionalLong.of(command.getHeapBytesMax());
+    }
+  }
+
+  static final class DeleteSnapshotOp extends TreeOperation<DeleteSnapshot> {
+    DeleteSnapshotOp(Command command) {
+      super(command, command.getDeleteSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      validateTrees();
+      checkLocation(op.getDirectory());
+      checkName(op.getName());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.snapshot(op.getDirectory());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.snapshots().delete(op);
+    }
+  }
+
+  static final class RestoreSnapshotOp extends TreeOperation.Replacing<RestoreSnapshot> {
+    RestoreSnapshotOp(Command command) {
+      super(command, command.getRestoreSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      validateTrees();
+      checkName(op.getName());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      addTrees(footprint, List.of());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.snapshots().restore(op, command.getHeapBytesMax());
+    }
+
+    @Override
+    List<Location> treesChanged() {
+      return List.of(op.getDirectory());
+    }
+
+    @Override
+    boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
+      return new SnapshotDirectories(state).find(tops.getFirst(), op.getName()).isPresent();
+    }
+
+    @Override
+    public OptionalLong heapLimit() {
+      return OptionalLong.of(command.getHeapBytesMax());
+    }
+
+    @Override
+    public boolean changesPermissions() {
+      return true;
+    }
+  }
+
+  static final class CloneTreeOp extends TreeOperation<CloneTree> {
+    CloneTreeOp(Command command) {
+      super(command, command.getCloneTree(), FeatureLevel.RELEASE_0_3, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      validateTrees();
+      checkLocation(op.getTarget());
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.newName(op.getTarget());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.clones().create(op, command.getHeapBytesMax());
+    }
+
+    @Override
+    public List<Location> treesRead() {
+      return List.of(op.getSource());
+    }
+
+    @Override
+    public OptionalLong heapLimit() {
+      return OptionalLong.of(command.getHeapBytesMax());
+    }
+
+    @Override
+    Inode openTop(NamespaceState state, Location top, Access caller) {
+      return TreeWalk.directory(state, top, caller);
+    }
+  }
+
+  static final class PromoteCloneOp extends TreeOperation.Replacing<PromoteClone> {
+    PromoteCloneOp(Command command) {
+      super(command, command.getPromoteClone(), FeatureLevel.RELEASE_0_3, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      validateTrees();
+      checkLimit("version length", op.getVersion().size(), TreeVersion.BYTES);
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      addTrees(footprint, List.of(op.getWorkspace()));
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.clones().promote(op, command.getHeapBytesMax());
+    }
+
+    @Override
+    List<Location> treesChanged() {
+      return List.of(op.getWorkspace(), op.getSource());
+    }
+
+    @Override
+    boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
+      TreeRecord clone = state.copies.get(tops.getFirst().id());
+      return clone != null && clone.getName().isEmpty() && clone.getSource() == tops.getLast().id();
+    }
+
+    @Override
+    public OptionalLong heapLimit() {
+      return OptionalLong.of(command.getHeapBytesMax());
+    }
+
+    @Override
+    public boolean changesPermissions() {
+      return true;
+    }
+  }
+
+  static final class DiscardCloneOp extends TreeOperation.Replacing<DiscardClone> {
+    DiscardCloneOp(Command command) {
+      super(command, command.getDiscardClone(), FeatureLevel.RELEASE_0_3, WRITERS);
+    }
+
+    @Override
+    public void validate() {
+      validateTrees();
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    public Charge cost() {
+      return frees();
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      addTrees(footprint, List.of(op.getWorkspace()));
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.clones().discard(op);
+    }
+
+    @Override
+    List<Location> treesChanged() {
+      return List.of(op.getWorkspace());
+    }
+
+    @Override
+    boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
+      TreeRecord clone = state.copies.get(tops.getFirst().id());
+      return clone != null && clone.getName().isEmpty();
+    }
+  }
+
+  static final class SetQuotaOp extends TreeOperation<SetQuota> {
+    SetQuotaOp(Command command) {
+      super(command, command.getSetQuota(), FeatureLevel.RELEASE_0_3, ADMINS, Trait.SETS_QUOTA);
+    }
+
+    @Override
+    public void validate() {
+      validateTrees();
+      checkLimit("byte limit", op.getBytesMax(), Limits.FILE_BYTES_MAX);
+      checkLimit("file limit", op.getFilesMax(), Limits.FILE_BYTES_MAX);
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      throw Confined.notForUsers();
+    }
+
+    @Override
+    public Charge cost() {
+      return adjusts(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.content(0, op.getDirectory());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return new QuotaCommands(effects.state()).set(op);
+    }
+
+    @Override
+    public List<Location> treesRead() {
+      return List.of(op.getDirectory()); // For a user's quota, the root.
+    }
+
+    @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return rows -> rows.ofQuota(op);
+    }
+  }
+
+  static final class CopyTreeOp extends Operation<CopyTree> {
+    CopyTreeOp(Command command) {
+      super(command, command.getCopyTree(), FeatureLevel.TREE_COPIES, ADMINS, Trait.GLOBAL);
+    }
+
+    @Override
+    public void validate() {
+      checkLocation(op.getLocation());
+      if (op.getBytesMax() <= 0 || op.getBytesMax() > TreeCopies.BYTES_MAX) {
+        throw new Refused(Errno.EINVAL, Reason.TREE_COPY_LIMIT_INVALID, TreeCopies.BYTES_MAX);
+      }
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      throw Confined.notForUsers();
+    }
+
+    @Override
+    public Charge cost() {
+      return grows(TreeCopies.peakBytes(op.getBytesMax()));
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.everything();
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return new TreeCopies(effects.state()).copy(op);
+    }
+
+    @Override
+    public OptionalLong heapLimit() {
+      return OptionalLong.of(op.getBytesMax());
+    }
+
+    @Override
+    public Command withHeapLimit(long bytes) {
+      return command.toBuilder().setCopyTree(op.toBuilder().setBytesMax(bytes)).build();
+    }
+  }
+
+  private static void checkName(String name) {
+    if (name.isEmpty() || name.contains("/")) {
+      throw new Refused(Errno.EINVAL, Reason.SNAPSHOT_NAME_INVALID);
+    }
+    Tree.checkPath(name);
+  }
+}

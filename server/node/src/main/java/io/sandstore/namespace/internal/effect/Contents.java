@@ -1,0 +1,397 @@
+package io.sandstore.namespace.internal.effect;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.Blocks;
+import io.sandstore.namespace.internal.state.Extents;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.QuotaDemand;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.state.Xattrs;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.replication.BlockSink;
+import io.sandstore.wire.AddHolder;
+import io.sandstore.wire.Allocate;
+import io.sandstore.wire.Compact;
+import io.sandstore.wire.CopyRange;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Merge;
+import io.sandstore.wire.MoveHolder;
+import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.SetAttributes;
+import io.sandstore.wire.Write;
+import java.util.List;
+
+/** Commands that change bytes and attributes of what is there. */
+public final class Contents {
+
+  private static final int NANOS_MAX = 999_999;
+
+  private final NamespaceState namespace;
+  private final BlockSink sink;
+  private boolean staged;
+
+  public Contents(NamespaceState namespace, BlockSink sink) {
+    this.namespace = namespace;
+    this.sink = sink;
+  }
+
+  /** True if something was handed to the sink since the last call, and must be written. */
+  public boolean takeStaged() {
+    boolean taken = staged;
+    staged = false;
+    return taken;
+  }
+
+  public Outcome setAttributes(SetAttributes op) {
+    Access caller = namespace.caller;
+    Inode inode;
+    String name = "";
+    if (op.getInode() != 0) {
+      inode = namespace.tree.open(op.getInode());
+    } else {
+      Tree.Place place = namespace.tree.look(op.getLocation(), !op.getNoFollow(), caller);
+      inode = place.require();
+      name = place.name();
+      if (op.hasSize() && inode.isRegular()) { // an open one was opened for it
+        caller.require(inode, Access.WRITE, name);
+      }
+    }
+    inode.requireWritable();
+    if (namespace.isPosix()) {
+      checkAttributes(op, inode);
+      requireChange(op, inode, name);
+    }
+    if (op.hasSize()) {
+      inode = resize(inode, op.getSize());
+    }
+    boolean owner = op.hasUid() || op.hasGid();
+    if (owner && namespace.isPosix()) {
+      inode = withoutPrivileges(inode, caller.modeOfGiven(inode));
+    }
+    int uid = op.hasUid() ? op.getUid() : inode.uid();
+    int gid = op.hasGid() ? op.getGid() : inode.gid();
+    if (uid != inode.uid()
+        && inode.uid() != 0
+        && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      // A mark acts with its owner's rights, and the user who set it lacks those of the new owner.
+      namespace.xattrs.disableCacheMark(inode.id());
+    }
+    int mode = op.hasMode() ? caller.modeOfChange(op.getMode(), gid) : inode.mode();
+    Inode changed = inode.withOwner(mode, uid, gid, namespace.time.dateMs());
+    changed =
+        changed.withTimes(
+            op.hasAtimeMs() ? op.getAtimeMs() : inode.atimeMs(),
+            op.hasAtimeMs() ? nanos(op.getAtimeNs()) : inode.atimeNs(),
+            op.hasMtimeMs() ? op.getMtimeMs() : inode.mtimeMs(),
+            op.hasMtimeMs() ? nanos(op.getMtimeNs()) : inode.mtimeNs());
+    if (namespace.isPosix()) {
+      changed = changed.dated(op.getNowAtime(), op.getNowMtime(), namespace.time.dateMs());
+    }
+    if (op.hasMtimeMs() && changed.isRegular()) {
+      changed = Arrivals.record(namespace, changed);
+    }
+    namespace.tree.inodes.put(inode.id(), changed);
+    namespace.changes.attributes(changed);
+    return Outcomes.attributes(changed);
+  }
+
+  private static void checkAttributes(SetAttributes op, Inode inode) {
+    if (op.hasMode() && inode.isSymlink()) {
+      throw new Refused(Errno.EOPNOTSUPP, Reason.SYMLINK_CHMOD);
+    }
+    for (int nanos : new int[] {op.getAtimeNs(), op.getMtimeNs()}) {
+      if (nanos < 0 || nanos > NANOS_MAX) {
+        throw new Refused(Errno.EINVAL, Reason.NANOSECONDS_INVALID, nanos);
+      }
+    }
+  }
+
+  private void requireChange(SetAttributes op, Inode inode, String name) {
+    Access caller = namespace.caller;
+    if (op.hasUid() || op.hasGid()) {
+      int uid = op.hasUid() ? op.getUid() : inode.uid();
+      int gid = op.hasGid() ? op.getGid() : inode.gid();
+      caller.requireGive(inode, uid, gid, name);
+    }
+    if (op.hasMode()) {
+      caller.requireOwner(inode, name);
+    }
+    boolean now = op.getNowAtime() && op.getNowMtime();
+    if (now && !caller.owns(inode)) {
+      caller.require(inode, Access.WRITE, name);
+    } else if (op.hasAtimeMs() || op.hasMtimeMs() || op.getNowAtime() || op.getNowMtime()) {
+      caller.requireOwner(inode, name);
+    }
+  }
+
+  private int nanos(int nanos) {
+    return namespace.isPosix() ? nanos : 0;
+  }
+
+  /**
+   * A file whose bytes or owner change loses what would let others act as its owner.
+   *
+   * @param mode what is left of its bits
+   */
+  private Inode withoutPrivileges(Inode inode, int mode) {
+    if (!inode.isDirectory()) {
+      namespace.xattrs.values.remove(new Keys.Xattr(inode.id(), Xattrs.CAPABILITY));
+    }
+    return inode.withMode(mode);
+  }
+
+  /**
+   * Stores a file whose bytes changed.
+   *
+   * @param from the lowest offset that changed
+   */
+  private Inode changed(Inode inode, long from, long size) {
+    Inode changed = resized(inode, size);
+    if (from < inode.size() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      changed = changed.overwritten();
+    }
+    if (namespace.isPosix()) {
+      changed = withoutPrivileges(changed, namespace.caller.modeOfWritten(inode));
+    }
+    if (namespace.level.includes(FeatureLevel.OBJECTS)) {
+      namespace.xattrs.values.remove(new Keys.Xattr(inode.id(), Xattrs.SUMS));
+    }
+    namespace.tree.inodes.put(inode.id(), changed);
+    namespace.changes.content(changed);
+    return changed;
+  }
+
+  /** A deleted file that grows is open, so it counts toward quotas again. */
+  private Inode resized(Inode inode, long size) {
+    int ended = size > inode.size() ? Inode.CLONED | Inode.DELETED : Inode.CLONED;
+    return inode.withContent(size, namespace.time.dateMs()).with(ended, false);
+  }
+
+  /** Rejects a write up to an offset if the file is read-only or would exceed a quota. */
+  private void requireWrite(Inode inode, long end) {
+    inode.requireWritable();
+    if (end > inode.size() && namespace.quotas.isEnforced()) {
+      namespace.requireQuota(inode, resized(inode, end));
+    }
+  }
+
+  /**
+   * Frees the blocks of a rejected write now, so that a writer at its quota cannot fill the disks.
+   */
+  private void requireWrite(Inode inode, long end, List<NewExtent> uploaded) {
+    try {
+      requireWrite(inode, end);
+    } catch (Refused refused) {
+      uploaded.forEach(namespace.blocks::discard);
+      throw refused;
+    }
+  }
+
+  private static void requireRegular(Inode inode) {
+    if (!inode.isRegular()) {
+      throw new Refused(Errno.EINVAL, Reason.NOT_REGULAR);
+    }
+  }
+
+  private static void requireResizable(Inode inode) {
+    if (inode.isDirectory()) {
+      throw new Refused(Errno.EISDIR, Reason.TRUNCATE_DIRECTORY);
+    }
+    requireRegular(inode);
+  }
+
+  /** Nothing is reserved: a part that is to be there is a hole until it is written. */
+  public Outcome allocate(Allocate op) {
+    Inode inode = namespace.tree.open(op.getInode());
+    requireResizable(inode);
+    long end = op.getOffset() + op.getLength();
+    boolean zeros = op.getHow() != Allocate.How.EXTEND;
+
+    boolean grows = op.getHow() != Allocate.How.PUNCH && !op.getKeepSize();
+    long size = grows ? Math.max(inode.size(), end) : inode.size();
+    requireWrite(inode, size);
+    if (zeros) {
+      namespace.extents.cut(inode.id(), op.getOffset(), end);
+    }
+    return Outcomes.attributes(changed(inode, zeros ? op.getOffset() : inode.size(), size));
+  }
+
+  Inode resize(Inode inode, long size) {
+    requireResizable(inode);
+    requireWrite(inode, size);
+    if (size < inode.size()) {
+      namespace.extents.cut(inode.id(), size, Long.MAX_VALUE);
+    }
+    return changed(inode, size, size);
+  }
+
+  public Outcome write(Write op) {
+    Inode inode = namespace.tree.open(op.getInode());
+    requireRegular(inode);
+    long base = op.getAppend() ? inode.size() : 0;
+    int inline = op.getInlineData().size();
+    long size = Math.max(inode.size(), inline == 0 ? 0 : base + op.getInlineOffset() + inline);
+    for (NewExtent extent : op.getExtentsList()) {
+      Limits.checkRange(base + extent.getOffset(), extent.getLength());
+      namespace.blocks.checkNew(extent.getBlock(), extent.getWhere());
+      size = Math.max(size, base + extent.getOffset() + extent.getLength());
+    }
+    Limits.checkRange(base + op.getInlineOffset(), inline);
+
+    requireWrite(inode, size, op.getExtentsList());
+    long from = inode.size();
+    for (NewExtent extent : op.getExtentsList()) {
+      long offset = base + extent.getOffset();
+      namespace.blocks.add(extent.getBlock(), extent.getLength(), extent.getWhere());
+      namespace.extents.insert(
+          inode.id(), offset, new Keys.Run(extent.getLength(), extent.getBlock(), 0));
+      from = Math.min(from, offset);
+      if (namespace.caller instanceof Confined) {
+        namespace.blocks.spent.put(extent.getBlock(), true);
+      }
+    }
+    if (inline > 0) {
+      long offset = base + op.getInlineOffset();
+      insert(inode.id(), offset, op.getInlineData());
+      from = Math.min(from, offset);
+    }
+    Inode written = changed(inode, from, size);
+    return Outcome.newBuilder().setAttributes(written.attributes()).setValue(base).build();
+  }
+
+  /** Writes a range of a block that several files share. */
+  public Outcome writeShared(Write op, Keys.Run data) {
+    Inode inode = namespace.tree.open(op.getInode());
+    requireRegular(inode);
+    long offset = (op.getAppend() ? inode.size() : 0) + op.getInlineOffset();
+    Limits.checkRange(offset, data.length());
+    requireWrite(inode, offset + data.length());
+    namespace.blocks.reference(data.block());
+    namespace.extents.insert(inode.id(), offset, data);
+    return Outcomes.attributes(
+        changed(inode, offset, Math.max(inode.size(), offset + data.length())));
+  }
+
+  /** Bytes that came with a command become a block of their own. */
+  private void insert(long inode, long offset, ByteString data) {
+    namespace.extents.insert(inode, offset, new Keys.Run(data.size(), newBlock(data), 0));
+  }
+
+  /** Stores inline data as a block with one reference, and returns its ID. */
+  public long newBlock(ByteString data) {
+    long block = namespace.blocks.allocate(1);
+    namespace.blocks.add(block, data.size(), namespace.blocks.everywhere());
+    sink.stage(block, data.toByteArray());
+    staged = true;
+    return block;
+  }
+
+  public Outcome addHolder(AddHolder op) {
+    namespace.blocks.addHolder(op.getMember(), op.getBlocksList());
+    sink.holdersChanged(0, op.getMember(), op.getBlocksList());
+    return Outcome.getDefaultInstance();
+  }
+
+  public Outcome moveHolder(MoveHolder op) {
+    List<Long> moved =
+        namespace.blocks.moveHolder(op.getSource(), op.getTarget(), op.getBlocksList());
+    sink.holdersChanged(op.getSource(), op.getTarget(), moved);
+    return Outcomes.value(moved.size());
+  }
+
+  /** Fills a new file with a range of a block that several files share. */
+  public Inode begin(Inode made, Keys.Run data) {
+    namespace.blocks.reference(data.block());
+    namespace.extents.runs.put(new Keys.Offset(made.id(), 0), data);
+    return made.withContent(data.length(), namespace.time.dateMs());
+  }
+
+  /** The first bytes of a file that was just made. */
+  public Inode begin(Inode made, ByteString data) {
+    if (data.isEmpty()) {
+      return made;
+    }
+    insert(made.id(), 0, data);
+    return made.withContent(data.size(), namespace.time.dateMs());
+  }
+
+  /** Both files show the same blocks afterwards, which go when neither does any more. */
+  public Outcome copyRange(CopyRange op) {
+    Inode source = namespace.tree.open(op.getSource());
+    Inode target = namespace.tree.open(op.getTarget());
+    requireRegular(source);
+    requireRegular(target);
+    long from = op.getSourceOffset();
+    long to = op.getTargetOffset();
+    long end = Math.clamp(source.size(), from, from + op.getLength());
+    if (source.id() == target.id() && Math.abs(from - to) < end - from) {
+      throw new Refused(Errno.EINVAL, Reason.RANGES_OVERLAP);
+    }
+    if (end <= from) {
+      return Outcomes.attributes(target);
+    }
+    long size = Math.max(target.size(), to + end - from);
+    requireWrite(target, op.getPrepaid() ? 0 : size);
+    if (op.getPrepaid()) {
+      new QuotaDemand(namespace.quotas).change(target, resized(target, size)).requireWithinTwice();
+    }
+    long copied = namespace.extents.copy(source.id(), from, end, target.id(), to);
+    Inode written = changed(target, to, Math.max(target.size(), to + copied));
+    return Outcome.newBuilder().setAttributes(written.attributes()).setValue(copied).build();
+  }
+
+  /** Lays one block over many pieces, wherever the file still shows what they showed. */
+  public Outcome merge(Merge op) {
+    Inode inode = namespace.tree.open(op.getInode());
+    namespace.blocks.checkNew(op.getBlock(), op.getWhere());
+    List<Extents.Range> ranges = namespace.extents.unchanged(inode.id(), op.getPiecesList());
+    if (inode.has(Inode.CLONED)) {
+      throw new Refused(Errno.EAGAIN, Reason.MERGE_SHARED);
+    }
+    if (ranges.isEmpty()) {
+      throw new Refused(Errno.EAGAIN, Reason.MERGE_OVERWRITTEN);
+    }
+    namespace.blocks.add(op.getBlock(), op.getLength(), op.getWhere());
+    for (Extents.Range range : ranges) {
+      int length = (int) (range.end() - range.start());
+      int within = (int) (range.start() - op.getOffset());
+      namespace.blocks.reference(op.getBlock());
+      namespace.extents.insert(
+          inode.id(), range.start(), new Keys.Run(length, op.getBlock(), within));
+    }
+    // There was one reference too many, so that none was too few.
+    namespace.blocks.release(op.getBlock());
+    return Outcomes.value(ranges.size());
+  }
+
+  /** Points extents at a copy of their bytes. Adds no extent, and at most one block. */
+  public Outcome compact(Compact op) {
+    Blocks blocks = namespace.blocks;
+    Keys.Block known = blocks.blocks.get(op.getBlock());
+    if (known == null) {
+      blocks.checkNew(op.getBlock(), op.getWhere());
+      blocks.add(op.getBlock(), op.getLength(), op.getWhere());
+      // A late duplicate of this command must not refer to the block after it has been deleted.
+      blocks.spent.put(op.getBlock(), true);
+    } else if (known.length() == op.getLength()) {
+      blocks.reference(op.getBlock());
+    } else {
+      throw new Refused(
+          Errno.EINVAL, Reason.BLOCK_LENGTH_DIFFERS, op.getBlock(), known.length(), op.getLength());
+    }
+    long moved = 0;
+    for (Compact.Move move : op.getMovesList()) {
+      moved += namespace.extents.move(move, op.getBlock());
+    }
+    blocks.release(op.getBlock()); // the reference taken above
+    return Outcomes.value(moved);
+  }
+}

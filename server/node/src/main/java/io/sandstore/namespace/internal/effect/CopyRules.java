@@ -1,0 +1,144 @@
+package io.sandstore.namespace.internal.effect;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.Xattrs;
+import io.sandstore.namespace.internal.table.CacheMark;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.TreeRecord;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides the owner, mode and extended attributes of copied files. Unless owners are preserved, a
+ * copy loses whatever would act with its new owner's rights: set-id bits, capabilities and cache
+ * marks.
+ *
+ * @param user the owner of the copies, unless owners are preserved or those of the destination
+ * @param top for the top directory of a restore, whose configuration stays
+ */
+public record CopyRules(Owner owner, Access.Checked user, boolean top) {
+  public enum Owner {
+    /** Each copy keeps its owner. */
+    PRESERVED,
+    /** All copies belong to one user. */
+    USER,
+    /** As USER, but a copy has the group of its source, or else gives no group more access. */
+    RESTORER,
+    /** As RESTORER, with the group of the replaced file. */
+    PROMOTER,
+    /** A copy gets the owner of the file that it replaces, or else of its directory. */
+    DESTINATION
+  }
+
+  public static final CopyRules PRESERVE = new CopyRules(Owner.PRESERVED, Callers.ROOT);
+  static final CopyRules ADOPT = new CopyRules(Owner.DESTINATION, Callers.ROOT);
+
+  /** Prefixes of attributes that configure a directory, such as the policy of a bucket. */
+  private static final List<String> CONFIGURATION =
+      List.of("trusted.s3.", "user.s3.origin", "user.sandstore.restore", CacheDirectories.BUCKETS);
+
+  CopyRules(Owner owner, Access.Checked user) {
+    this(owner, user, false);
+  }
+
+  static CopyRules of(Access caller) {
+    return caller.isRoot() ? PRESERVE : new CopyRules(Owner.USER, Callers.ids(caller));
+  }
+
+  static CopyRules ofRestore(FeatureLevel level, Access caller) {
+    return replacing(level, caller, Owner.RESTORER);
+  }
+
+  public static CopyRules ofPromotion(FeatureLevel level, Access caller, TreeRecord clone) {
+    return caller.isRoot() && clone.getReowned() ? ADOPT : replacing(level, caller, Owner.PROMOTER);
+  }
+
+  private static CopyRules replacing(FeatureLevel level, Access caller, Owner owner) {
+    return caller.isRoot() || !level.includes(FeatureLevel.RELEASE_0_4)
+        ? of(caller)
+        : new CopyRules(owner, Callers.ids(caller));
+  }
+
+  public CopyRules forTop() {
+    return new CopyRules(owner, user, true);
+  }
+
+  /** Limits the group and the others to what both may do, which is safe with any group. */
+  static int forAnyGroup(int mode) {
+    int everyone = mode >> 3 & mode & 7;
+    return (mode & ~077) | everyone << 3 | everyone;
+  }
+
+  boolean preserves() {
+    return owner == Owner.PRESERVED;
+  }
+
+  /** Returns the source with the owner and mode that its copy gets. */
+  public Inode owned(Inode source, Inode directory, @Nullable Inode replaced, long ctimeMs) {
+    if (preserves() || owner == Owner.DESTINATION) {
+      Inode like = preserves() ? source : Objects.requireNonNullElse(replaced, directory);
+      return source.withOwner(mode(source), like.uid(), like.gid(), ctimeMs);
+    }
+    int ownGroup = user.isIn(source.gid()) ? source.gid() : user.gid();
+    int gid = directory.handsOnItsGroup() ? directory.gid() : ownGroup;
+    Inode copy = source.withOwner(mode(source), user.uid(), gid, ctimeMs);
+    if (owner == Owner.PROMOTER && replaced != null && replaced.type() == source.type()) {
+      return inGroupOf(replaced, copy);
+    }
+    return owner == Owner.RESTORER ? inGroupOf(source, copy) : copy;
+  }
+
+  /** Returns an existing directory with the owner and mode that it gets from the source. */
+  public Inode updated(Inode source, Inode target, long ctimeMs) {
+    Inode like = preserves() ? source : target;
+    Inode result = target.withOwner(source.mode(), like.uid(), like.gid(), ctimeMs);
+    return owner == Owner.RESTORER ? inGroupOf(source, result) : result;
+  }
+
+  private Inode inGroupOf(Inode model, Inode copy) {
+    return copy.gid() == model.gid() || mayUseGroupOf(model)
+        ? copy.withOwner(copy.mode(), copy.uid(), model.gid(), copy.ctimeMs())
+        : copy.withMode(forAnyGroup(copy.mode()));
+  }
+
+  private boolean mayUseGroupOf(Inode model) {
+    return user.isIn(model.gid()) || user.owns(model);
+  }
+
+  private int mode(Inode inode) {
+    return preserves() || inode.isDirectory()
+        ? inode.mode()
+        : inode.mode() & ~(Access.SET_UID | Access.SET_GID);
+  }
+
+  /** Returns the extended attributes that are copied and compared. */
+  public Map<String, ByteString> xattrs(Xattrs all, Inode inode) {
+    return all.matching(inode.id(), (name, value) -> copies(name, value));
+  }
+
+  public boolean copies(String name, ByteString value) {
+    return (preserves() || isPortable(name, value))
+        && !(top && CONFIGURATION.stream().anyMatch(name::startsWith));
+  }
+
+  private static boolean isPortable(String name, ByteString value) {
+    return name.equals(Keys.CACHE_MARK)
+        ? !CacheMark.of(value).evictable()
+        : name.startsWith("user.") || name.startsWith("system.");
+  }
+
+  public boolean haveSameAttributes(Xattrs all, Inode source, Inode target) {
+    boolean setsGroup =
+        preserves() || (owner == Owner.RESTORER && user.owns(target) && mayUseGroupOf(source));
+    return mode(source) == mode(target)
+        && (!preserves() || source.uid() == target.uid())
+        && (!setsGroup || source.gid() == target.gid())
+        && xattrs(all, source).equals(xattrs(all, target));
+  }
+}

@@ -1,0 +1,118 @@
+package io.sandstore.namespace.internal.effect;
+
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.wire.RetainOrphans;
+import java.util.List;
+import java.util.Map;
+
+/** Deletes files and tree copies that have no directory entry and are no longer in use. */
+public final class OrphanReaper {
+
+  /** Bounds the work of one command, counted in orphans, extents, names and attributes. */
+  private static final int WORK_MAX = 4096;
+
+  private final NamespaceState state;
+  private final Tree tree;
+  private final Names names;
+
+  public OrphanReaper(NamespaceState state, Names names) {
+    this.state = state;
+    this.tree = state.tree;
+    this.names = names;
+  }
+
+  /** Postpones the deletion of open files, which count toward quotas until they are closed. */
+  public void retain(RetainOrphans op) {
+    boolean quotas = state.level.includes(FeatureLevel.RELEASE_0_3);
+    for (long id : op.getInodesList()) {
+      if (!state.isKeptOrphan(id) || (quotas && !mayRetain(tree.inode(id)))) {
+        continue;
+      }
+      if (quotas) {
+        tree.inodes.put(id, tree.inode(id).with(Inode.DELETED, op.getClosed()));
+      }
+      if (!quotas || !op.getClosed()) {
+        state.orphans.put(id, state.time.ageMs());
+      }
+    }
+  }
+
+  private boolean mayRetain(Inode inode) {
+    return !inode.has(Inode.READ_ONLY)
+        && (!(state.caller instanceof Confined user) || user.mayHaveOpen(inode));
+  }
+
+  /**
+   * Deletes orphans last used before the given cluster age. A large one takes several calls.
+   *
+   * @return the number of orphans that were deleted completely
+   */
+  public long reap(long unusedSinceMs) {
+    int budget = WORK_MAX;
+    List<Long> due =
+        state.orphans.live.entrySet().stream()
+            .filter(entry -> entry.getValue() < unusedSinceMs)
+            .limit(WORK_MAX)
+            .map(Map.Entry::getKey)
+            .toList();
+    long reaped = 0;
+    for (long inode : due) {
+      Inode found = tree.inodes.get(inode);
+      int attributes = attributeWork(inode);
+      if (found != null && found.isDirectory()) {
+        budget -= removeEntries(found, budget) + 1;
+      } else {
+        if (state.isPosix()) {
+          state.remove(inode); // First, so that a partly deleted file cannot be reopened.
+        }
+        budget -= state.extents.removeSome(inode, budget) + 1;
+      }
+      if (budget <= 0) {
+        break;
+      }
+      tree.directories -= found != null && found.isDirectory() ? 1 : 0;
+      state.orphans.remove(inode);
+      state.remove(inode);
+      reaped++;
+      budget -= attributes;
+      if (budget <= 0) {
+        break;
+      }
+    }
+    return reaped;
+  }
+
+  private int attributeWork(long inode) {
+    return state.level.includes(FeatureLevel.RELEASE_0_4) ? state.xattrs.of(inode).size() : 0;
+  }
+
+  /**
+   * Removes up to {@code atMost} entries from an orphaned directory. The directory becomes
+   * inaccessible first, so that a partial copy cannot pass for a complete one. Its subdirectories
+   * become orphans.
+   *
+   * @return the number of entries removed
+   */
+  private int removeEntries(Inode directory, int atMost) {
+    long nowMs = state.time.dateMs();
+    tree.inodes.put(directory.id(), directory.withLinks(0, nowMs));
+    var entries = Table.head(tree.entries(directory.id()), atMost);
+    for (Map.Entry<Keys.Dentry, Long> next : entries) {
+      tree.dentries.remove(next.getKey());
+      Inode inode = tree.inode(next.getValue());
+      if (inode.isDirectory()) {
+        tree.inodes.put(inode.id(), inode.movedTo(Inode.ROOT, nowMs));
+        state.orphans.put(inode.id(), 0L);
+      } else {
+        names.drop(inode, 0);
+      }
+    }
+    return entries.size();
+  }
+}

@@ -1,0 +1,78 @@
+package io.sandstore.namespace.internal.effect;
+
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.TreeRecord;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Finds and deletes the snapshots in a directory's hidden {@code .snapshots}. */
+public final class SnapshotDirectories {
+  private final NamespaceState state;
+  private final Tree tree;
+
+  public SnapshotDirectories(NamespaceState state) {
+    this.state = state;
+    this.tree = state.tree;
+  }
+
+  static Refused inTheWay(String directory) {
+    return new Refused(Errno.ENOTEMPTY, Reason.HAS_SNAPSHOTS, directory);
+  }
+
+  static Refused nameTaken() {
+    return new Refused(Errno.EEXIST, Reason.SNAPSHOTS_NAME_TAKEN);
+  }
+
+  /** Returns the snapshots whose names sort after the given one. */
+  public Stream<TreeRecord> of(Inode directory, String after) {
+    return tree.snapshotsOf(directory).stream()
+        .flatMap(hidden -> tree.entriesAfter(new Keys.Dentry(hidden.id(), after)).values().stream())
+        .map(root -> Objects.requireNonNull(state.copies.get(root)));
+  }
+
+  public Optional<TreeRecord> find(Inode directory, String name) {
+    return tree.snapshotsOf(directory)
+        .map(hidden -> tree.dentries.get(new Keys.Dentry(hidden.id(), name)))
+        .map(state.copies::get);
+  }
+
+  /**
+   * The owner of a directory cannot destroy the snapshot that an admin took to undo its changes.
+   */
+  void requireDelete(Inode directory, TreeRecord snapshot) {
+    Access caller = state.caller;
+    if (!caller.owns(directory)) {
+      caller.requireAdd(directory);
+    }
+    boolean byOwner = caller.owns(directory) && snapshot.getCreator() != 0;
+    if (!caller.isRoot() && !byOwner && Callers.ids(caller).uid() != snapshot.getCreator()) {
+      throw new Refused(Errno.EPERM, Reason.SNAPSHOT_NOT_OWNED, snapshot.getName());
+    }
+  }
+
+  /** Removes the name. The {@link OrphanReaper} deletes the contents. */
+  void delete(TreeRecord snapshot) {
+    long nowMs = state.time.dateMs();
+    Inode root = tree.inode(snapshot.getRoot());
+    long hidden = root.parent();
+    tree.dentries.remove(new Keys.Dentry(hidden, snapshot.getName()));
+    tree.touch(hidden, -1, nowMs);
+    tree.inodes.put(root.id(), root.movedTo(Inode.ROOT, nowMs).withLinks(0, nowMs));
+    state.orphans.put(root.id(), 0L);
+    state.copies.remove(root.id());
+    if (tree.isEmpty(tree.inode(hidden))) {
+      tree.dentries.remove(new Keys.Dentry(snapshot.getSource(), Tree.SNAPSHOTS));
+      state.remove(hidden);
+      tree.directories--;
+    }
+  }
+}

@@ -1,0 +1,342 @@
+package io.sandstore.namespace.internal.effect;
+
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.QuotaDemand;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.state.Usage;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.wire.Binding;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.TreeRecord;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes one tree equal to another, sharing its blocks. Snapshots, clones, restores and promotions
+ * all use it. Planning checks permissions and limits and changes nothing; {@link #apply} cannot
+ * fail.
+ */
+public final class TreeSync {
+  /** The most heap that the copies of one command may take. */
+  public static final long HEAP_BYTES_MAX = 64L << 20;
+
+  /** A directory whose entries are yet to be planned. */
+  private record Pending(String name, Inode source, Inode target) {}
+
+  /** A new inode. */
+  private record Copy(Keys.Dentry name, Inode source, Inode result) {}
+
+  /** The new attributes of a directory. */
+  private record Update(CopyRules rules, Inode source, Inode result) {}
+
+  private record HardLink(Keys.Dentry name, long inode) {}
+
+  /** A source file with hard links. It gets one counterpart in each project. */
+  private record Linked(long source, int project) {
+    Linked(Inode source, Inode target) {
+      this(source.id(), target.project());
+    }
+  }
+
+  final QuotaDemand demand;
+
+  private final NamespaceState state;
+  private final Tree tree;
+  private final CopyRules rules;
+  private final long heapBytesMax;
+  private final long firstInode;
+  private final TreeWalk sources;
+  private final TreeWalk targets;
+  private final TreeDeletion deletion;
+  private final Rebinding rebinding;
+
+  private final ArrayDeque<Pending> pending = new ArrayDeque<>();
+  private final List<Copy> copies = new ArrayList<>();
+  private final List<Update> updates = new ArrayList<>();
+  private final List<HardLink> hardLinks = new ArrayList<>();
+
+  /** For each source file with hard links, its counterpart in the target. */
+  private final Map<Linked, Inode> counterparts = new HashMap<>();
+
+  /**
+   * Target files with hard links that were compared already. Each stands for one source file at
+   * most.
+   */
+  private final Set<Long> claimed = new HashSet<>();
+
+  private long heapBytes;
+  private long fileBytes;
+
+  /**
+   * Starts an empty plan.
+   *
+   * @param firstInode the number of the first copy; all from it on must be unused
+   */
+  TreeSync(NamespaceState state, Names names, CopyRules rules, long heapBytesMax, long firstInode) {
+    this.state = state;
+    this.tree = state.tree;
+    this.rules = rules;
+    this.heapBytesMax =
+        Math.min(heapBytesMax, HEAP_BYTES_MAX * tree.walkLimit / Limits.TREE_ENTRIES_MAX);
+    this.firstInode = firstInode;
+    this.demand = new QuotaDemand(state.quotas);
+    this.sources = new TreeWalk(tree, state.caller);
+    this.targets = new TreeWalk(tree, state.caller);
+    this.deletion = new TreeDeletion(state, names, demand, targets, false);
+    this.rebinding = new Rebinding(state);
+  }
+
+  /**
+   * Plans a copy of a tree under a new name, and describes it. In a read-only directory it is
+   * read-only.
+   */
+  TreeRecord.Builder planCopy(Inode source, Inode directory, String name) {
+    copy(source, directory, name, null);
+    TreeVersion version = new TreeVersion(state.xattrs, source);
+    planPending(version::add);
+    return TreeRecord.newBuilder()
+        .setSource(source.id())
+        .setSourceVersion(version.finish())
+        .setRoot(firstInode)
+        .setCreatedMs(state.time.dateMs())
+        .setCreator(Callers.ids(state.caller).uid())
+        .addAllBindings(bindings(source))
+        .setBytes(fileBytes)
+        .setFiles((long) copies.size() + hardLinks.size());
+  }
+
+  private List<Binding> bindings(Inode top) {
+    if (!state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      return List.of();
+    }
+    Map<Long, Inode> subdirectories = new LinkedHashMap<>();
+    copies.stream()
+        .skip(1)
+        .filter(copy -> copy.source.isDirectory())
+        .forEach(copy -> subdirectories.put(copy.result.id(), copy.source));
+    return new Bindings(state).ofCopy(top, subdirectories);
+  }
+
+  /** Plans the changes that give a directory the contents of a snapshot or clone. */
+  void planOnto(TreeRecord applied, Inode target) {
+    rebinding.load(applied);
+    pending.add(new Pending("the directory", tree.inode(applied.getRoot()), target));
+    planPending(_ -> {});
+    if (state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      rebinding.finish(deletion.directories(), this::reserve);
+    }
+  }
+
+  /** Plans the changes to the top directory's own attributes. */
+  void planTop(Inode source, Inode target) {
+    planUpdate(rules.forTop(), source, target, "the directory");
+  }
+
+  /** Starts a plan that is applied after this one, and shares its heap limit. */
+  TreeSync next(Names names, CopyRules nextRules) {
+    TreeSync next = new TreeSync(state, names, nextRules, heapBytesMax, firstInode + copies.size());
+    next.reserve(heapBytes);
+    return next;
+  }
+
+  private void planPending(Consumer<TreeWalk.Entry> sourceEntries) {
+    while (!pending.isEmpty()) {
+      Pending next = pending.removeFirst();
+      Map<String, TreeWalk.Entry> present = new LinkedHashMap<>();
+      if (!isNew(next.target.id())) {
+        targets.list(next.target, next.name).forEach(entry -> present.put(entry.name(), entry));
+      }
+      for (TreeWalk.Entry entry : sources.list(next.source, next.name)) {
+        sourceEntries.accept(entry);
+        plan(entry, next.target, present.remove(entry.name()));
+      }
+      present.values().forEach(entry -> deletion.add(next.target, entry));
+    }
+  }
+
+  private boolean isNew(long inode) {
+    return inode >= firstInode;
+  }
+
+  private void plan(TreeWalk.Entry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
+    Inode source = wanted.inode();
+    if (present != null
+        && source.isDirectory()
+        && present.inode().isDirectory()
+        && rebinding.matches(source, present.inode())) {
+      planUpdate(rules, source, present.inode(), present.name());
+      pending.add(new Pending(present.name(), source, present.inode()));
+      return;
+    }
+    if (present != null && !source.isDirectory() && keeps(source, present.inode())) {
+      return;
+    }
+    if (present != null) {
+      deletion.add(directory, present);
+    }
+    if (!isNew(directory.id())) {
+      requireAdd(directory, wanted.name());
+    }
+    Inode counterpart = source.links() > 1 ? counterparts.get(new Linked(source, directory)) : null;
+    if (counterpart == null) {
+      copy(source, directory, wanted.name(), present == null ? null : present.inode());
+    } else {
+      Keys.Dentry name = new Keys.Dentry(directory.id(), wanted.name());
+      reserve(Weights.dentry(name, 0L) + 2 * Weights.linked());
+      demand.add(
+          rebinding.charged(counterpart),
+          counterpart.has(Inode.EXEMPT) ? Usage.NONE : Usage.ONE_NAME);
+      hardLinks.add(new HardLink(name, counterpart.id()));
+    }
+  }
+
+  private void requireAdd(Inode directory, String name) {
+    if (!state.caller.owns(directory)) {
+      state.caller.require(directory, Access.WRITE | Access.EXECUTE, "the directory of " + name);
+    }
+    if (name.equals(Tree.SNAPSHOTS) && tree.snapshotsOf(directory).isPresent()) {
+      throw SnapshotDirectories.nameTaken();
+    }
+  }
+
+  private void planUpdate(CopyRules applied, Inode source, Inode target, String name) {
+    if (!applied.haveSameAttributes(state.xattrs, source, target)) {
+      state.caller.requireOwner(target, name);
+      Inode result = applied.updated(source, target, state.time.dateMs());
+      reserve(TreeCopies.weight(state, source));
+      demand.change(target, result);
+      updates.add(new Update(applied, source, result));
+    }
+  }
+
+  /** Returns true if the present file can stand for the source, including its hard links. */
+  private boolean keeps(Inode source, Inode present) {
+    Inode counterpart = counterparts.get(new Linked(source, present));
+    if (counterpart != null) {
+      return counterpart.id() == present.id();
+    }
+    boolean same =
+        source.hasShapeOf(present)
+            && source.mtimeMs() == present.mtimeMs()
+            && source.mtimeNs() == present.mtimeNs()
+            && (present.links() == 1 || claimed.add(present.id()))
+            && rules.haveSameAttributes(state.xattrs, source, present)
+            && state.extents.areEqual(source.id(), present.id());
+    if (same && source.links() > 1) {
+      counterparts.put(new Linked(source, present), present);
+    }
+    return same;
+  }
+
+  private void copy(Inode source, Inode directory, String name, @Nullable Inode replaced) {
+    TreeWalk.requireRead(state.caller, source, name);
+    boolean frozen = directory.has(Inode.READ_ONLY);
+    if (source.isDevice() && !frozen && !state.caller.isRoot()) {
+      throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_DEVICE_COPY, name);
+    }
+    Inode result =
+        rules
+            .owned(source, directory, replaced, frozen ? source.ctimeMs() : state.time.dateMs())
+            .copied(
+                firstInode + copies.size(),
+                source.isDirectory() ? source.links() : 1,
+                directory.id())
+            .tagged(frozen ? Inode.SNAPSHOT : Inode.CLONED, directory.project());
+    result = Arrivals.record(state, result);
+    if (source.isDirectory()) {
+      result = rebinding.bind(source, result, name);
+    }
+    Keys.Dentry key = new Keys.Dentry(directory.id(), name);
+    reserve(Weights.dentry(key, 0L) + TreeCopies.weight(state, source));
+    demand.change(null, rebinding.charged(result));
+    fileBytes = Usage.saturate(fileBytes + (source.isRegular() ? source.size() : 0));
+    copies.add(new Copy(key, source, result));
+    if (source.isDirectory()) {
+      pending.add(new Pending(name, source, result));
+    } else if (source.links() > 1) {
+      counterparts.put(new Linked(source, result), result);
+    }
+  }
+
+  /** Counts heap that the command will take. */
+  void reserve(long bytes) {
+    heapBytes += bytes;
+    if (heapBytes > heapBytesMax) {
+      throw new Refused(Errno.E2BIG, Reason.TREE_TOO_LARGE, heapBytesMax);
+    }
+  }
+
+  void apply() {
+    tree.nextInode = firstInode + copies.size();
+    rebinding.apply();
+    updates.forEach(this::update);
+    copies.forEach(this::create);
+    deletion.apply();
+    copies.forEach(copy -> link(copy.name, copy.result));
+    hardLinks.forEach(this::addHardLink);
+  }
+
+  private void update(Update update) {
+    long id = update.result.id();
+    tree.inodes.put(id, update.result);
+    update
+        .rules
+        .xattrs(state.xattrs, update.result)
+        .keySet()
+        .forEach(name -> state.xattrs.drop(new Keys.Xattr(id, name)));
+    copyXattrs(update.rules, update.source, id);
+    state.changes.attributes(update.result);
+  }
+
+  private void create(Copy copy) {
+    tree.inodes.put(copy.result.id(), copy.result);
+    tree.directories += copy.result.isDirectory() ? 1 : 0;
+    if (copy.result.isRegular() && state.extents.copyAll(copy.source, copy.result.id()) > 1) {
+      tree.inodes.put(copy.source.id(), copy.source.with(Inode.CLONED, true));
+    }
+    copyXattrs(rules, copy.source, copy.result.id());
+  }
+
+  private void copyXattrs(CopyRules applied, Inode source, long target) {
+    applied
+        .xattrs(state.xattrs, source)
+        .forEach((name, value) -> state.xattrs.keep(new Keys.Xattr(target, name), value));
+  }
+
+  private void addHardLink(HardLink link) {
+    Inode file = tree.inode(link.inode);
+    state.linked.follow(file);
+    state.linked.count(file.id(), link.name.parent(), 1);
+    boolean dated = !isNew(file.id()) && state.level.includes(FeatureLevel.RELEASE_0_4);
+    Inode linked = file.withLinks(file.links() + 1, dated ? state.time.dateMs() : file.ctimeMs());
+    tree.inodes.put(file.id(), Arrivals.record(state, linked));
+    link(link.name, file);
+  }
+
+  /** Watchers see only the top of each new tree appear, as in a rename. */
+  private void link(Keys.Dentry name, Inode inode) {
+    tree.link(name, inode.id());
+    if (!isNew(name.parent())) {
+      tree.touch(name.parent(), inode.isDirectory() ? 1 : 0, state.time.dateMs());
+      if (!inode.has(Inode.READ_ONLY)) {
+        state.changes.added(name, inode);
+      }
+    }
+  }
+}

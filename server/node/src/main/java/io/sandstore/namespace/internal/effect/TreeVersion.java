@@ -1,0 +1,86 @@
+package io.sandstore.namespace.internal.effect;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Xattrs;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Packed;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HashSet;
+import java.util.Set;
+
+/**
+ * Hashes the names, contents and permissions below a directory. An inode's number, size and count
+ * of overwrites identify its contents, so neither compaction nor the clock affects the result.
+ * Clones store the version of their source: the encoding must never change.
+ */
+public final class TreeVersion {
+  public static final int BYTES = 16;
+  private static final int BUFFER_BYTES = 16 << 10;
+
+  private final Xattrs xattrs;
+  private final Packed.Out buffer = new Packed.Out();
+  private final MessageDigest digest;
+  private final Set<Long> linked = new HashSet<>();
+
+  /** The entries must be added in the order of {@link TreeWalk#forEach}. */
+  TreeVersion(Xattrs xattrs, Inode top) {
+    buffer.unsigned(top.id());
+    this.xattrs = xattrs;
+    try {
+      digest = MessageDigest.getInstance("SHA-256");
+    } catch (NoSuchAlgorithmException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  public static ByteString of(NamespaceState state, Inode top, Access caller) {
+    TreeVersion version = new TreeVersion(state.xattrs, top);
+    new TreeWalk(state.tree, caller).forEach(top, (_, entry) -> version.add(entry));
+    return version.finish();
+  }
+
+  ByteString finish() {
+    flush();
+    return ByteString.copyFrom(digest.digest(), 0, BYTES);
+  }
+
+  void add(TreeWalk.Entry entry) {
+    Inode inode = entry.inode();
+    buffer.unsigned(entry.key().parent());
+    add(entry.name().getBytes(UTF_8));
+    buffer.unsigned(inode.id());
+    buffer.unsigned(inode.size());
+    buffer.unsigned(inode.overwrites());
+    buffer.unsigned(inode.mode());
+    buffer.signed(inode.uid());
+    buffer.signed(inode.gid());
+    if (inode.links() == 1 || linked.add(inode.id())) {
+      xattrs
+          .of(inode.id())
+          .forEach(
+              (key, value) -> {
+                add(key.name().getBytes(UTF_8));
+                add(value.toByteArray());
+              });
+    }
+    buffer.unsigned(0);
+    if (buffer.length() >= BUFFER_BYTES) {
+      flush();
+    }
+  }
+
+  private void add(byte[] bytes) {
+    buffer.unsigned(bytes.length);
+    buffer.raw(bytes, 0, bytes.length);
+  }
+
+  private void flush() {
+    digest.update(buffer.bytes(), 0, buffer.length());
+    buffer.clear();
+  }
+}

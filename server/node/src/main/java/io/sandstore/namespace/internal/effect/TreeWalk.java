@@ -1,0 +1,121 @@
+package io.sandstore.namespace.internal.effect;
+
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Spliterator;
+import java.util.Spliterators;
+import java.util.function.BiConsumer;
+import java.util.stream.StreamSupport;
+
+/** Lists the directories of one tree for one request, and bounds the work that this takes. */
+public final class TreeWalk {
+  /** A member of a chain sends no heartbeats meanwhile, and loses its data if it is removed. */
+  public static final int IN_MEMORY_ENTRIES_MAX = 10_000;
+
+  /** A longer listing is read twice instead of being kept, because its rows may be on disk. */
+  private static final int KEPT_MAX = 1024;
+
+  public record Entry(Keys.Dentry key, Inode inode) {
+    String name() {
+      return key.name();
+    }
+  }
+
+  private final Tree tree;
+  private final Access caller;
+  private int entries;
+
+  public TreeWalk(Tree tree, Access caller) {
+    this.tree = tree;
+    this.caller = caller;
+  }
+
+  /** Resolves the top of a tree, which must not be part of a backup's copy. */
+  public static Inode directory(NamespaceState state, Location location, Access caller) {
+    Inode inode = state.tree.find(location, true, caller);
+    if (!inode.isDirectory()) {
+      throw new Refused(Errno.ENOTDIR, Reason.NAME_NOT_DIRECTORY, location.getPath());
+    }
+    if (new TreeCopies(state).isInCopy(inode.id())) {
+      throw new Refused(Errno.ESTALE, Reason.DIRECTORY_UNNAMED);
+    }
+    return inode;
+  }
+
+  /** An owner needs no permission bits, because it could set them. */
+  public static void requireRead(Access caller, Inode inode, String name) {
+    if ((inode.isDirectory() || inode.isRegular()) && !caller.owns(inode)) {
+      caller.require(inode, Access.READ, name);
+      if (inode.isDirectory()) {
+        caller.require(inode, Access.EXECUTE, name);
+      }
+    }
+  }
+
+  /**
+   * Returns the entries of a directory in name order, without its snapshots. Valid until the tree
+   * changes.
+   */
+  Iterable<Entry> list(Inode directory, String name) {
+    requireRead(caller, directory, name);
+    List<Entry> found = new ArrayList<>();
+    for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(directory.id()).entrySet()) {
+      Inode inode = tree.inode(entry.getValue());
+      if (inode.isHiddenIn(directory)) {
+        continue;
+      }
+      if (++entries > tree.walkLimit) {
+        throw new Refused(Errno.E2BIG, Reason.TOO_MANY_ENTRIES, tree.walkLimit);
+      }
+      if (found.size() < KEPT_MAX) {
+        found.add(new Entry(entry.getKey(), inode));
+      }
+    }
+    return found.size() < KEPT_MAX ? found : () -> reread(directory);
+  }
+
+  private Iterator<Entry> reread(Inode directory) {
+    var rows = tree.entries(directory.id()).entrySet().iterator();
+    return StreamSupport.stream(
+            Spliterators.spliteratorUnknownSize(rows, Spliterator.ORDERED), false)
+        .map(row -> new Entry(row.getKey(), tree.inode(row.getValue())))
+        .filter(entry -> !entry.inode.isHiddenIn(directory))
+        .iterator();
+  }
+
+  /** Passes each entry below the top to the visitor, with its directory. Parents come first. */
+  public void forEach(Inode top, BiConsumer<Inode, Entry> visitor) {
+    ArrayDeque<Entry> pending = new ArrayDeque<>();
+    pending.add(new Entry(new Keys.Dentry(top.parent(), "the directory"), top));
+    while (!pending.isEmpty()) {
+      Entry directory = pending.removeFirst();
+      for (Entry entry : list(directory.inode, directory.name())) {
+        visitor.accept(directory.inode, entry);
+        if (entry.inode.isDirectory()) {
+          pending.add(entry);
+        }
+      }
+    }
+  }
+
+  public static Inode directoryToChange(NamespaceState state, Location location, Access caller) {
+    Inode directory = directory(state, location, caller);
+    directory.requireWritable();
+    if (!caller.owns(directory)) {
+      caller.require(directory, Access.WRITE | Access.EXECUTE, location.getPath());
+    }
+    return directory;
+  }
+}

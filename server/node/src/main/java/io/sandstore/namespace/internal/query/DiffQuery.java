@@ -1,0 +1,190 @@
+package io.sandstore.namespace.internal.query;
+
+import io.sandstore.namespace.internal.effect.TreeCopies;
+import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.DiffTrees;
+import io.sandstore.wire.PathDifference;
+import java.util.ArrayDeque;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Computes one page of the differences between two trees. The last path visited is the cursor. */
+final class DiffQuery {
+  static final int VISITS_MAX = 4096;
+  private static final int BYTES_MAX = 256 << 10;
+
+  /** The path of the top directories, which come first. */
+  private static final String TOP = ".";
+
+  /** So many hard links count as one visit. A page must outlast a file with the most links. */
+  private static final int LINKS_PER_VISIT = 64;
+
+  /** A directory that one or both trees have. */
+  private static final class Level {
+    final String prefix;
+    final @Nullable Inode before;
+    final @Nullable Inode now;
+    String lastName = "";
+
+    Level(String prefix, @Nullable Inode before, @Nullable Inode now) {
+      this.prefix = prefix;
+      this.before = before;
+      this.now = now;
+    }
+  }
+
+  private final NamespaceState state;
+  private final Access caller;
+  private final ArrayDeque<Level> levels = new ArrayDeque<>();
+
+  private final AttributeDiff attributes;
+
+  private DiffQuery(NamespaceState state, Access caller, AttributeDiff attributes) {
+    this.attributes = attributes;
+    this.state = state;
+    this.caller = caller;
+  }
+
+  static Answer answer(NamespaceState state, DiffTrees op, Access caller) {
+    String after = op.getAfter().equals(TOP) ? "" : op.getAfter();
+    Tree.checkPath(after);
+    Inode before = TreeWalk.directory(state, op.getBefore(), caller);
+    Inode now = TreeWalk.directory(state, op.getNow(), caller);
+    DiffQuery diff = new DiffQuery(state, caller, new AttributeDiff(state, caller, before, now));
+    diff.descend("", before, now);
+    diff.seek(after);
+    Answer.Builder answer = Answer.newBuilder();
+    Set<String> ofTops = op.getAfter().isEmpty() ? diff.attributes.ofTops() : Set.of();
+    if (!ofTops.isEmpty()) {
+      answer
+          .addDifferencesBuilder()
+          .setPath(TOP)
+          .setKind(PathDifference.Kind.ATTRIBUTES)
+          .setBefore(before.attributes())
+          .setNow(now.attributes())
+          .addAllAttributes(ofTops);
+    }
+    return diff.page(answer);
+  }
+
+  private void seek(String path) {
+    for (String name : path.split("/", -1)) {
+      Level level = levels.getLast();
+      level.lastName = name;
+      if (!descend(level.prefix + name + "/", child(level.before, name), child(level.now, name))) {
+        return;
+      }
+    }
+  }
+
+  private boolean descend(String prefix, @Nullable Inode before, @Nullable Inode now) {
+    Level level = new Level(prefix, listable(before, prefix), listable(now, prefix));
+    return (level.before != null || level.now != null) && levels.add(level);
+  }
+
+  private @Nullable Inode listable(@Nullable Inode inode, String path) {
+    if (inode == null || !inode.isDirectory()) {
+      return null;
+    }
+    TreeWalk.requireRead(caller, inode, path);
+    return inode;
+  }
+
+  private Answer page(Answer.Builder answer) {
+    int visits = 0;
+    int bytes = 0;
+    while (!levels.isEmpty()) {
+      Level level = levels.getLast();
+      String name =
+          first(nextName(level.before, level.lastName), nextName(level.now, level.lastName));
+      if (name == null) {
+        levels.removeLast();
+        continue;
+      }
+      level.lastName = name;
+      String path = level.prefix + name;
+      if (path.length() > Tree.PATH_BYTES_MAX / 3) {
+        Tree.checkPath(path);
+      }
+      Inode before = child(level.before, name);
+      Inode now = child(level.now, name);
+      PathDifference difference = compare(path, level.before, before, now);
+      if (difference != null) {
+        answer.addDifferences(difference);
+        bytes += difference.getSerializedSize();
+      }
+      visits += 1 + repeatedWork(before) + repeatedWork(now);
+      if (visits + attributes.work() / LINKS_PER_VISIT >= VISITS_MAX || bytes > BYTES_MAX) {
+        return answer.setMore(true).setTarget(path).build();
+      }
+      descend(path + "/", before, now);
+    }
+    return answer.build();
+  }
+
+  /** The extents and attributes of a file with hard links are compared for each of its names. */
+  private int repeatedWork(@Nullable Inode inode) {
+    return inode == null || inode.links() == 1 ? 0 : (int) (TreeCopies.weight(state, inode) >> 10);
+  }
+
+  private @Nullable String nextName(@Nullable Inode directory, String after) {
+    if (directory == null) {
+      return null;
+    }
+    var next = state.tree.entryAfter(new Keys.Dentry(directory.id(), after));
+    return next == null ? null : next.getKey().name();
+  }
+
+  private static @Nullable String first(@Nullable String one, @Nullable String other) {
+    return one == null || (other != null && Keys.compareBytes(other, one) < 0) ? other : one;
+  }
+
+  private @Nullable Inode child(@Nullable Inode directory, String name) {
+    if (directory == null) {
+      return null;
+    }
+    Long id = state.tree.dentries.get(new Keys.Dentry(directory.id(), name));
+    Inode inode = id == null ? null : state.tree.inode(id);
+    return inode == null || inode.isHiddenIn(directory) ? null : inode;
+  }
+
+  private @Nullable PathDifference compare(
+      String path, @Nullable Inode directory, @Nullable Inode before, @Nullable Inode now) {
+    PathDifference.Builder difference = PathDifference.newBuilder().setPath(path);
+    if (directory == null || before == null) {
+      return now == null
+          ? null
+          : difference
+              .setKind(PathDifference.Kind.ADDED)
+              .setNow(now.attributes())
+              .addAllAttributes(attributes.ofAdded(now))
+              .build();
+    }
+    if (now == null) {
+      return difference.setKind(PathDifference.Kind.REMOVED).setBefore(before.attributes()).build();
+    }
+    if (!before.hasShapeOf(now)) {
+      difference
+          .setKind(PathDifference.Kind.CHANGED)
+          .addAllAttributes(attributes.of(directory, before, now, false));
+    } else {
+      TreeWalk.requireRead(caller, before, path);
+      TreeWalk.requireRead(caller, now, path);
+      difference.setCompareBytes(!state.extents.areEqual(before.id(), now.id()));
+      difference.addAllAttributes(
+          attributes.of(directory, before, now, !difference.getCompareBytes()));
+      if (difference.getAttributesCount() > 0) {
+        difference.setKind(PathDifference.Kind.ATTRIBUTES);
+      } else if (!difference.getCompareBytes()) {
+        return null;
+      }
+    }
+    return difference.setBefore(before.attributes()).setNow(now.attributes()).build();
+  }
+}

@@ -1,0 +1,349 @@
+package io.sandstore.namespace.internal.query;
+
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.Arrivals;
+import io.sandstore.namespace.internal.effect.LockCommands;
+import io.sandstore.namespace.internal.effect.QuotaCommands;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.state.Xattrs;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.Attributes;
+import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Extent;
+import io.sandstore.wire.FileSystemStats;
+import io.sandstore.wire.GetXattr;
+import io.sandstore.wire.Layout;
+import io.sandstore.wire.ListXattrs;
+import io.sandstore.wire.Lookup;
+import io.sandstore.wire.LookupRanges;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.ReadDirectory;
+import io.sandstore.wire.ReadLink;
+import io.sandstore.wire.StatFs;
+import io.sandstore.wire.Xattr;
+import java.util.List;
+import java.util.Map;
+
+/** Reads of the namespace. Every answer is bounded; longer ones come in pages. */
+public final class Queries {
+
+  private static final int ENTRIES_MAX = 1000;
+  private static final int EXTENTS_MAX = 1000;
+
+  /** Extended attributes that may be asked for with others. */
+  private static final int XATTRS_MAX = 4;
+
+  /** After so many bytes of what entries have beside names and attributes a page ends. */
+  private static final long BESIDE_BYTES_MAX = 1 << 20;
+
+  /** Of each entry of a directory whose contents are asked for. */
+  private static final int ENTRY_EXTENTS_MAX = 100;
+
+  /** Of each range of a {@code LookupRanges} query. */
+  private static final int RANGE_EXTENTS_MAX = 8;
+
+  private final NamespaceState namespace;
+  private final LockCommands lockCommands;
+
+  public Queries(NamespaceState namespace, LockCommands lockCommands) {
+    this.namespace = namespace;
+    this.lockCommands = lockCommands;
+  }
+
+  public Answer answer(Ask ask) {
+    Query query = ask.getQuery();
+    try {
+      Access caller = Callers.identify(namespace, ask.hasCredentials(), ask.getCredentials());
+      if (caller instanceof Confined user) {
+        user.check(query);
+      }
+      return switch (query.getOpCase()) {
+        case LOOKUP -> withHoles(ask, lookup(ask, caller));
+        case LOOKUP_RANGES -> lookupRanges(query.getLookupRanges(), caller);
+        case READ_DIRECTORY -> readDirectory(query.getReadDirectory(), caller);
+        case LAYOUT -> withHoles(ask, layout(query.getLayout()));
+        case READ_LINK -> readLink(query.getReadLink(), caller);
+        case STAT_FS -> statFs(query.getStatFs(), caller);
+        case LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES, LIST_QUOTAS ->
+            TreeQueries.answer(namespace, query, caller);
+        case WATCH ->
+            WatchQuery.answer(namespace.tree, namespace.changes, query.getWatch(), caller);
+        case GET_XATTR -> getXattr(query.getGetXattr(), caller);
+        case LIST_XATTRS -> listXattrs(query.getListXattrs(), caller);
+        case ACCESS -> access(query.getAccess(), caller);
+        case GET_LOCK -> lockCommands.answer(query.getGetLock());
+        case GET_ACCOUNTS -> namespace.accounts.answer(query.getGetAccounts());
+        case OP_NOT_SET -> throw new Refused(Errno.EPROTO, Reason.UNKNOWN_QUERY);
+      };
+    } catch (Refused refused) {
+      return Answer.newBuilder().setFault(refused.fault()).build();
+    }
+  }
+
+  private Answer withHoles(Ask ask, Answer answer) {
+    long holes =
+        ask.hasCache()
+            ? namespace.extents.holeBytes(
+                namespace.tree.inode(answer.getAttributes().getInode()), 1)
+            : 0;
+    return holes == 0 ? answer : answer.toBuilder().setHoleBytes(holes).build();
+  }
+
+  private Answer lookup(Ask ask, Access caller) {
+    Lookup op = ask.getQuery().getLookup();
+    Inode inode;
+    String name = "";
+    if (op.getInode() != 0) {
+      inode = namespace.tree.open(op.getInode());
+    } else {
+      Tree.Place place = namespace.tree.look(op.getLocation(), !op.getNoFollow(), caller);
+      inode = place.require();
+      name = place.name();
+    }
+    boolean opensDirectory = inode.isDirectory() && (op.getMask() & Access.WRITE) != 0;
+    if (!opensDirectory) { // which the client refuses
+      caller.require(inode, op.getMask() & (Access.READ | Access.WRITE), name);
+    }
+    long first = Integer.toUnsignedLong(ask.getFirstBytes());
+    boolean reads = inode.isRegular() && (op.getMask() & Access.READ) != 0;
+    boolean keeps = ask.getKeeper() != 0; // and will want to know where the rest is
+    Answer answer =
+        first > 0 && reads ? extents(inode, 0, keeps ? Long.MAX_VALUE : first) : attributes(inode);
+    if (op.getXattrsCount() == 0) {
+      return answer;
+    }
+    Answer.Builder described =
+        answer.toBuilder()
+            .addAllXattrs(namespace.xattrs.among(inode, wanted(op.getXattrsList()), caller));
+    if (op.getInode() == 0 && op.getXattrsList().contains(Arrivals.XATTR)) {
+      long pathMs = Arrivals.along(namespace.tree, op.getLocation(), !op.getNoFollow());
+      described.addXattrs(Arrivals.xattr(inode, pathMs));
+    }
+    return described.build();
+  }
+
+  private Answer lookupRanges(LookupRanges op, Access caller) {
+    if (!namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+      throw Refused.levelTooLow(namespace.level, FeatureLevel.RELEASE_0_3);
+    }
+    Limits.checkCount("ranges", op.getRangesCount(), 1, Limits.LOOKUP_RANGES_MAX);
+    Answer.Builder answer = Answer.newBuilder();
+    for (LookupRanges.Range range : op.getRangesList()) {
+      try {
+        answer.addFiles(lookupRange(range, caller));
+      } catch (Refused refused) {
+        answer.addFiles(Answer.newBuilder().setFault(refused.fault()));
+      }
+    }
+    return answer.build();
+  }
+
+  private Answer lookupRange(LookupRanges.Range range, Access caller) {
+    Tree.Place place = namespace.tree.look(range.getLocation(), true, caller);
+    Inode file = place.require();
+    caller.require(file, Access.READ, place.name());
+    if (!file.isRegular()) {
+      throw new Refused(
+          file.isDirectory() ? Errno.EISDIR : Errno.ENXIO, Reason.NAME_NOT_REGULAR, place.name());
+    }
+    if (range.getOffset() < 0 || range.getLength() < 0) {
+      throw new Refused(Errno.EINVAL, Reason.RANGE_NEGATIVE);
+    }
+    long offset = Math.min(range.getOffset(), file.size());
+    Answer found = extents(file, offset, range.getLength(), RANGE_EXTENTS_MAX);
+    return found.getMore() ? found.toBuilder().clearExtents().build() : found;
+  }
+
+  private static List<String> wanted(List<String> names) {
+    if (names.size() > XATTRS_MAX) {
+      throw new Refused(Errno.EINVAL, Reason.TOO_MANY_XATTRS, XATTRS_MAX);
+    }
+    return names;
+  }
+
+  private Answer access(io.sandstore.wire.Access op, Access caller) {
+    if ((op.getMask() & ~7) != 0) {
+      throw new Refused(Errno.EINVAL, Reason.ACCESS_MASK_INVALID, op.getMask());
+    }
+    if (op.getInode() != 0) {
+      Inode inode = namespace.tree.open(op.getInode());
+      caller.require(inode, op.getMask(), "");
+      return attributes(inode);
+    }
+    Tree.Place place = namespace.tree.look(op.getLocation(), true, caller);
+    caller.require(place.require(), op.getMask(), place.name());
+    return attributes(place.require());
+  }
+
+  private static Answer attributes(Inode inode) {
+    return Answer.newBuilder().setAttributes(inode.attributes()).build();
+  }
+
+  private Answer readDirectory(ReadDirectory op, Access caller) {
+    Tree tree = namespace.tree;
+    Tree.Place place = tree.look(op.getLocation(), true, caller);
+    Inode directory = place.require();
+    if (!directory.isDirectory()) {
+      throw new Refused(Errno.ENOTDIR, Reason.NOT_DIRECTORY);
+    }
+    caller.require(directory, Access.READ, place.name());
+    boolean searchable = caller.may(directory, Access.EXECUTE);
+    if (op.getContents() && !caller.isRoot()) {
+      throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_CONTENTS);
+    }
+    int limit = op.getLimit() <= 0 ? ENTRIES_MAX : Math.min(op.getLimit(), ENTRIES_MAX);
+    Answer.Builder answer = Answer.newBuilder().setAttributes(directory.attributes());
+    boolean arrivals = searchable && op.getXattrsList().contains(Arrivals.XATTR);
+    long pathMs = arrivals ? Arrivals.along(tree, op.getLocation(), true) : 0;
+    long besideBytes = 0;
+    Keys.Dentry after = new Keys.Dentry(directory.id(), op.getAfter());
+    for (Map.Entry<Keys.Dentry, Long> entry : tree.entriesAfter(after).entrySet()) {
+      Inode inode = tree.inode(entry.getValue());
+      if (inode.isHiddenIn(directory)) {
+        continue;
+      }
+      if (answer.getEntriesCount() == limit || besideBytes > BESIDE_BYTES_MAX) {
+        return answer.setMore(true).build();
+      }
+      Attributes attributes = inode.attributes();
+      if (op.getContents()) {
+        DirectoryEntry whole = contents(inode, entry.getKey().name());
+        besideBytes += whole.getSerializedSize();
+        answer.addEntries(whole);
+        continue;
+      }
+      List<Xattr> xattrs =
+          searchable
+              ? namespace.xattrs.among(inode, wanted(op.getXattrsList()), caller)
+              : List.of();
+      besideBytes += xattrs.stream().mapToLong(Xattrs::bytes).sum();
+      DirectoryEntry.Builder listed =
+          DirectoryEntry.newBuilder()
+              .setName(entry.getKey().name())
+              .setAttributes(searchable ? attributes : numberAndType(attributes))
+              .addAllXattrs(xattrs);
+      answer.addEntries(arrivals ? listed.addXattrs(Arrivals.xattr(inode, pathMs)) : listed);
+    }
+    return answer.build();
+  }
+
+  private DirectoryEntry contents(Inode inode, String name) {
+    DirectoryEntry.Builder entry =
+        DirectoryEntry.newBuilder()
+            .setName(name)
+            .setAttributes(inode.attributes())
+            .setTarget(inode.target());
+    namespace
+        .xattrs
+        .of(inode.id())
+        .forEach(
+            (key, value) ->
+                entry.addXattrs(Xattr.newBuilder().setName(key.name()).setValue(value)));
+    if (inode.isRegular()) {
+      for (Map.Entry<Keys.Offset, Keys.Run> run :
+          namespace.extents.touching(inode.id(), 0, inode.size()).entrySet()) {
+        if (entry.getExtentsCount() == ENTRY_EXTENTS_MAX) {
+          return entry.setMoreExtents(true).build();
+        }
+        entry.addExtents(extent(run.getKey().offset(), run.getValue()));
+      }
+    }
+    return entry.build();
+  }
+
+  /** What readdir(3) tells: the rest is for those who may search the directory. */
+  private static Attributes numberAndType(Attributes attributes) {
+    return Attributes.newBuilder()
+        .setInode(attributes.getInode())
+        .setType(attributes.getType())
+        .build();
+  }
+
+  private Answer layout(Layout op) {
+    Inode inode = namespace.tree.open(op.getInode());
+    if (op.getOffset() < 0 || op.getLength() < 0) {
+      throw new Refused(Errno.EINVAL, Reason.RANGE_NEGATIVE);
+    }
+    return extents(inode, op.getOffset(), op.getLength());
+  }
+
+  Answer extents(Inode inode, long offset, long length) {
+    return extents(inode, offset, length, EXTENTS_MAX);
+  }
+
+  private Answer extents(Inode inode, long offset, long length, int limit) {
+    long end = Math.min(inode.size(), offset + Math.min(length, inode.size()));
+    Answer.Builder answer = Answer.newBuilder().setAttributes(inode.attributes());
+    for (Map.Entry<Keys.Offset, Keys.Run> entry :
+        namespace.extents.touching(inode.id(), offset, end).entrySet()) {
+      if (answer.getExtentsCount() == limit) {
+        return answer.setMore(true).build();
+      }
+      answer.addExtents(extent(entry.getKey().offset(), entry.getValue()));
+    }
+    return answer.build();
+  }
+
+  private Extent extent(long offset, Keys.Run run) {
+    Keys.Block block = namespace.blocks.require(run.block());
+    Extent.Builder extent =
+        Extent.newBuilder()
+            .setOffset(offset)
+            .setLength(run.length())
+            .setBlock(run.block())
+            .setBlockOffset(run.blockOffset())
+            .setBlockLength(block.length());
+    namespace.blocks.holders(block).forEach(member -> extent.addHolders(member.getName()));
+    return extent.build();
+  }
+
+  private Answer readLink(ReadLink op, Access caller) {
+    Inode inode = namespace.tree.find(op.getInode(), op.getLocation(), false, caller);
+    if (!inode.isSymlink()) {
+      throw new Refused(Errno.EINVAL, Reason.NOT_SYMLINK);
+    }
+    return Answer.newBuilder().setAttributes(inode.attributes()).setTarget(inode.target()).build();
+  }
+
+  private void requirePosix() {
+    if (!namespace.isPosix()) {
+      throw Refused.levelTooLow(namespace.level, FeatureLevel.POSIX);
+    }
+  }
+
+  private Answer getXattr(GetXattr op, Access caller) {
+    requirePosix();
+    Inode inode = namespace.tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
+    return Answer.newBuilder().setValue(namespace.xattrs.get(inode, op.getName(), caller)).build();
+  }
+
+  private Answer listXattrs(ListXattrs op, Access caller) {
+    requirePosix();
+    Inode inode = namespace.tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
+    return Answer.newBuilder().addAllNames(namespace.xattrs.names(inode.id(), caller)).build();
+  }
+
+  private Answer statFs(StatFs op, Access caller) {
+    Tree tree = namespace.tree;
+    return Answer.newBuilder()
+        .addAllQuotas(new QuotaCommands(namespace).at(op, caller))
+        .setStats(
+            FileSystemStats.newBuilder()
+                .setFiles(tree.inodes.size() - tree.directories)
+                .setDirectories(tree.directories)
+                .setBlocks(namespace.blocks.blocks.size())
+                .setUnderReplicatedBlocks(namespace.blocks.underReplicatedCount()))
+        .build();
+  }
+}

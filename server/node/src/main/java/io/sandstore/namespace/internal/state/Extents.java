@@ -1,0 +1,282 @@
+package io.sandstore.namespace.internal.state;
+
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Tables;
+import io.sandstore.wire.Compact;
+import io.sandstore.wire.Extent;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** The map from a file's bytes to blocks. Holes have no entry and read as zeros. */
+public final class Extents {
+
+  /** The most extents that one request scans for holes. */
+  private static final int HOLE_SCAN_MAX = 16_384;
+
+  private static final int COPY_PAGE = 1024;
+
+  public final Table<Keys.Offset, Keys.Run> runs;
+  public final FragmentedFiles fragmented = new FragmentedFiles();
+  private final Blocks blocks;
+
+  /** Local to this process: it only tells the merger when to scan again. */
+  public long changes;
+
+  public Extents(Tables tables, Blocks blocks) {
+    this.runs = tables.extents();
+    this.blocks = blocks;
+    runs.observe((_, _) -> changes++);
+  }
+
+  /** Lays a new block over a range; what it covers of older ones is cut away. */
+  public void insert(long inode, long offset, Keys.Run run) {
+    cut(inode, offset, offset + run.length());
+    runs.put(new Keys.Offset(inode, offset), run);
+    if (offset > 0) {
+      fragmented.add(inode);
+    }
+  }
+
+  /** Makes a hole from {@code start} to {@code end}, not included. */
+  public void cut(long inode, long start, long end) {
+    Keys.Offset first = new Keys.Offset(inode, start);
+    Map.Entry<Keys.Offset, Keys.Run> before = before(first);
+    if (before != null) {
+      long beforeStart = before.getKey().offset();
+      Keys.Run run = before.getValue();
+      long beforeEnd = beforeStart + run.length();
+      if (beforeEnd > start) {
+        runs.put(before.getKey(), run.cut((int) (start - beforeStart)));
+        blocks.notePartlyFreed();
+        if (beforeEnd > end) {
+          // The hole lies inside one extent, which becomes two.
+          runs.put(new Keys.Offset(inode, end), run.from((int) (end - beforeStart)));
+          blocks.reference(run.block());
+          return;
+        }
+      }
+    }
+    Keys.Offset last = new Keys.Offset(inode, end);
+    Map.Entry<Keys.Offset, Keys.Run> covered = runs.first(first, last);
+    while (covered != null) {
+      long coveredStart = covered.getKey().offset();
+      Keys.Run run = covered.getValue();
+      runs.remove(covered.getKey());
+      if (coveredStart + run.length() > end) {
+        runs.put(new Keys.Offset(inode, end), run.from((int) (end - coveredStart)));
+        blocks.notePartlyFreed();
+        return;
+      }
+      blocks.release(run.block());
+      covered = runs.first(covered.getKey(), last);
+    }
+  }
+
+  /** Returns the last extent of the same file that starts before a position. */
+  private Map.@Nullable Entry<Keys.Offset, Keys.Run> before(Keys.Offset position) {
+    return position.offset() == 0
+        ? null
+        : runs.last(new Keys.Offset(position.inode(), 0), position);
+  }
+
+  /**
+   * Shows a range of one file in another, or elsewhere in the same: its blocks and its holes.
+   *
+   * @param end of the range, not included, behind its start; it must not overlap where it goes
+   * @return how many bytes: fewer where there are more than {@link Limits#COPIED_EXTENTS_MAX}
+   *     extents
+   */
+  public long copy(long source, long start, long end, long target, long to) {
+    long copied = end - start;
+    List<Map.Entry<Long, Keys.Run>> moved = new ArrayList<>();
+    for (Map.Entry<Keys.Offset, Keys.Run> entry : touching(source, start, end).entrySet()) {
+      long at = Math.max(start, entry.getKey().offset());
+      if (moved.size() == Limits.COPIED_EXTENTS_MAX) {
+        copied = at - start;
+        break;
+      }
+      Keys.Run run = entry.getValue().from((int) (at - entry.getKey().offset()));
+      int length = (int) Math.min(run.length(), end - at);
+      moved.add(Map.entry(to + at - start, run.cut(length)));
+    }
+    moved.forEach(run -> blocks.reference(run.getValue().block())); // before the cut lets them go
+    cut(target, to, to + copied);
+    moved.forEach(run -> runs.put(new Keys.Offset(target, run.getKey()), run.getValue()));
+    fragmented.add(target);
+    return copied;
+  }
+
+  /** Returns the extents of a file. One that has a single extent and no holes takes one lookup. */
+  public Map<Keys.Offset, Keys.Run> extentsOf(Inode file) {
+    Keys.Offset start = new Keys.Offset(file.id(), 0);
+    Keys.Run first = runs.get(start);
+    return first != null && first.length() == file.size() ? Map.of(start, first) : of(file.id());
+  }
+
+  /** Shares all extents of a file with an empty one, and returns their number. */
+  public int copyAll(Inode source, long target) {
+    int copied = 0;
+    Map<Keys.Offset, Keys.Run> rest = extentsOf(source);
+    while (true) {
+      List<Map.Entry<Keys.Offset, Keys.Run>> page = Table.head(rest, COPY_PAGE);
+      for (Map.Entry<Keys.Offset, Keys.Run> entry : page) {
+        blocks.reference(entry.getValue().block());
+        runs.put(new Keys.Offset(target, entry.getKey().offset()), entry.getValue());
+      }
+      copied += page.size();
+      if (page.size() < COPY_PAGE) {
+        return copied;
+      }
+      rest =
+          runs.range(
+              new Keys.Offset(source.id(), page.getLast().getKey().offset() + 1),
+              new Keys.Offset(source.id() + 1, 0));
+    }
+  }
+
+  /** Removes up to this many extents of a file; the number removed. */
+  public int removeSome(long inode, int atMost) {
+    List<Keys.Offset> some = Table.head(of(inode), atMost).stream().map(Map.Entry::getKey).toList();
+    some.forEach(key -> blocks.release(Objects.requireNonNull(runs.remove(key)).block()));
+    return some.size();
+  }
+
+  /**
+   * Points the extents that a move describes at another block. Extents that were written since the
+   * move was planned stay as they are.
+   *
+   * @return the number of extents that moved
+   */
+  public int move(Compact.Move move, long block) {
+    long end = move.getOffset() + move.getLength();
+    Keys.Offset first = new Keys.Offset(move.getInode(), move.getOffset());
+    Keys.Offset last = new Keys.Offset(move.getInode(), end);
+    int moved = 0;
+    for (var entry = runs.first(first, last);
+        entry != null;
+        entry = runs.first(new Keys.Offset(move.getInode(), entry.getKey().offset() + 1), last)) {
+      Keys.Run run = entry.getValue();
+      int within = (int) (entry.getKey().offset() - move.getOffset());
+      if (run.block() == move.getOldBlock()
+          && run.blockOffset() == move.getOldOffset() + within
+          && within + run.length() <= move.getLength()) {
+        runs.put(entry.getKey(), new Keys.Run(run.length(), block, move.getNewOffset() + within));
+        blocks.reference(block);
+        blocks.release(run.block());
+        moved++;
+      }
+    }
+    return moved;
+  }
+
+  /** A part of a file. */
+  public record Range(long start, long end) {}
+
+  /**
+   * Where a file still shows what some of its pieces showed: what was written over them since is
+   * left out, holes between two of them are in if they still are holes. In order, as long as can
+   * be.
+   */
+  public List<Range> unchanged(long inode, List<Extent> pieces) {
+    List<Range> ranges = new ArrayList<>();
+    long before = pieces.getFirst().getOffset();
+    for (Extent piece : pieces) {
+      long offset = piece.getOffset();
+      long end = offset + piece.getLength();
+      for (Map.Entry<Keys.Offset, Keys.Run> entry : touching(inode, offset, end).entrySet()) {
+        long at = entry.getKey().offset();
+        Keys.Run run = entry.getValue();
+        if (run.block() != piece.getBlock()
+            || run.blockOffset() - piece.getBlockOffset() != at - offset) {
+          continue;
+        }
+        boolean hole =
+            at <= offset && !ranges.isEmpty() && ranges.getLast().end == before && before < offset;
+        if (hole && touching(inode, before, offset).isEmpty()) {
+          join(ranges, before, offset);
+        }
+        join(ranges, Math.max(at, offset), Math.min(at + run.length(), end));
+      }
+      before = end;
+    }
+    return ranges;
+  }
+
+  private static void join(List<Range> ranges, long start, long end) {
+    boolean follows = !ranges.isEmpty() && ranges.getLast().end == start;
+    ranges.add(new Range(follows ? ranges.removeLast().start : start, end));
+  }
+
+  /** Extents that touch a range, in order, the first maybe beginning before it. */
+  public Map<Keys.Offset, Keys.Run> touching(long inode, long start, long end) {
+    Keys.Offset from = new Keys.Offset(inode, start);
+    Keys.Run exact = runs.get(from);
+    if (exact != null && end > start && exact.length() >= end - start) {
+      return Map.of(from, exact);
+    }
+    Map.Entry<Keys.Offset, Keys.Run> before = exact == null ? before(from) : null;
+    if (before != null && before.getKey().offset() + before.getValue().length() > start) {
+      from = before.getKey();
+    }
+    return runs.range(from, new Keys.Offset(inode, Math.max(start, end)));
+  }
+
+  /** Returns true if two files have the same extents, and so the same bytes. */
+  public boolean areEqual(long one, long other) {
+    var others = of(other).entrySet().iterator();
+    for (Map.Entry<Keys.Offset, Keys.Run> extent : of(one).entrySet()) {
+      if (!others.hasNext()) {
+        return false;
+      }
+      Map.Entry<Keys.Offset, Keys.Run> twin = others.next();
+      if (extent.getKey().offset() != twin.getKey().offset()
+          || !extent.getValue().equals(twin.getValue())) {
+        return false;
+      }
+    }
+    return !others.hasNext();
+  }
+
+  public Map<Keys.Offset, Keys.Run> of(long inode) {
+    return runs.range(new Keys.Offset(inode, 0), new Keys.Offset(inode + 1, 0));
+  }
+
+  public boolean hasAtMost(long inode, int count) {
+    int seen = 0;
+    for (var _ : of(inode).keySet()) {
+      if (++seen > count) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Returns the bytes of a file that no extent covers. Whatever follows the extents that it has
+   * time to look at counts as data.
+   *
+   * @param files how many files share that time
+   */
+  public long holeBytes(Inode inode, int files) {
+    if (!inode.isRegular()) {
+      return 0;
+    }
+    int left = Math.max(1, HOLE_SCAN_MAX / files);
+    long holes = 0;
+    long end = 0;
+    for (Map.Entry<Keys.Offset, Keys.Run> run : touching(inode.id(), 0, inode.size()).entrySet()) {
+      if (left-- == 0) {
+        return holes;
+      }
+      holes += run.getKey().offset() - end;
+      end = run.getKey().offset() + run.getValue().length();
+    }
+    return holes + inode.size() - end;
+  }
+}

@@ -1,0 +1,154 @@
+package io.sandstore.namespace.internal.state;
+
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.table.FrozenMap;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Tables;
+import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.replication.Whereabouts;
+import io.sandstore.wire.Batch;
+import io.sandstore.wire.TreeRecord;
+import java.io.IOException;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The tables and scalars that make up the namespace. Commands, queries and snapshots work on this
+ * class; it depends on none of them.
+ *
+ * <p>Not thread-safe, except for {@link #level}. The state machine's lock guards all access.
+ */
+public final class NamespaceState {
+
+  public final Blocks blocks;
+  public final Extents extents;
+  public final Tree tree;
+  public final Locks locks = new Locks();
+  public final Sessions sessions = new Sessions(locks::endSession);
+
+  /** Inodes without a directory entry, each with the cluster age in ms at its last use. */
+  public final FrozenMap<Long, Long> orphans = new FrozenMap<>(Weights::orphan);
+
+  /** Snapshots and clones, by their top directory. */
+  public final FrozenMap<Long, TreeRecord> copies = new FrozenMap<>(Weights::message);
+
+  public final QuotaTable quotas = new QuotaTable();
+  public final Accounts accounts = new Accounts();
+  public final LinkedFiles linked = new LinkedFiles();
+  public final Xattrs xattrs;
+  public final Changes changes = new Changes();
+  public ClusterTime time = ClusterTime.UNKNOWN;
+  public DateJumps dateJumps = DateJumps.NONE;
+
+  /** The caller of the command that is being applied. */
+  public Access caller = Access.unchecked();
+
+  /** The highest feature level that this member supports. */
+  public final FeatureLevel known;
+
+  /** The cluster's feature level. Change it only through {@link #setLevel}. */
+  public volatile FeatureLevel level;
+
+  /**
+   * Creates a namespace that holds only the root directory.
+   *
+   * @param founded the feature level at the start of the log
+   */
+  public NamespaceState(
+      Tables tables, Whereabouts whereabouts, FeatureLevel known, FeatureLevel founded) {
+    this.tree = new Tree(tables);
+    this.xattrs = new Xattrs(tables, tree);
+    this.blocks = new Blocks(tables, whereabouts);
+    this.extents = new Extents(tables, blocks);
+    this.known = known;
+    this.level = founded;
+    tree.inodes.observe(quotas::inodeChanged);
+    tree.format();
+    tree.setPosix(isPosix());
+  }
+
+  /** Returns true if the features of {@link FeatureLevel#POSIX} are enabled. */
+  public boolean isPosix() {
+    return level.includes(FeatureLevel.POSIX);
+  }
+
+  public void advanceTime(Batch batch) {
+    ClusterTime before = time;
+    time = before.after(batch);
+    dateJumps = dateJumps.after(batch, before, time);
+  }
+
+  public void setLevel(FeatureLevel newLevel) {
+    level = newLevel;
+    tree.setPosix(isPosix());
+  }
+
+  /**
+   * Sets the feature level recorded in a snapshot.
+   *
+   * @throws IOException if this member does not support that level
+   */
+  public void restoreLevel(int number) throws IOException {
+    setLevel(
+        FeatureLevel.numbered(number)
+            .filter(known::includes)
+            .orElseThrow(
+                () ->
+                    new IOException(
+                        "cannot load the snapshot: "
+                            + FeatureLevel.tooOld("this node", known.number(), number))));
+  }
+
+  /** Returns true if the inode has no directory entry and its removal has not started. */
+  public boolean isKeptOrphan(long inode) {
+    if (!isPosix()) {
+      return orphans.get(inode) != null;
+    }
+    Inode found = tree.inodes.get(inode);
+    return orphans.get(inode) != null && found != null && !found.isGoing();
+  }
+
+  /** Rejects the change of one inode, or its creation, if that exceeds a quota. */
+  public void requireQuota(@Nullable Inode before, Inode after) {
+    if (quotas.isEnforced()) {
+      new QuotaDemand(quotas).change(before, after).require();
+    }
+  }
+
+  /** Removes all metadata of a file except its extents. */
+  public void remove(long inode) {
+    tree.inodes.remove(inode);
+    xattrs.removeAll(inode);
+    linked.forget(inode);
+    copies.remove(inode);
+    locks.removeFile(inode);
+  }
+
+  /** Returns the estimated heap size of all tables, in bytes. Takes constant time. */
+  public long heapBytes() {
+    return sum(Table::bytes);
+  }
+
+  /** Returns {@link #heapBytes} without what is retained for a snapshot in progress. */
+  public long liveBytes() {
+    return sum(Table::liveBytes);
+  }
+
+  private long sum(ToLongFunction<Table<?, ?>> size) {
+    return size.applyAsLong(tree.inodes)
+        + size.applyAsLong(tree.dentries)
+        + size.applyAsLong(extents.runs)
+        + size.applyAsLong(blocks.blocks)
+        + size.applyAsLong(sessions.sessions)
+        + size.applyAsLong(sessions.outcomes)
+        + size.applyAsLong(locks.files)
+        + size.applyAsLong(orphans)
+        + size.applyAsLong(copies)
+        + size.applyAsLong(quotas.records)
+        + size.applyAsLong(accounts.all)
+        + size.applyAsLong(linked.names)
+        + size.applyAsLong(blocks.spent)
+        + size.applyAsLong(xattrs.values);
+  }
+}

@@ -1,0 +1,21 @@
+package io.sandstore.namespace.internal.table;
+
+import com.google.protobuf.ByteString;
+
+/** The tables that grow with the number of files. The profile decides where they are stored. */
+public record Tables(
+    Table<Long, Inode> inodes,
+    Table<Keys.Dentry, Long> dentries,
+    Table<Keys.Offset, Keys.Run> extents,
+    Table<Long, Keys.Block> blocks,
+    Table<Keys.Xattr, ByteString> xattrs) {
+
+  public static Tables onHeap() {
+    return new Tables(
+        new FrozenMap<>(Weights::inode),
+        new FrozenMap<>(Weights::dentry),
+        new FrozenMap<>(Weights::extent),
+        new FrozenMap<>(Weights::block),
+        new FrozenMap<>(Weights::xattr));
+  }
+}

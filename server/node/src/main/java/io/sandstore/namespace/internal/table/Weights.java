@@ -1,0 +1,97 @@
+package io.sandstore.namespace.internal.table;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import io.sandstore.wire.Account;
+
+/**
+ * About how many bytes of the heap the entries of the namespace's maps take, with compact object
+ * headers and compressed references: 8 bytes a header, 4 a reference, objects in steps of 8. The
+ * measure of admission; a name that was accepted by it is accepted again after a restart.
+ */
+public final class Weights {
+
+  private static final int ENTRY = 32;
+  private static final int LONG = 16;
+  private static final int INODE = 96;
+  private static final int DENTRY = 24;
+  private static final int STRING = 24;
+
+  public static final int EXTENT = ENTRY + 24 + 24;
+  public static final int BLOCK = ENTRY + LONG + 24;
+
+  /** An entry of the set of inodes that have a cache mark. */
+  public static final long MARK = ENTRY + LONG;
+
+  private Weights() {}
+
+  public static long inode(Long id, Inode inode) {
+    return ENTRY + LONG + INODE + (inode.target().isEmpty() ? 0 : string(inode.target()));
+  }
+
+  /** The value is the inode's own key. */
+  public static long dentry(Keys.Dentry name, Long inode) {
+    return ENTRY + DENTRY + string(name.name());
+  }
+
+  public static long xattr(Keys.Xattr key, ByteString value) {
+    long noted = key.name().equals(Keys.CACHE_MARK) ? MARK : 0;
+    return noted + ENTRY + DENTRY + string(key.name()) + 16 + array(value.size());
+  }
+
+  public static long extent(Keys.Offset at, Keys.Run run) {
+    return EXTENT;
+  }
+
+  public static long block(Long id, Keys.Block block) {
+    return BLOCK;
+  }
+
+  public static long session(Long id, Keys.Session session) {
+    return ENTRY + LONG + (session.reserved().end() == 0 ? 48L : 72L);
+  }
+
+  public static long outcome(Keys.Request request, ByteString outcome) {
+    return ENTRY + 24 + 16 + array(outcome.size());
+  }
+
+  public static long account(String key, Account account) {
+    int parts = account.getUser().getGroupsCount() + account.getUser().getTreesCount();
+    return ENTRY + string(key) + 384 + 96L * parts + 2L * account.getSerializedSize();
+  }
+
+  public static long message(Long key, MessageLite message) {
+    return ENTRY + LONG + 256 + 2L * message.getSerializedSize();
+  }
+
+  public static long linked() {
+    return ENTRY + 24;
+  }
+
+  public static long spent(Long block, Boolean spent) {
+    return ENTRY + LONG;
+  }
+
+  public static long orphan(Long inode, Long usedMs) {
+    return ENTRY + LONG + LONG;
+  }
+
+  /** With what is noted of each beside it. */
+  public static long locks(Long inode, FileLocks locks) {
+    return ENTRY + LONG + 72 + 168L * locks.held().size() + 392L * locks.waiters().size();
+  }
+
+  /** One byte a character while all fit into it, as most names do; else two. */
+  private static long string(String text) {
+    for (int i = 0; i < text.length(); i++) {
+      if (text.charAt(i) > 0xFF) {
+        return STRING + array(2 * text.length());
+      }
+    }
+    return STRING + array(text.length());
+  }
+
+  private static long array(int bytes) {
+    return (12L + bytes + 7) & ~7L;
+  }
+}
