@@ -52,6 +52,7 @@ final class ClientContext {
     this.writeBuffers = new WriteBuffers(config.writeBufferBytes(), config.blockBytes());
     this.readAheadPermits = new Semaphore(readAheadLimit());
     this.metadataCache = new KeptFiles(host, clusterClient);
+    clusterWatch.start();
   }
 
   Host host() {

@@ -6,7 +6,6 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -22,7 +21,6 @@ final class ClusterWatch {
   private final Host host;
   private final ClientConfig config;
   private final ClusterClient cluster;
-  private final AtomicBoolean started = new AtomicBoolean();
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
   private final ReentrantLock probing = new ReentrantLock();
   private volatile Probe latest = new Probe(false, null);
@@ -35,15 +33,9 @@ final class ClusterWatch {
     this.cluster = cluster;
   }
 
-  /** Polls the list of nodes from the client's first response until {@link #close}. Idempotent. */
+  /** Polls the list of nodes from the client's first response until {@link #close}. */
   void start() {
-    if (started.compareAndSet(false, true)) {
-      host.threads().start("watch cluster", this::poll);
-    }
-  }
-
-  boolean isStarted() {
-    return started.get();
+    host.threads().start("watch cluster", this::poll);
   }
 
   private void poll() {

@@ -52,14 +52,9 @@ public final class SandstoreClient implements Closeable {
   private final AdminClient admin;
   private final MountTakeover takeover;
 
-  /**
-   * Creates a client from the addresses of one or more nodes, as {@code host:port[,...]}. It
-   * {@linkplain #followMembers follows the members}.
-   */
+  /** Creates a client from the addresses of one or more nodes, as {@code host:port[,...]}. */
   public static SandstoreClient connect(String seeds) {
-    SandstoreClient client = new SandstoreClient(JvmHost.create(16), ClientConfig.of(seeds));
-    client.followMembers();
-    return client;
+    return new SandstoreClient(JvmHost.create(16), ClientConfig.of(seeds));
   }
 
   public SandstoreClient(Host host, ClientConfig config) {
@@ -426,14 +421,6 @@ public final class SandstoreClient implements Closeable {
     return context.clusterClient().clusterId();
   }
 
-  /**
-   * Keeps the list of nodes current while this client is idle, so that it outlives its seeds. Costs
-   * one small request per second until the client is closed. Idempotent.
-   */
-  public void followMembers() {
-    context.clusterWatch().start();
-  }
-
   /** Sends a request that does no work, to measure the cost of the network and the framing. */
   public void ping() throws IOException {
     admin.ping();
@@ -546,9 +533,6 @@ public final class SandstoreClient implements Closeable {
             });
     SandstoreClient next = new SandstoreClient(context.host(), context.config(), handover);
     context.registrations().forEach(next.context::show);
-    if (context.clusterWatch().isStarted()) {
-      next.followMembers();
-    }
     return new SandstoreClient(next, metadata.in(next.context));
   }
 

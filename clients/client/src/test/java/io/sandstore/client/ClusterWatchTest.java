@@ -57,7 +57,6 @@ class ClusterWatchTest {
             }
           });
       client.open("/file", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644).close();
-      client.followMembers();
       assertThat(all.await(20, TimeUnit.SECONDS)).as("polled %s", polled).isTrue();
     }
   }

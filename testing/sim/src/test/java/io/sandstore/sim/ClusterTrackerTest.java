@@ -32,7 +32,6 @@ class ClusterTrackerTest {
     cluster.inClient(
         () -> {
           SandstoreClient idle = supervised(cluster, seeds);
-          idle.followMembers();
           idle.mkdir("/before", 0755);
           List.of("n-3", "n-4", "n-5").forEach(cluster::add);
           cluster.sleep(Duration.ofSeconds(8));

@@ -59,7 +59,6 @@ public final class ClusterTracker<T> implements Closeable {
     this.rebuild = rebuild;
     this.discard = discard;
     this.current = new Generation<>(client, state);
-    client.followMembers();
   }
 
   /** Returns the state for one request. Blocks only if the cluster appears to be replaced. */

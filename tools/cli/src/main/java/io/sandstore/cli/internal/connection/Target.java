@@ -48,7 +48,6 @@ public final class Target {
     ClientConfig config = ClientConfig.of(seeds()).withTimeout(Duration.ofSeconds(timeoutSeconds));
     Optional<Identity> identity = identity();
     SandstoreClient client = new SandstoreClient(where.host(32), config);
-    client.followMembers();
     return identity.map(client::as).orElse(client);
   }
 }
