@@ -43,7 +43,6 @@ final class RestoreBatches {
   private final int parallel;
   private final Semaphore inFlight = new Semaphore(BATCHES_IN_FLIGHT);
   private Batch open;
-  private volatile boolean supported = true;
 
   /**
    * @param parallel the number of concurrent completions per batch
@@ -52,11 +51,6 @@ final class RestoreBatches {
     this.client = client;
     this.parallel = parallel;
     this.open = new Batch(client);
-  }
-
-  /** Returns false after the cluster has rejected a batch because of its feature level. */
-  boolean isSupported() {
-    return supported;
   }
 
   /** Adds a file of at most {@link #FILE_BYTES_MAX}. Errors may concern earlier files. */
@@ -119,15 +113,13 @@ final class RestoreBatches {
   }
 
   /** Returns no files if the batch was rejected. */
-  private List<FileStat> commit(BatchWriter writer) throws IOException {
+  private static List<FileStat> commit(BatchWriter writer) throws IOException {
     try {
-      return supported ? writer.commit() : List.of();
+      return writer.commit();
     } catch (BatchWriter.RejectedException e) {
       return List.of();
     } catch (PosixException e) {
-      if (e.errno() == Errno.EPROTO) {
-        supported = false;
-      } else if (!RestoreLog.affectsOneEntry(e)) {
+      if (!RestoreLog.affectsOneEntry(e)) {
         throw e;
       }
       return List.of();

@@ -4,6 +4,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.ClusterFeatures;
 import io.sandstore.wire.BackupEntry;
 import io.sandstore.wire.DirectoryEntry;
 import java.io.IOException;
@@ -145,7 +146,8 @@ final class TreeRestore {
 
   private void batchOrRestore(List<BackupEntry> names, FileData data, RestoreBatches batches)
       throws IOException {
-    NewFile small = batches.isSupported() ? readForBatch(names.getFirst(), data) : null;
+    NewFile small =
+        ClusterFeatures.hasBatches(client) ? readForBatch(names.getFirst(), data) : null;
     if (small == null) {
       restoreInode(names, data, null);
     } else {

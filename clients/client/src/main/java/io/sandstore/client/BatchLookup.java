@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
@@ -116,7 +117,7 @@ final class BatchLookup {
 
   /** Returns a member's range in this version of its shard, or empty if that version is gone. */
   private Optional<BatchItem> locate(BatchItem item, Answer shard) throws IOException {
-    ShardIndexes indexes = client.context().shardIndexes();
+    ShardIndexes indexes = client.shardIndexes;
     if (indexes.find(version(shard)).isEmpty()) {
       ShardIndex.of(client, item.path());
     }

@@ -3,6 +3,8 @@ package io.sandstore.client;
 import io.sandstore.client.BatchLookup.Failed;
 import io.sandstore.client.BatchLookup.Plan;
 import io.sandstore.client.BatchWindow.Slot;
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -89,28 +91,15 @@ public final class BatchReader implements Closeable {
         free -= planned.getFirst().length();
         window.add(planned.removeFirst());
       }
-      fetching.add(start(window));
+      fetching.add(
+          Uninterrupted.start(
+              client.host, "batch read", () -> BatchWindow.fetch(client.cluster, window)));
     }
   }
 
-  private CompletableFuture<List<Slot>> start(List<Plan> window) {
-    CompletableFuture<List<Slot>> result = new CompletableFuture<>();
-    Runnable fetch =
-        () -> {
-          try {
-            result.complete(BatchWindow.fetch(client.context(), window));
-          } catch (IOException | InterruptedException | RuntimeException | Error e) {
-            result.completeExceptionally(e);
-          }
-        };
-    client.context().host().threads().start("batch read", fetch);
-    return result;
-  }
-
   private List<Slot> await(CompletableFuture<List<Slot>> window) throws IOException {
-    ClientContext context = client.context();
     try {
-      return context.clusterClient().downloads().await(window, context.config().timeout());
+      return client.cluster.downloads().await(window, client.cluster.timeout());
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException failure
           ? failure
@@ -118,7 +107,7 @@ public final class BatchReader implements Closeable {
     } catch (TimeoutException e) {
       throw new PosixException(Errno.ETIMEDOUT, "timed out reading a batch");
     } catch (InterruptedException e) {
-      throw ClientContext.interrupted(e);
+      throw ClusterClient.interrupted(e);
     }
   }
 

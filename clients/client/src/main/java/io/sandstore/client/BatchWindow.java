@@ -2,6 +2,8 @@ package io.sandstore.client;
 
 import io.sandstore.client.BatchLookup.Plan;
 import io.sandstore.client.BatchLookup.Shared;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Readers;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.wire.Extent;
@@ -40,8 +42,7 @@ final class BatchWindow {
   private BatchWindow() {}
 
   /** Copies the data to the heap, so that a slow consumer holds no buffer of a connection. */
-  static List<Slot> fetch(ClientContext context, List<Plan> plans)
-      throws IOException, InterruptedException {
+  static List<Slot> fetch(ClusterClient cluster, List<Plan> plans) throws IOException {
     List<Slot> slots = plans.stream().map(Slot::new).toList();
     List<Part> remaining = new ArrayList<>();
     for (Slot slot : slots) {
@@ -51,15 +52,13 @@ final class BatchWindow {
       }
     }
     remaining.replaceAll(
-        part ->
-            part.at(
-                context.clusterClient().preferredReplicas(part.range.getBlock(), part.holders)));
+        part -> part.at(cluster.preferredReplicas(part.range.getBlock(), part.holders)));
     while (!remaining.isEmpty()) {
       List<String> holders = remaining.getFirst().holders;
-      RpcClient node = context.clusterClient().replica(holders);
+      RpcClient node = cluster.replica(holders);
       String name = Readers.name(node);
       Predicate<Part> there = part -> part.holders.contains(name) || part.holders.equals(holders);
-      read(context, node, remaining.stream().filter(there).toList());
+      read(cluster, node, remaining.stream().filter(there).toList());
       remaining.removeIf(there);
     }
     return slots;
@@ -82,11 +81,11 @@ final class BatchWindow {
         new Part(slot, (int) (start - item.offset()), range, extent.getHoldersList()));
   }
 
-  private static void read(ClientContext context, RpcClient node, List<Part> parts)
-      throws IOException, InterruptedException {
+  private static void read(ClusterClient cluster, RpcClient node, List<Part> parts)
+      throws IOException {
     ReadRanges.Builder request = ReadRanges.newBuilder();
     parts.forEach(part -> request.addRanges(part.range));
-    try (Frame reply = context.clusterClient().fetch(request.build(), node, context.deadline())) {
+    try (Frame reply = cluster.fetch(request.build(), node, cluster.deadline())) {
       Set<Integer> missing = Set.copyOf(reply.header().getReadRangesReply().getMissingList());
       int offset = 0;
       for (int i = 0; i < parts.size(); i++) {
@@ -100,6 +99,8 @@ final class BatchWindow {
         }
         offset += part.range.getLength();
       }
+    } catch (InterruptedException e) {
+      throw ClusterClient.interrupted(e);
     }
   }
 }

@@ -1,5 +1,8 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.commit.CompoundPacker;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
@@ -21,7 +24,7 @@ public final class BatchWriter {
   public static final int BYTES_MAX = 4 << 20;
 
   /** The limit on their paths and attributes, including about 30 bytes of framing per file. */
-  public static final int METADATA_BYTES_MAX = CompoundSender.COMMAND_BYTES_MAX;
+  public static final int METADATA_BYTES_MAX = CompoundPacker.COMMAND_BYTES_MAX;
 
   /** A step's tag and length, and its range of the block. */
   private static final int FRAMING_BYTES = 12;
@@ -50,12 +53,14 @@ public final class BatchWriter {
   }
 
   private final MetadataClient metadata;
-  private final List<CompoundSender.Item> files = new ArrayList<>();
+  private final CompoundPacker packer;
+  private final List<CompoundPacker.Item> files = new ArrayList<>();
   private long dataBytes;
   private long metadataBytes;
 
   public BatchWriter(SandstoreClient client) {
     this.metadata = client.metadata();
+    this.packer = client.batchPacker;
   }
 
   /** Returns whether the batch stays within its limits if the file is added. */
@@ -77,7 +82,7 @@ public final class BatchWriter {
           "file %d exceeds a batch's limit of %d files, %d bytes of data or %d bytes of metadata"
               .formatted(files.size() + 1, FILES_MAX, BYTES_MAX, METADATA_BYTES_MAX));
     }
-    files.add(new CompoundSender.Item(metadata, file.withUmaskOf(metadata).step()));
+    files.add(new CompoundPacker.Item(metadata, file.withUmaskOf(metadata).step()));
     dataBytes += dataBytes(file);
     metadataBytes += metadataBytes(file);
   }
@@ -99,14 +104,14 @@ public final class BatchWriter {
    *     ETIMEDOUT, either all files or none may exist
    */
   public List<FileStat> commit() throws IOException {
-    List<CompoundSender.Item> batch = List.copyOf(files);
+    List<CompoundPacker.Item> batch = List.copyOf(files);
     files.clear();
     dataBytes = 0;
     metadataBytes = 0;
     if (batch.isEmpty()) {
       return List.of();
     }
-    Compound.Builder op = metadata.context().batchSender().upload(batch).setAtomic(true);
+    Compound.Builder op = packer.upload(batch).setAtomic(true);
     Outcome outcome = metadata.mutate(Command.newBuilder().setCompound(op));
     if (outcome.hasStepFault()) {
       int index = (int) outcome.getValue();
@@ -120,7 +125,7 @@ public final class BatchWriter {
       if (step.hasFault()) {
         throw PosixException.of(step.getFault());
       }
-      created.add(FileStat.of(step.getAttributes()));
+      created.add(FromWire.stat(step.getAttributes()));
     }
     return created;
   }

@@ -1,5 +1,7 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.host.Clock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Change;
@@ -29,14 +31,21 @@ public final class ChangeFeed {
   private static final Pattern POSITION = Pattern.compile("(\\d{1,19})\\.(\\d{1,9})");
   private static final Duration ASK_LIMIT = Duration.ofMillis(1500);
 
+  private final Clock clock;
   private final MetadataClient metadata;
   private final long directory;
   private final boolean recursive;
   private LogPosition after;
 
   /** From now on, or from a position. */
-  ChangeFeed(MetadataClient metadata, long directory, boolean recursive, Optional<String> from)
+  ChangeFeed(
+      Clock clock,
+      MetadataClient metadata,
+      long directory,
+      boolean recursive,
+      Optional<String> from)
       throws IOException {
+    this.clock = clock;
     this.metadata = metadata;
     this.directory = directory;
     this.recursive = recursive;
@@ -74,9 +83,9 @@ public final class ChangeFeed {
    *     from now. ENOTDIR or ESTALE as well if the directory is gone: then {@link #isGone}
    */
   public List<FileChange> next(Duration wait) throws IOException {
-    long end = metadata.context().clock().nanos() + wait.toNanos();
+    long end = clock.nanos() + wait.toNanos();
     while (true) {
-      long leftMs = Math.max(0, (end - metadata.context().clock().nanos()) / 1_000_000);
+      long leftMs = Math.max(0, (end - clock.nanos()) / 1_000_000);
       Answer answer;
       try {
         answer =

@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.transport.AdminClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.ChangeMembers;
 import io.sandstore.wire.ClusterStatus;

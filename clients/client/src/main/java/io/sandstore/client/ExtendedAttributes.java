@@ -1,6 +1,7 @@
 package io.sandstore.client;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.GetXattr;

@@ -1,5 +1,10 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.cache.CacheView;
+import io.sandstore.client.internal.cache.KeptFiles;
+import io.sandstore.client.internal.io.AsOpened;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
@@ -16,6 +21,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
@@ -26,9 +32,13 @@ import java.util.function.Consumer;
  */
 final class FileOpener {
 
+  private final KeptFiles keptFiles;
+  private final Semaphore readAheadPermits;
   private final OpenFileTable openFiles;
 
-  FileOpener(OpenFileTable openFiles) {
+  FileOpener(KeptFiles keptFiles, Semaphore readAheadPermits, OpenFileTable openFiles) {
+    this.keptFiles = keptFiles;
+    this.readAheadPermits = readAheadPermits;
     this.openFiles = openFiles;
   }
 
@@ -40,7 +50,7 @@ final class FileOpener {
       return openWithContents(metadata, location, flags, Optional.empty(), List.of(), _ -> {});
     }
     if (flags.contains(OpenFlag.O_RDONLY) && !flags.contains(OpenFlag.O_CREAT)) {
-      Optional<KeptFiles.Asked> lease = metadata.context().metadataCache().askAtOnce();
+      Optional<KeptFiles.Asked> lease = keptFiles.askAtOnce();
       if (lease.isPresent()) {
         return openWithContents(metadata, location, flags, lease, List.of(), _ -> {});
       }
@@ -119,11 +129,11 @@ final class FileOpener {
                 onFound.accept(found);
                 lease.flatMap(request -> metadata.cache(request, found)).ifPresent(cacheEntry::set);
                 if (hasAllContents(response) && (lease.isEmpty() || cacheEntry.get() != null)) {
-                  contents.set(AsOpened.of(response, metadata.context().readAheadPermits()));
+                  contents.set(AsOpened.of(response, readAheadPermits));
                 } else {
                   response.close();
                 }
-                return checkType(name, flags, FileStat.of(found.getAttributes()));
+                return checkType(name, flags, FromWire.stat(found.getAttributes()));
               });
       file.useContents(contents.get(), cacheEntry.get());
       return file;
@@ -139,7 +149,7 @@ final class FileOpener {
     try (Frame response =
         metadata.lookupWithContents(location, false, List.of(), Optional.empty())) {
       checkType(
-          location.getPath(), flags, FileStat.of(response.header().getAnswer().getAttributes()));
+          location.getPath(), flags, FromWire.stat(response.header().getAnswer().getAttributes()));
       if (hasAllContents(response)) {
         byte[] bytes = new byte[response.payload().remaining()];
         response.payload().get(bytes);
@@ -180,11 +190,9 @@ final class FileOpener {
   /** Returns the permissions that the caller needs for these flags. */
   private static int accessMask(Set<OpenFlag> flags) {
     if (flags.contains(OpenFlag.O_RDONLY)) {
-      return SandstoreClient.READ;
+      return CacheView.READ;
     }
-    return flags.contains(OpenFlag.O_WRONLY)
-        ? SandstoreClient.WRITE
-        : SandstoreClient.READ | SandstoreClient.WRITE;
+    return flags.contains(OpenFlag.O_WRONLY) ? CacheView.WRITE : CacheView.READ | CacheView.WRITE;
   }
 
   private static void checkFlags(String name, Set<OpenFlag> flags) throws PosixException {

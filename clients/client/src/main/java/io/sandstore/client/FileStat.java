@@ -1,7 +1,5 @@
 package io.sandstore.client;
 
-import io.sandstore.wire.Attributes;
-import io.sandstore.wire.FileType;
 import java.time.Instant;
 
 /**
@@ -37,19 +35,7 @@ public record FileStat(
     FIFO,
     SOCKET,
     CHARACTER_DEVICE,
-    BLOCK_DEVICE;
-
-    FileType wire() {
-      return switch (this) {
-        case FILE -> FileType.REGULAR;
-        case DIRECTORY -> FileType.DIRECTORY;
-        case SYMLINK -> FileType.SYMLINK;
-        case FIFO -> FileType.FIFO;
-        case SOCKET -> FileType.SOCKET;
-        case CHARACTER_DEVICE -> FileType.CHARACTER_DEVICE;
-        case BLOCK_DEVICE -> FileType.BLOCK_DEVICE;
-      };
-    }
+    BLOCK_DEVICE
   }
 
   /**
@@ -70,33 +56,6 @@ public record FileStat(
       long mtimeMs,
       long ctimeMs) {
     this(inode, type, mode, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, 0, 0, 0, 0);
-  }
-
-  static FileStat of(Attributes a) {
-    FileType type = a.getType();
-    return new FileStat(
-        a.getInode(),
-        switch (type) {
-          case REGULAR, FILE_TYPE_UNKNOWN, UNRECOGNIZED -> Type.FILE;
-          case DIRECTORY -> Type.DIRECTORY;
-          case SYMLINK -> Type.SYMLINK;
-          case FIFO -> Type.FIFO;
-          case SOCKET -> Type.SOCKET;
-          case CHARACTER_DEVICE -> Type.CHARACTER_DEVICE;
-          case BLOCK_DEVICE -> Type.BLOCK_DEVICE;
-        },
-        a.getMode(),
-        a.getUid(),
-        a.getGid(),
-        a.getSize(),
-        a.getLinks(),
-        a.getAtimeMs(),
-        a.getMtimeMs(),
-        a.getCtimeMs(),
-        a.getAtimeNs(),
-        a.getMtimeNs(),
-        a.getCtimeNs(),
-        a.getDevice());
   }
 
   public boolean isDirectory() {

@@ -1,6 +1,11 @@
 package io.sandstore.client;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.client.internal.io.HandleReader;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.Session;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
@@ -42,7 +47,8 @@ public final class FrozenTree implements Closeable {
 
   private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
 
-  private final ClientContext context;
+  private final Clock clock;
+  private final ClusterClient cluster;
   private final MetadataClient metadata;
   private final OpenFileKeeper keeper;
   private final Attributes attributes;
@@ -55,8 +61,14 @@ public final class FrozenTree implements Closeable {
    */
   public record Page(List<DirectoryEntry> entries, boolean more) {}
 
-  private FrozenTree(MetadataClient metadata, OpenFileKeeper keeper, Attributes attributes) {
-    this.context = metadata.context();
+  private FrozenTree(
+      Clock clock,
+      ClusterClient cluster,
+      MetadataClient metadata,
+      OpenFileKeeper keeper,
+      Attributes attributes) {
+    this.clock = clock;
+    this.cluster = cluster;
     this.metadata = metadata;
     this.keeper = keeper;
     this.attributes = attributes;
@@ -64,7 +76,12 @@ public final class FrozenTree implements Closeable {
 
   /** Implements {@link SandstoreClient#freeze}. */
   static FrozenTree freeze(
-      MetadataClient metadata, OpenFileKeeper keeper, Location directory, boolean large)
+      Clock clock,
+      ClusterClient cluster,
+      MetadataClient metadata,
+      OpenFileKeeper keeper,
+      Location directory,
+      boolean large)
       throws IOException {
     CopyTree.Builder op = CopyTree.newBuilder().setLocation(directory);
     // The primary reserves the whole limit while it copies, so start small and raise it on demand.
@@ -73,7 +90,7 @@ public final class FrozenTree implements Closeable {
         op.setBytesMax(bytes);
         Attributes root = metadata.mutate(Command.newBuilder().setCopyTree(op)).getAttributes();
         keeper.pin(root.getInode());
-        return new FrozenTree(metadata, keeper, root);
+        return new FrozenTree(clock, cluster, metadata, keeper, root);
       } catch (PosixException e) {
         if (e.errno() != Errno.E2BIG || bytes >= (large ? HEAP_BYTES_MAX : HEAP_BYTES_DEFAULT)) {
           throw e;
@@ -88,7 +105,7 @@ public final class FrozenTree implements Closeable {
 
   /** The cluster that it is in: numbers of blocks mean something there, and for ever the same. */
   public String clusterId() {
-    return context.clusterClient().clusterId();
+    return cluster.clusterId();
   }
 
   /** The directory itself, with its extended attributes. */
@@ -163,9 +180,7 @@ public final class FrozenTree implements Closeable {
    */
   public int checksum(Extent extent, int offset, int length) throws IOException {
     ReadBlock range = range(extent, offset, length).build();
-    return retrying(
-        extent,
-        deadline -> context.clusterClient().checksum(range, extent.getHoldersList(), deadline));
+    return retrying(extent, deadline -> cluster.checksum(range, extent.getHoldersList(), deadline));
   }
 
   private interface BlockRequest<T> {
@@ -173,8 +188,8 @@ public final class FrozenTree implements Closeable {
   }
 
   private <T> T retrying(Extent extent, BlockRequest<T> request) throws IOException {
-    Deadline deadline = context.deadline();
-    Deadline retries = blockWasLost ? context.clock().deadline(RETRIES_AFTER_LOSS) : deadline;
+    Deadline deadline = cluster.deadline();
+    Deadline retries = blockWasLost ? clock.deadline(RETRIES_AFTER_LOSS) : deadline;
     try {
       while (true) {
         try {
@@ -192,11 +207,11 @@ public final class FrozenTree implements Closeable {
                 "cannot read block %d from any node: %s"
                     .formatted(extent.getBlock(), e.getMessage()));
           }
-          context.clock().sleep(RETRY);
+          clock.sleep(RETRY);
         }
       }
     } catch (InterruptedException e) {
-      throw ClientContext.interrupted(e);
+      throw ClusterClient.interrupted(e);
     }
   }
 
@@ -210,7 +225,7 @@ public final class FrozenTree implements Closeable {
         range(extent, offset, length)
             .setUnchecked(length >= HandleReader.CLIENT_VERIFIED_BYTES)
             .build();
-    try (Frame answer = context.clusterClient().fetch(range, extent.getHoldersList(), deadline)) {
+    try (Frame answer = cluster.fetch(range, extent.getHoldersList(), deadline)) {
       byte[] bytes = new byte[length];
       ClusterClient.asked(answer, range).get(bytes);
       return bytes;
@@ -224,9 +239,7 @@ public final class FrozenTree implements Closeable {
       Rmdir.Builder op = Rmdir.newBuilder().setLocation(MetadataClient.location(inode()));
       try {
         metadata.mutate(
-            Command.newBuilder().setRmdir(op),
-            Session.ANY,
-            context.clock().deadline(RELEASE_TIMEOUT));
+            Command.newBuilder().setRmdir(op), Session.ANY, clock.deadline(RELEASE_TIMEOUT));
       } catch (IOException e) {
         // The inode is no longer retained, so the cluster collects it.
       }

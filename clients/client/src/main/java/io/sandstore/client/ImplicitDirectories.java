@@ -2,6 +2,8 @@ package io.sandstore.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
@@ -39,7 +41,7 @@ public final class ImplicitDirectories {
             .setImplicit(true);
     Outcome outcome = client.metadata().mutate(Command.newBuilder().setMkdir(op));
     if (outcome.getValue() == 0) {
-      FileStat created = FileStat.of(outcome.getAttributes());
+      FileStat created = FromWire.stat(outcome.getAttributes());
       try {
         client.inode(created.inode()).xattrs().set(MARK, mark(created));
       } catch (PosixException e) {

@@ -1,5 +1,11 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.cache.CacheSession;
+import io.sandstore.client.internal.cache.CacheStore;
+import io.sandstore.client.internal.cache.CachedInode;
+import io.sandstore.client.internal.cache.CachedNames;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Clock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
@@ -58,16 +64,18 @@ public final class InodeCache {
   public record Inode(FileStat stat, long holeBytes, long version) {
 
     private static Inode of(Answer answer, long version) {
-      return new Inode(FileStat.of(answer.getAttributes()), answer.getHoleBytes(), version);
+      return new Inode(FromWire.stat(answer.getAttributes()), answer.getHoleBytes(), version);
     }
   }
 
   private static final int PAGE = 1000;
 
+  private final Clock clock;
   private final MetadataClient metadata;
   private final CacheSession session;
 
-  private InodeCache(MetadataClient metadata, CacheSession session) {
+  private InodeCache(Clock clock, MetadataClient metadata, CacheSession session) {
+    this.clock = clock;
     this.metadata = metadata;
     this.session = session;
   }
@@ -90,7 +98,26 @@ public final class InodeCache {
     if (capacity < 1) {
       throw new IllegalArgumentException("the capacity must be at least 1, not " + capacity);
     }
-    return new InodeCache(client.metadata(), client.context().enableCache(listener, capacity));
+    client.cache.enable(
+        new CacheSession.Listener() {
+          @Override
+          public void invalidate(List<Long> inodes, List<Long> directories)
+              throws InterruptedException {
+            listener.invalidate(inodes, directories);
+          }
+
+          @Override
+          public void release(List<Long> directories) throws InterruptedException {
+            listener.release(directories);
+          }
+
+          @Override
+          public void awaitExpiry() throws InterruptedException {
+            listener.awaitExpiry();
+          }
+        },
+        capacity);
+    return new InodeCache(client.host.clock(), client.metadata(), client.cache);
   }
 
   /** Looks up one name for a caller, without following a symbolic link. */
@@ -125,7 +152,7 @@ public final class InodeCache {
 
   /** Returns the clock by which leases are measured. */
   public Clock clock() {
-    return metadata.context().clock();
+    return clock;
   }
 
   public Inode stat(long inode) throws IOException {
@@ -149,10 +176,7 @@ public final class InodeCache {
    */
   public DirectoryPage list(SandstoreClient caller, long directory, String after)
       throws IOException {
-    WriteBack writeBack = metadata.context().writeBack();
-    if (writeBack != null) {
-      writeBack.settle(directory);
-    }
+    metadata.settle(directory);
     Optional<DirectoryPage> cached =
         session.read(
             Duration.ZERO,
@@ -171,14 +195,12 @@ public final class InodeCache {
    * {@link Listener} is called before another client changes it.
    */
   public Optional<Inode> leased(long inode, Duration atLeast) {
-    return metadata
-        .context()
-        .readCache(
-            atLeast,
-            store -> {
-              CachedInode cached = store.inode(inode);
-              return cached == null ? null : Inode.of(cached.answer(), cached.version());
-            });
+    return metadata.readCache(
+        atLeast,
+        store -> {
+          CachedInode cached = store.inode(inode);
+          return cached == null ? null : Inode.of(cached.answer(), cached.version());
+        });
   }
 
   /**
@@ -186,7 +208,6 @@ public final class InodeCache {
    */
   public boolean isLeased(long directory, String name, long inode, Duration atLeast) {
     return metadata
-        .context()
         .readCache(
             atLeast,
             view ->

@@ -1,7 +1,5 @@
 package io.sandstore.client;
 
-import io.sandstore.wire.FileLock;
-
 /**
  * A lock of a file that somebody has or waits for.
  *
@@ -17,16 +15,4 @@ public record LockHolder(
     boolean shared,
     long start,
     long length,
-    boolean waiting) {
-
-  static LockHolder of(FileLock lock, boolean own) {
-    return new LockHolder(
-        own,
-        lock.getSession(),
-        lock.getWhole(),
-        lock.getShared(),
-        lock.getStart(),
-        lock.getLength(),
-        lock.getWaiting());
-  }
-}
+    boolean waiting) {}

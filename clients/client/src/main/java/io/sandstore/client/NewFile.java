@@ -1,6 +1,7 @@
 package io.sandstore.client;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Expected;
 import io.sandstore.wire.KeepPermissions;

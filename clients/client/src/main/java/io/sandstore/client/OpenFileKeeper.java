@@ -1,5 +1,8 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.io.ClosedFileReporter;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.host.Host;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Mutate;
@@ -11,6 +14,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
 /**
@@ -29,9 +33,11 @@ final class OpenFileKeeper {
    */
   private static final Duration RETAIN_INTERVAL = COMMIT_INTERVAL.plus(COMMIT_INTERVAL);
 
-  static final int INODES_PER_REQUEST = 4096;
+  private static final int INODES_PER_REQUEST = ClosedFileReporter.INODES_PER_REQUEST;
 
-  private final ClientContext context;
+  private final Host host;
+  private final ClusterClient cluster;
+  private final BooleanSupplier closing;
   private final Collection<SandFile> files;
   private final ClosedFileReporter closedFiles;
   private final Set<Long> pinnedInodes = new ConcurrentSkipListSet<>();
@@ -46,11 +52,17 @@ final class OpenFileKeeper {
    * @param files a live, thread-safe view of the open files
    */
   OpenFileKeeper(
-      ClientContext context, Collection<SandFile> files, ClosedFileReporter closedFiles) {
+      Host host,
+      ClusterClient cluster,
+      BooleanSupplier closing,
+      Collection<SandFile> files,
+      ClosedFileReporter closedFiles) {
+    this.host = host;
+    this.cluster = cluster;
+    this.closing = closing;
     this.closedFiles = closedFiles;
-    this.context = context;
     this.files = files;
-    this.holderId = context.host().random().nextLong() | 1;
+    this.holderId = host.random().nextLong() | 1;
   }
 
   /** Retains an inode that has neither a name nor a handle, such as the root of a frozen tree. */
@@ -67,32 +79,29 @@ final class OpenFileKeeper {
   /** Starts the thread unless it is running. Call this after adding a file. */
   void start() {
     if (running.compareAndSet(false, true)) {
-      context.host().threads().start("tend open files", this::run);
+      host.threads().start("tend open files", this::run);
     }
   }
 
   /** Reports the inodes in use in the background, unless a report is in flight. */
   void report() {
     if (retaining.compareAndSet(false, true)) {
-      context.host().threads().start("retain open files", this::retainAll);
+      host.threads().start("retain open files", this::retainAll);
     }
   }
 
   private boolean isNeeded() {
-    return !context.isClosed() && (!files.isEmpty() || !pinnedInodes.isEmpty());
+    return !closing.getAsBoolean() && (!files.isEmpty() || !pinnedInodes.isEmpty());
   }
 
   private void run() {
     try {
       for (long round = 1; isNeeded(); round++) {
-        context.clock().sleep(COMMIT_INTERVAL);
-        long cutoffNanos = context.clock().nanos() - COMMIT_INTERVAL.toNanos();
+        host.clock().sleep(COMMIT_INTERVAL);
+        long cutoffNanos = host.clock().nanos() - COMMIT_INTERVAL.toNanos();
         for (SandFile file : files) {
           if (file.hasPendingBlocks()) {
-            context
-                .host()
-                .threads()
-                .start("settle", () -> file.commitBlocksSentBefore(cutoffNanos));
+            host.threads().start("settle", () -> file.commitBlocksSentBefore(cutoffNanos));
           }
         }
         if (round % 2 == 0) {
@@ -118,7 +127,9 @@ final class OpenFileKeeper {
       List<Long> open = files.stream().map(SandFile::inode).toList();
       List<Long> inodes =
           Stream.concat(open.stream(), pinnedInodes.stream()).distinct().sorted().toList();
-      for (int from = 0; from < inodes.size() && !context.isClosed(); from += INODES_PER_REQUEST) {
+      for (int from = 0;
+          from < inodes.size() && !closing.getAsBoolean();
+          from += INODES_PER_REQUEST) {
         int to = Math.min(inodes.size(), from + INODES_PER_REQUEST);
         retain(inodes.subList(from, to));
       }
@@ -145,9 +156,7 @@ final class OpenFileKeeper {
     Mutate.Builder request =
         Mutate.newBuilder().setCommand(Command.newBuilder().setRetainOrphans(retain));
     try {
-      context
-          .clusterClient()
-          .call(Header.newBuilder().setMutate(request), context.clock().deadline(RETAIN_INTERVAL));
+      cluster.call(Header.newBuilder().setMutate(request), host.clock().deadline(RETAIN_INTERVAL));
     } catch (IOException e) {
       // The next round retries well before the retention period expires.
     }

@@ -1,8 +1,19 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.io.BufferReclaimer;
+import io.sandstore.client.internal.io.ClosedFileReporter;
+import io.sandstore.client.internal.io.WriteBuffers;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.HandoverState;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileType;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -10,6 +21,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,21 +30,32 @@ import org.jspecify.annotations.Nullable;
  */
 final class OpenFileTable implements BufferReclaimer {
 
-  /** The limit on open files. Each one is reported to the cluster periodically. */
-  static final int OPEN_MAX = 65_536;
-
   /** Finds or creates the file to open, and checks that it can be opened. */
   interface Resolver {
     FileStat resolve() throws IOException;
   }
 
+  /** Constructs a handle. */
+  interface Factory {
+    SandFile create(
+        MetadataClient caller,
+        long id,
+        FileStat stat,
+        boolean readable,
+        boolean writable,
+        boolean append,
+        HandoverState.@Nullable Open record);
+  }
+
   private record IdleBuffer(SandFile file, int bytes) {}
 
-  private final ClientContext context;
-  private final LockKeeper lockKeeper;
-  private final @Nullable Handover handover;
+  private final WriteBuffers writeBuffers;
+  private final Semaphore readAheadPermits;
+  private final int readAheadLimit;
+  private final Factory factory;
+  private final @Nullable HandoverState handover;
   private final AtomicLong lastId;
-  private final Semaphore permits = new Semaphore(OPEN_MAX);
+  private final Semaphore permits = new Semaphore(HandoverState.OPEN_MAX);
 
   /** Sorted by handle ID, because a simulation needs a deterministic iteration order. */
   private final Set<SandFile> files =
@@ -44,21 +67,27 @@ final class OpenFileTable implements BufferReclaimer {
   /**
    * @param handover records the open files for a successor process; null if there will be none
    */
-  OpenFileTable(ClientContext context, LockKeeper lockKeeper, @Nullable Handover handover) {
-    this.context = context;
-    this.lockKeeper = lockKeeper;
+  OpenFileTable(
+      Host host,
+      ClusterClient cluster,
+      BooleanSupplier closing,
+      WriteBuffers writeBuffers,
+      Semaphore readAheadPermits,
+      Factory factory,
+      @Nullable HandoverState handover) {
+    this.writeBuffers = writeBuffers;
+    this.readAheadPermits = readAheadPermits;
+    this.readAheadLimit = readAheadPermits.availablePermits();
+    this.factory = factory;
     this.handover = handover;
     this.lastId = new AtomicLong(handover == null ? 0 : handover.serial());
-    this.closedFiles = new ClosedFileReporter(context);
-    this.keeper = new OpenFileKeeper(context, Collections.unmodifiableSet(files), closedFiles);
+    this.closedFiles = new ClosedFileReporter(host, cluster, closing);
+    this.keeper =
+        new OpenFileKeeper(host, cluster, closing, Collections.unmodifiableSet(files), closedFiles);
   }
 
   OpenFileKeeper keeper() {
     return keeper;
-  }
-
-  LockKeeper lockKeeper() {
-    return lockKeeper;
   }
 
   /**
@@ -66,7 +95,7 @@ final class OpenFileTable implements BufferReclaimer {
    * limit creates nothing.
    *
    * @param name identifies the file in error messages
-   * @throws PosixException EMFILE if {@link #OPEN_MAX} files are open
+   * @throws PosixException EMFILE if {@link HandoverState#OPEN_MAX} files are open
    */
   SandFile open(MetadataClient metadata, String name, Set<OpenFlag> flags, Resolver resolver)
       throws IOException {
@@ -76,7 +105,7 @@ final class OpenFileTable implements BufferReclaimer {
           "cannot open "
               + name
               + ": this client has "
-              + OPEN_MAX
+              + HandoverState.OPEN_MAX
               + " files open, which is the limit");
     }
     boolean opened = false;
@@ -86,9 +115,9 @@ final class OpenFileTable implements BufferReclaimer {
       boolean readable = !flags.contains(OpenFlag.O_WRONLY);
       boolean writable = !flags.contains(OpenFlag.O_RDONLY);
       boolean append = flags.contains(OpenFlag.O_APPEND);
-      Handover.Open record =
+      HandoverState.Open record =
           handover == null ? null : handover.open(id, stat.inode(), readable, writable, append);
-      SandFile file = new SandFile(metadata, this, id, stat, readable, writable, append, record);
+      SandFile file = factory.create(metadata, id, stat, readable, writable, append, record);
       closedFiles.opened(file.inode());
       files.add(file);
       keeper.start();
@@ -101,12 +130,29 @@ final class OpenFileTable implements BufferReclaimer {
     }
   }
 
-  /** Adds a file that a predecessor process had open. The caller starts the {@link #keeper}. */
-  SandFile adopt(MetadataClient metadata, FileStat stat, Handover.Open record) {
+  /**
+   * Reopens the predecessor's files with their IDs, access modes and locks. Waits for no request.
+   */
+  List<SandFile> reopenFiles(MetadataClient metadata) {
+    List<SandFile> reopened = new ArrayList<>();
+    for (HandoverState.Open record :
+        handover == null ? List.<HandoverState.Open>of() : handover.files()) {
+      Attributes known =
+          Attributes.newBuilder().setInode(record.inode()).setType(FileType.REGULAR).build();
+      reopened.add(adopt(metadata, FromWire.stat(known), record));
+    }
+    if (!reopened.isEmpty()) {
+      keeper.start();
+      // The predecessor's last report may be old, and this process may not live to its first one.
+      keeper.report();
+    }
+    return reopened;
+  }
+
+  private SandFile adopt(MetadataClient metadata, FileStat stat, HandoverState.Open record) {
     SandFile file =
-        new SandFile(
+        factory.create(
             metadata,
-            this,
             record.id(),
             stat,
             record.isReadable(),
@@ -121,7 +167,7 @@ final class OpenFileTable implements BufferReclaimer {
   }
 
   /** Frees the slot of a closed file, and its handover record if it has one. */
-  void remove(SandFile file, Handover.@Nullable Open record) {
+  void remove(SandFile file, HandoverState.@Nullable Open record) {
     if (files.remove(file)) {
       if (record != null) {
         record.close();
@@ -155,7 +201,7 @@ final class OpenFileTable implements BufferReclaimer {
 
   @Override
   public void reclaimWriteBuffer() {
-    if (context.writeBuffers().areEnoughUploading()) {
+    if (writeBuffers.areEnoughUploading()) {
       return; // The cluster is the bottleneck, and smaller blocks would slow it further.
     }
     List<IdleBuffer> buffers =
@@ -174,16 +220,15 @@ final class OpenFileTable implements BufferReclaimer {
 
   @Override
   public boolean tryAcquireReadAhead(long handleId) {
-    Semaphore readAhead = context.readAheadPermits();
-    if (readAhead.tryAcquire()) {
+    if (readAheadPermits.tryAcquire()) {
       return true;
     }
     List<SandFile> readers =
         files.stream().filter(file -> file.id() != handleId && file.readAheadHeld() > 0).toList();
-    int share = Math.max(1, context.readAheadLimit() / (readers.size() + 1));
+    int share = Math.max(1, readAheadLimit / (readers.size() + 1));
     for (SandFile reader : readers) {
       reader.trimReadAhead(share);
-      if (readAhead.tryAcquire()) {
+      if (readAheadPermits.tryAcquire()) {
         return true;
       }
     }

@@ -1,7 +1,8 @@
 package io.sandstore.client;
 
-import static io.sandstore.client.MetadataClient.location;
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.FileSystemStats;

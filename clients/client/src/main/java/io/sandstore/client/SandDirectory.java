@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.SetAttributes;
@@ -42,7 +43,7 @@ public final class SandDirectory {
    * @throws io.sandstore.rpc.PosixException ESTALE if this directory's cluster was replaced
    */
   Location operand(String path) throws IOException {
-    metadata.context().clusterClient().requireNotAbandoned();
+    client.cluster.requireNotAbandoned();
     return location(path);
   }
 

@@ -1,13 +1,22 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.cache.KeptFiles;
+import io.sandstore.client.internal.io.AsOpened;
+import io.sandstore.client.internal.io.HandleLocks;
+import io.sandstore.client.internal.io.HandleReader;
+import io.sandstore.client.internal.io.HandleWriter;
+import io.sandstore.client.internal.io.LayoutSource;
+import io.sandstore.client.internal.io.ReadPieces;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.HandoverState;
+import io.sandstore.client.internal.session.Session;
+import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Allocate;
-import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.LockFile;
-import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
 import java.io.Closeable;
@@ -20,6 +29,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,7 +71,11 @@ public final class SandFile implements Closeable {
     }
   }
 
-  private final ClientContext context;
+  /** The objects that do the work of one handle. */
+  record Parts(HandleLocks locks, LayoutSource layouts, HandleReader reader, HandleWriter writer) {}
+
+  private final Session session;
+  private final Supplier<@Nullable WriteBackCache> enabledWriteBack;
   private final MetadataClient metadata;
   private final OpenFileTable table;
   private final long id;
@@ -81,18 +95,20 @@ public final class SandFile implements Closeable {
   private final AtomicBoolean committingInBackground = new AtomicBoolean();
 
   /** The state that a successor process needs, or null if there will be no successor. */
-  private final Handover.@Nullable Open handoverRecord;
+  private final HandoverState.@Nullable Open handoverRecord;
 
   /** Whether a predecessor opened the file and the outcome of its writes is still unknown. */
   private volatile boolean inheritedWritesUnknown;
 
   /** Null unless write-back was enabled when the file was opened. */
-  private final WriteBack.@Nullable Descriptor descriptor;
+  private final WriteBackCache.@Nullable Descriptor descriptor;
 
   private long position;
   private volatile boolean closed;
 
   SandFile(
+      Session session,
+      Supplier<@Nullable WriteBackCache> enabledWriteBack,
       MetadataClient metadata,
       OpenFileTable table,
       long id,
@@ -100,8 +116,10 @@ public final class SandFile implements Closeable {
       boolean readable,
       boolean writable,
       boolean append,
-      Handover.@Nullable Open handoverRecord) {
-    this.context = metadata.context();
+      HandoverState.@Nullable Open handoverRecord,
+      Parts parts) {
+    this.session = session;
+    this.enabledWriteBack = enabledWriteBack;
     this.metadata = metadata;
     this.table = table;
     this.id = id;
@@ -111,11 +129,11 @@ public final class SandFile implements Closeable {
     this.writable = writable;
     this.append = append;
     this.handoverRecord = handoverRecord;
-    this.locks = new HandleLocks(metadata, table.lockKeeper(), inode, id, handoverRecord);
-    this.layouts = new LayoutSource(metadata, inode);
-    this.reader = new HandleReader(context, layouts, new ReadAhead(context, table, id), inode);
-    this.writer = new HandleWriter(metadata, table, locks, layouts, inode, append, handoverRecord);
-    WriteBack writeBack = context.writeBack();
+    this.locks = parts.locks;
+    this.layouts = parts.layouts;
+    this.reader = parts.reader;
+    this.writer = parts.writer;
+    WriteBackCache writeBack = enabledWriteBack.get();
     this.descriptor = writeBack == null ? null : writeBack.open(metadata, stat, readable);
   }
 
@@ -208,7 +226,7 @@ public final class SandFile implements Closeable {
       return count;
     } finally {
       lock.unlock();
-      yieldBufferIfContended();
+      writer.yieldBufferIfContended();
     }
   }
 
@@ -223,20 +241,14 @@ public final class SandFile implements Closeable {
       return writer.write(from, offset);
     } finally {
       lock.unlock();
-      yieldBufferIfContended();
-    }
-  }
-
-  private void yieldBufferIfContended() {
-    if (context.writeBuffers().isContended()) {
-      table.reclaimWriteBuffer();
+      writer.yieldBufferIfContended();
     }
   }
 
   /** Makes everything written so far durable and visible. */
   public void fsync() throws IOException {
     flush();
-    WriteBack writeBack = context.writeBack();
+    WriteBackCache writeBack = enabledWriteBack.get();
     if (descriptor != null) {
       descriptor.sync();
     } else if (writeBack != null) {
@@ -391,10 +403,7 @@ public final class SandFile implements Closeable {
     try {
       checkOpen("stat", Required.ANY);
       writer.flushIfDirty();
-      Optional<Answer> cached = context.metadataCache().find(inode);
-      return cached.isPresent()
-          ? FileStat.of(cached.get().getAttributes())
-          : metadata.lookup(Lookup.newBuilder().setInode(inode));
+      return layouts.stat();
     } finally {
       lock.unlock();
     }
@@ -460,7 +469,7 @@ public final class SandFile implements Closeable {
    */
   long copyFrom(SandFile source, long sourceOffset, long offset, long length, boolean prepaid)
       throws IOException {
-    if (source.context != context) {
+    if (source.table != table) {
       throw error(
           Errno.EXDEV, "copy to", "source inode " + source.inode + " was opened by another client");
     }
@@ -564,7 +573,7 @@ public final class SandFile implements Closeable {
   /** Applies a command, which fails if the session that holds this handle's locks has expired. */
   private Outcome changeLayout(Command.Builder command) throws IOException {
     layouts.recordLocalChange();
-    return metadata.mutate(command, locks.session(), context.deadline());
+    return metadata.mutate(command, locks.session());
   }
 
   // --- Locks ---
@@ -710,7 +719,7 @@ public final class SandFile implements Closeable {
       return false;
     }
     resolveInheritedWrites();
-    return handoverRecord.takeLoss(context.session().numbers().asking());
+    return handoverRecord.takeLoss(session.numbers().asking());
   }
 
   /**
@@ -728,7 +737,7 @@ public final class SandFile implements Closeable {
 
   private void resolveInheritedWrites() throws IOException {
     if (inheritedWritesUnknown) {
-      context.openSession(context.deadline());
+      session.id();
       inheritedWritesUnknown = false;
     }
   }

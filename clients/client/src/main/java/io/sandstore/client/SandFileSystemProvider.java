@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.io.ReadPieces;
 import io.sandstore.client.nio.ProviderOperations;
 import io.sandstore.host.Host;
 import java.io.IOException;
@@ -196,12 +197,12 @@ public final class SandFileSystemProvider extends FileSystemProvider {
 
     Access(SandstoreClient client) {
       this.client = client;
-      this.smallReadCache = new ReadPieces(client.context());
+      this.smallReadCache = new ReadPieces(client.cluster);
     }
 
     @Override
     public Host host() {
-      return client.context().host();
+      return client.host;
     }
 
     @Override

@@ -1,5 +1,7 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Link;
@@ -36,7 +38,7 @@ public final class SandInode {
    */
   public FileStat access(int mask) throws IOException {
     Access op = Access.newBuilder().setInode(inode).setMask(mask).build();
-    return FileStat.of(metadata.query(Query.newBuilder().setAccess(op)).getAttributes());
+    return FromWire.stat(metadata.query(Query.newBuilder().setAccess(op)).getAttributes());
   }
 
   public FileStat setattr(AttributeChange change) throws IOException {
@@ -60,7 +62,7 @@ public final class SandInode {
   /** One more name; see {@link SandstoreClient#link(String, String)}. */
   public FileStat link(SandDirectory directory, String name) throws IOException {
     Link op = Link.newBuilder().setInode(inode).setTo(directory.operand(name)).build();
-    return FileStat.of(metadata.mutate(Command.newBuilder().setLink(op)).getAttributes());
+    return FromWire.stat(metadata.mutate(Command.newBuilder().setLink(op)).getAttributes());
   }
 
   public ExtendedAttributes xattrs() {

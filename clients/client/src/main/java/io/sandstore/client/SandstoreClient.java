@@ -1,7 +1,30 @@
 package io.sandstore.client;
 
-import static io.sandstore.client.MetadataClient.location;
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
+import io.sandstore.client.internal.cache.CacheSession;
+import io.sandstore.client.internal.cache.KeptFiles;
+import io.sandstore.client.internal.commit.CompoundPacker;
+import io.sandstore.client.internal.commit.GroupCommit;
+import io.sandstore.client.internal.io.HandleLocks;
+import io.sandstore.client.internal.io.HandleReader;
+import io.sandstore.client.internal.io.HandleWriter;
+import io.sandstore.client.internal.io.LayoutSource;
+import io.sandstore.client.internal.io.LockKeeper;
+import io.sandstore.client.internal.io.ReadAhead;
+import io.sandstore.client.internal.io.WriteBuffers;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.HandoverState;
+import io.sandstore.client.internal.session.Session;
+import io.sandstore.client.internal.transport.AdminClient;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.client.internal.transport.ClusterRecord;
+import io.sandstore.client.internal.transport.ClusterWatch;
+import io.sandstore.client.internal.transport.DoorSign;
+import io.sandstore.client.internal.writeback.Journal;
+import io.sandstore.client.internal.writeback.WriteBackCache;
+import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.rpc.PosixException;
@@ -10,17 +33,25 @@ import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
+import io.sandstore.wire.Header;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
+import io.sandstore.wire.Ping;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.StatFs;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -46,11 +77,32 @@ public final class SandstoreClient implements Closeable {
   /** The only part that differs between the identities of one client. */
   private final MetadataClient metadata;
 
-  private final ClientContext context;
+  // For the API classes whose public constructors take a client. They pass on what is needed.
+  final Host host;
+  final ClusterClient cluster;
+  final ClusterLevel level;
+  final CacheSession cache;
+  final CompoundPacker batchPacker;
+  final GroupCommit groupCommit;
+  final ShardIndexes shardIndexes;
+  final WriteBuffers writeBuffers;
+
+  /** One permit for each chunk that a reader keeps on the heap between two reads. */
+  final Semaphore readCopyPermits;
+
+  private final ClientConfig config;
+  private final @Nullable HandoverState handover;
+  private final ClusterWatch watch;
+  private final Session session;
+  private final KeptFiles keptFiles;
+  private final AtomicReference<@Nullable WriteBackCache> writeBack;
   private final OpenFileTable openFiles;
   private final FileOpener opener;
   private final AdminClient admin;
-  private final MountTakeover takeover;
+  private final List<DoorSign> doors;
+
+  /** Stops background tasks. Requests work until {@link #disconnect}, so files can still flush. */
+  private final AtomicBoolean closing;
 
   /** Creates a client from the addresses of one or more nodes, as {@code host:port[,...]}. */
   public static SandstoreClient connect(String seeds) {
@@ -66,18 +118,45 @@ public final class SandstoreClient implements Closeable {
    * from such a client. See {@link #inherited} and {@link #asked}.
    */
   public static SandstoreClient continued(Host host, ClientConfig config, Handover handover) {
-    return new SandstoreClient(host, config, handover);
+    return new SandstoreClient(host, config, handover.state);
   }
 
-  private SandstoreClient(Host host, ClientConfig config, @Nullable Handover handover) {
-    this.context = new ClientContext(host, config, handover);
-    this.metadata = new MetadataClient(context);
+  /** Constructs every part of the client, from the connections up. */
+  private SandstoreClient(Host host, ClientConfig config, @Nullable HandoverState handover) {
+    this.host = host;
+    this.config = config;
+    this.handover = handover;
+    closing = new AtomicBoolean();
+    doors = new CopyOnWriteArrayList<>();
+    cluster =
+        new ClusterClient(
+            host, config, handover == null ? ClusterRecord.none() : handover.cluster());
+    level = new ClusterLevel(host.clock(), cluster);
+    watch = new ClusterWatch(host, config, cluster);
+    admin = new AdminClient(host.clock(), cluster);
+    cache = new CacheSession(host, cluster);
+    keptFiles = new KeptFiles(host, cluster);
+    session = new Session(host, cluster, cache, handover);
+    batchPacker = new CompoundPacker(cluster, config.inlineBytes());
+    groupCommit = new GroupCommit(host, level, new CompoundPacker(cluster, config.inlineBytes()));
+    writeBack = new AtomicReference<>();
+    metadata =
+        new MetadataClient(
+            host.clock(), cluster, session, keptFiles, cache, writeBack::get, Optional.empty(), 0);
+    shardIndexes = new ShardIndexes(ShardIndexes.BYTES_MAX);
+    writeBuffers = new WriteBuffers(config.writeBufferBytes(), config.blockBytes());
+    readCopyPermits = new Semaphore(ReadAhead.COPIES_MAX);
+    // One for each receive buffer with unread data. The other half stays free for responses.
+    Semaphore readAheadPermits = new Semaphore(host.buffers().size() / 2);
     // Every lock wait takes a command, so no ticket of a predecessor exceeds its sequence number.
-    LockKeeper lockKeeper = new LockKeeper(metadata, handover == null ? 0 : handover.sequence());
-    this.openFiles = new OpenFileTable(context, lockKeeper, handover);
-    this.opener = new FileOpener(openFiles);
-    this.admin = new AdminClient(context);
-    this.takeover = new MountTakeover(context.session().numbers(), openFiles, handover);
+    long lastTicket = handover == null ? 0 : handover.sequence();
+    LockKeeper lockKeeper = new LockKeeper(host, session, closing::get, metadata, lastTicket);
+    OpenFileTable.Factory files = fileFactory(lockKeeper, readAheadPermits);
+    openFiles =
+        new OpenFileTable(
+            host, cluster, closing::get, writeBuffers, readAheadPermits, files, handover);
+    opener = new FileOpener(keptFiles, readAheadPermits, openFiles);
+    watch.start();
   }
 
   /** Creates a view of {@code base} with other credentials and the umask of {@code identity}. */
@@ -87,11 +166,26 @@ public final class SandstoreClient implements Closeable {
 
   private SandstoreClient(SandstoreClient base, MetadataClient metadata) {
     this.metadata = metadata;
-    this.context = base.context;
+    this.host = base.host;
+    this.cluster = base.cluster;
+    this.level = base.level;
+    this.cache = base.cache;
+    this.batchPacker = base.batchPacker;
+    this.groupCommit = base.groupCommit;
+    this.shardIndexes = base.shardIndexes;
+    this.writeBuffers = base.writeBuffers;
+    this.readCopyPermits = base.readCopyPermits;
+    this.config = base.config;
+    this.handover = base.handover;
+    this.watch = base.watch;
+    this.session = base.session;
+    this.keptFiles = base.keptFiles;
+    this.writeBack = base.writeBack;
     this.openFiles = base.openFiles;
     this.opener = base.opener;
     this.admin = base.admin;
-    this.takeover = base.takeover;
+    this.doors = base.doors;
+    this.closing = base.closing;
   }
 
   /**
@@ -334,7 +428,8 @@ public final class SandstoreClient implements Closeable {
    *     EPROTO below feature level 8
    */
   public FrozenTree freeze(String directory, boolean large) throws IOException {
-    return FrozenTree.freeze(metadata, openFiles.keeper(), location(directory), large);
+    return FrozenTree.freeze(
+        host.clock(), cluster, metadata, openFiles.keeper(), location(directory), large);
   }
 
   /** Creates a directory with the given permission bits. */
@@ -397,7 +492,8 @@ public final class SandstoreClient implements Closeable {
    * @param recursive whether to include all descendants
    */
   public ChangeFeed watch(String directory, boolean recursive) throws IOException {
-    return new ChangeFeed(metadata, stat(directory).inode(), recursive, Optional.empty());
+    return new ChangeFeed(
+        host.clock(), metadata, stat(directory).inode(), recursive, Optional.empty());
   }
 
   /**
@@ -406,7 +502,8 @@ public final class SandstoreClient implements Closeable {
    * @param position the {@link ChangeFeed#position} of an earlier feed of this cluster
    */
   public ChangeFeed watch(String directory, boolean recursive, String position) throws IOException {
-    return new ChangeFeed(metadata, stat(directory).inode(), recursive, Optional.of(position));
+    return new ChangeFeed(
+        host.clock(), metadata, stat(directory).inode(), recursive, Optional.of(position));
   }
 
   // --- The cluster ---
@@ -418,12 +515,12 @@ public final class SandstoreClient implements Closeable {
 
   /** Returns the cluster's ID, or "" before the first response. It never changes afterwards. */
   public String clusterId() {
-    return context.clusterClient().clusterId();
+    return cluster.clusterId();
   }
 
   /** Sends a request that does no work, to measure the cost of the network and the framing. */
   public void ping() throws IOException {
-    admin.ping();
+    cluster.call(Header.newBuilder().setPing(Ping.getDefaultInstance()));
   }
 
   /**
@@ -434,7 +531,9 @@ public final class SandstoreClient implements Closeable {
    * @param users returns its current number of users
    */
   public void showAsDoor(String kind, String name, IntSupplier users) {
-    context.show(new DoorSign(kind, name, users));
+    DoorSign door = new DoorSign(kind, name, users);
+    doors.add(door);
+    door.start(host, cluster, closing::get);
   }
 
   /**
@@ -495,15 +594,15 @@ public final class SandstoreClient implements Closeable {
   /** Flushes and closes all open files, then disconnects. Throws the last failure of a file. */
   @Override
   public void close() throws IOException {
-    context.markClosed();
+    closing.set(true);
     IOException failure = openFiles.closeAll();
     try {
-      WriteBack writeBack = context.writeBack();
-      if (writeBack != null) {
-        writeBack.close();
+      WriteBackCache changes = writeBack.get();
+      if (changes != null) {
+        changes.close();
       }
     } finally {
-      context.disconnect();
+      disconnect();
     }
     if (failure != null) {
       throw failure;
@@ -515,7 +614,7 @@ public final class SandstoreClient implements Closeable {
    * by a new one at the same addresses. Every call of this client then fails with ESTALE.
    */
   public boolean isClusterReplaced() throws IOException {
-    return context.clusterWatch().isReplaced();
+    return watch.isReplaced();
   }
 
   /**
@@ -524,16 +623,34 @@ public final class SandstoreClient implements Closeable {
    * one.
    */
   public SandstoreClient reconnect() {
-    Handover handover =
-        takeover.reset(
-            () -> {
-              context.markClosed();
-              var _ = openFiles.closeAll();
-              context.disconnect();
-            });
-    SandstoreClient next = new SandstoreClient(context.host(), context.config(), handover);
-    context.registrations().forEach(next.context::show);
-    return new SandstoreClient(next, metadata.in(next.context));
+    SandstoreClient next;
+    if (handover == null) {
+      discard();
+      next = new SandstoreClient(host, config);
+    } else {
+      next = new SandstoreClient(host, config, handover.reset(this::discard));
+    }
+    doors.forEach(door -> next.showAsDoor(door.kind(), door.name(), door.users()));
+    return new SandstoreClient(next, next.metadata.as(metadata));
+  }
+
+  private void discard() {
+    closing.set(true);
+    var _ = openFiles.closeAll();
+    disconnect();
+  }
+
+  /** Returns all leases, closes the session and closes the connections. */
+  private void disconnect() {
+    try {
+      keptFiles.close();
+      cache.close();
+      session.close();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    watch.close();
+    cluster.close();
   }
 
   // --- Takeover by another process ---
@@ -551,12 +668,16 @@ public final class SandstoreClient implements Closeable {
    * @param name an ID that is unique among unanswered requests; not 0 or -1
    */
   public <T> T asked(long name, Request<T> request) throws IOException {
-    return takeover.run(name, request);
+    try {
+      return session.numbers().call(name, request::run);
+    } catch (InterruptedException e) {
+      throw ClusterClient.interrupted(e);
+    }
   }
 
   /** Records that the application has received a result, so the request will not be repeated. */
   public void answered(long name) {
-    takeover.complete(name);
+    session.numbers().answered(name);
   }
 
   /**
@@ -564,7 +685,7 @@ public final class SandstoreClient implements Closeable {
    * once, before any other method, because it determines whether written data counts as lost.
    */
   public void askedAgain(Set<Long> names) {
-    takeover.completeAllExcept(names);
+    session.numbers().answeredAllBut(names);
   }
 
   /**
@@ -572,14 +693,10 @@ public final class SandstoreClient implements Closeable {
    * once, after {@link #askedAgain}.
    */
   public List<SandFile> inherited() {
-    return takeover.reopenFiles(metadata);
+    return openFiles.reopenFiles(metadata);
   }
 
   // --- For the other entry points of this package ---
-
-  ClientContext context() {
-    return context;
-  }
 
   MetadataClient metadata() {
     return metadata;
@@ -587,5 +704,57 @@ public final class SandstoreClient implements Closeable {
 
   FileOpener opener() {
     return opener;
+  }
+
+  WriteBackCache enableWriteBack(ByteBuffer memory, Consumer<String> warnings) {
+    if (!cache.isEnabled() || writeBack.get() != null) {
+      throw new IllegalStateException(
+          "write-back needs an inode cache, and can be enabled only once");
+    }
+    Journal journal = new Journal(host, cluster, config.inlineBytes(), memory, warnings);
+    WriteBackCache changes = new WriteBackCache(host, cluster, session, cache, journal);
+    cache.setOwner(changes);
+    writeBack.set(changes);
+    return changes;
+  }
+
+  private OpenFileTable.Factory fileFactory(LockKeeper lockKeeper, Semaphore readAheadPermits) {
+    Clock clock = host.clock();
+    return (caller, id, stat, readable, writable, append, record) -> {
+      long inode = stat.inode();
+      var locks = new HandleLocks(host, cluster, session, caller, lockKeeper, inode, id, record);
+      var layouts = new LayoutSource(clock, keptFiles, cache, caller, inode);
+      var ahead = new ReadAhead(clock, cluster, readAheadPermits, readCopyPermits, openFiles, id);
+      var reader = new HandleReader(clock, cluster, keptFiles, layouts, ahead, inode);
+      var writer =
+          new HandleWriter(
+              host,
+              config,
+              cluster,
+              session.numbers(),
+              writeBuffers,
+              groupCommit,
+              writeBack::get,
+              caller,
+              openFiles,
+              locks,
+              layouts,
+              inode,
+              append,
+              record);
+      var parts = new SandFile.Parts(locks, layouts, reader, writer);
+      return new SandFile(
+          session,
+          writeBack::get,
+          caller,
+          openFiles,
+          id,
+          stat,
+          readable,
+          writable,
+          append,
+          record,
+          parts);
+    };
   }
 }

@@ -49,14 +49,12 @@ public final class ShardIndex {
   public static ShardIndex of(
       SandstoreClient client, String version, TarReader.Source shard, long size)
       throws IOException {
-    return client.context().shardIndexes().get(version, () -> ShardScanner.scan(shard, size));
+    return client.shardIndexes.get(version, () -> ShardScanner.scan(shard, size));
   }
 
   static ShardIndex of(SandstoreClient client, PinnedFile shard) throws IOException {
-    return client
-        .context()
-        .shardIndexes()
-        .get(shard.version(), () -> ShardScanner.scan(shard::read, shard.version().size()));
+    return client.shardIndexes.get(
+        shard.version(), () -> ShardScanner.scan(shard::read, shard.version().size()));
   }
 
   /** Returns the members sorted by name. Of several with one name, the last one counts. */

@@ -1,7 +1,9 @@
 package io.sandstore.client;
 
-import static io.sandstore.client.MetadataClient.location;
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
+import io.sandstore.client.internal.cache.CachedNames;
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
@@ -30,7 +32,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Snapshots {
   /** The name of the hidden directory that holds a directory's snapshots. */
-  public static final String DIRECTORY = ".snapshots";
+  public static final String DIRECTORY = CachedNames.SNAPSHOTS;
 
   /**
    * Describes a snapshot.

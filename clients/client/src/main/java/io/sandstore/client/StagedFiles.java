@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;

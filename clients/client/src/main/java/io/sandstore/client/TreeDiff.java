@@ -1,7 +1,8 @@
 package io.sandstore.client;
 
-import static io.sandstore.client.MetadataClient.location;
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DiffTrees;
 import io.sandstore.wire.PathDifference;
@@ -71,7 +72,7 @@ public final class TreeDiff {
     attributes.clear();
     for (PathDifference found : page.getDifferencesList()) {
       attributes.put(found.getPath(), List.copyOf(found.getAttributesList()));
-      FileStat stat = FileStat.of(found.hasNow() ? found.getNow() : found.getBefore());
+      FileStat stat = FromWire.stat(found.hasNow() ? found.getNow() : found.getBefore());
       if (found.getCompareBytes() && !hasEqualBytes(found)) {
         entries.add(new Entry(found.getPath(), Kind.CHANGED, stat));
       } else if (found.getKind() != PathDifference.Kind.SAME) {

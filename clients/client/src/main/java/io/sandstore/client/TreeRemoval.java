@@ -1,8 +1,10 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Host;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
@@ -23,7 +25,7 @@ public final class TreeRemoval {
 
   private TreeRemoval(SandstoreClient client) {
     this.client = client;
-    this.host = client.context().host();
+    this.host = client.host;
   }
 
   /**
@@ -72,7 +74,7 @@ public final class TreeRemoval {
   /** Removes a page of what is no directory, and notes what is; true if there is more. */
   private boolean removeFiles(Level level) throws IOException {
     DirectoryPage page = level.directory.readdir("", PAGE);
-    ArrayDeque<CompletableFuture<Void>> running = new ArrayDeque<>();
+    ArrayDeque<CompletableFuture<Boolean>> running = new ArrayDeque<>();
     for (DirectoryPage.Entry entry : page.entries()) {
       if (entry.stat().isDirectory()) {
         level.inside.addLast(new Level(entry.name(), client.directory(entry.stat().inode())));
@@ -83,29 +85,23 @@ public final class TreeRemoval {
       }
       running.addLast(beginUnlink(level.directory, entry.name()));
     }
-    for (CompletableFuture<Void> unlink : running) {
+    for (CompletableFuture<Boolean> unlink : running) {
       await(unlink);
     }
     return page.more();
   }
 
-  private CompletableFuture<Void> beginUnlink(SandDirectory directory, String name) {
-    CompletableFuture<Void> done = new CompletableFuture<>();
-    host.threads()
-        .start(
-            "unlink",
-            () -> {
-              try {
-                directory.unlink(name);
-                done.complete(null);
-              } catch (IOException | RuntimeException e) {
-                done.completeExceptionally(e);
-              }
-            });
-    return done;
+  private CompletableFuture<Boolean> beginUnlink(SandDirectory directory, String name) {
+    return Uninterrupted.start(
+        host,
+        "unlink",
+        () -> {
+          directory.unlink(name);
+          return true;
+        });
   }
 
-  private void await(CompletableFuture<Void> unlink) throws IOException {
+  private void await(CompletableFuture<Boolean> unlink) throws IOException {
     try {
       host.clock().await(unlink, LIMIT);
     } catch (ExecutionException | TimeoutException e) {
@@ -114,8 +110,7 @@ public final class TreeRemoval {
       }
       throw new IllegalStateException(e);
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted");
+      throw ClusterClient.interrupted(e);
     }
   }
 }

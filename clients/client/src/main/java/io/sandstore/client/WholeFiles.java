@@ -4,6 +4,13 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.client.internal.commit.CompoundPacker;
+import io.sandstore.client.internal.commit.GroupCommit;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.metadata.PermissionKeeper;
+import io.sandstore.client.internal.metadata.Subtree;
+import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
@@ -59,10 +66,10 @@ public final class WholeFiles {
    * As many bytes as {@link #publish(String, byte[], int, Map, Condition)} takes at any feature
    * level.
    */
-  public static final int PUBLISHED_BYTES_MAX = 32 << 10;
+  public static final int PUBLISHED_BYTES_MAX = GroupCommit.PLAIN_BYTES;
 
   /** As many bytes as it takes from feature level 10 on. */
-  public static final int SHARED_BYTES_MAX = CompoundSender.WRITE_BYTES_MAX;
+  public static final int SHARED_BYTES_MAX = CompoundPacker.WRITE_BYTES_MAX;
 
   private final SandstoreClient client;
   private final Optional<KeepPermissions> keep;
@@ -301,7 +308,7 @@ public final class WholeFiles {
 
   private static Described described(
       String name, Attributes file, List<Xattr> stored, String[] requested) {
-    return new Described(name, FileStat.of(file), map(file, stored, requested));
+    return new Described(name, FromWire.stat(file), map(file, stored, requested));
   }
 
   private static Map<String, byte[]> map(Attributes file, List<Xattr> stored, String[] requested) {
@@ -374,14 +381,15 @@ public final class WholeFiles {
         (name, value) ->
             op.addXattrs(Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(value))));
     expected(condition).ifPresent(op::setExpected);
-    return keep.isPresent()
-        ? client.context().permissionKeeper().publish(client, op.setKeep(keep.get()), this::send)
-        : FileStat.of(send(op).getAttributes());
+    keep.ifPresent(op::setKeep);
+    return op.hasKeep() && !client.level.includes(ClusterLevel.RELEASE_0_3)
+        ? PermissionKeeper.publish(client.metadata(), op, this::send)
+        : FromWire.stat(send(op).getAttributes());
   }
 
   private Outcome send(Publish.Builder op) throws IOException {
     return op.getInode() == 0
-        ? client.context().groupPublish().publish(client.metadata(), op.build())
+        ? client.groupCommit.publish(client.metadata(), op.build())
         : client.metadata().mutate(Command.newBuilder().setPublish(op));
   }
 

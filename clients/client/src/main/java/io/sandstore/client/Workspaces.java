@@ -1,8 +1,9 @@
 package io.sandstore.client;
 
-import static io.sandstore.client.MetadataClient.location;
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CloneTree;

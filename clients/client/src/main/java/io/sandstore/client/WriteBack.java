@@ -1,27 +1,10 @@
 package io.sandstore.client;
 
-import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Access;
-import io.sandstore.wire.Answer;
-import io.sandstore.wire.Ask;
-import io.sandstore.wire.Attributes;
-import io.sandstore.wire.CacheRequest;
-import io.sandstore.wire.Command;
-import io.sandstore.wire.Credentials;
-import io.sandstore.wire.Header;
-import io.sandstore.wire.Lookup;
-import io.sandstore.wire.Outcome;
-import io.sandstore.wire.Query;
+import io.sandstore.client.internal.writeback.LossRecord;
+import io.sandstore.client.internal.writeback.WriteBackCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
-import java.util.HashMap;
-import java.util.Map;
-import java.util.Optional;
 import java.util.function.Consumer;
-import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Lets a client complete creates, small writes, attribute changes, renames and removals locally, in
@@ -40,25 +23,10 @@ public final class WriteBack {
 
   /** An open file or directory, which learns of each loss once. Needs no closing. Thread-safe. */
   public final class Descriptor {
-    private final long inode;
-    private final boolean isDirectory;
-    private final @Nullable Credentials user;
+    private final WriteBackCache.Descriptor descriptor;
 
-    /** Guarded by the journal. */
-    private long lossesSeen;
-
-    private Descriptor(@Nullable Credentials user, long inode, boolean isDirectory) {
-      this.user = user;
-      this.inode = inode;
-      this.isDirectory = isDirectory;
-      this.lossesSeen = journal.losses();
-    }
-
-    /** Marks it as opened by a predecessor process, and so before every loss. */
-    void inherit() {
-      synchronized (journal) {
-        lossesSeen = 0;
-      }
+    private Descriptor(SandstoreClient caller, long inode) {
+      this.descriptor = changes.openDirectory(caller.metadata(), inode);
     }
 
     /**
@@ -70,60 +38,14 @@ public final class WriteBack {
      *     directory.
      */
     public void sync() throws IOException {
-      journal.drain();
-      synchronized (journal) {
-        long earlier = lossesSeen;
-        lossesSeen = journal.losses();
-        journal.reports.reportToSync(user, inode, isDirectory, earlier);
-      }
+      descriptor.sync();
     }
   }
 
-  /** A remote call. */
-  interface Call<T> {
-    T run() throws IOException;
-  }
+  private final WriteBackCache changes;
 
-  /** What became of the attempt to complete a command locally. */
-  private sealed interface Attempt {}
-
-  private record Done(Outcome outcome) implements Attempt {}
-
-  private record NeedsLease(long directory) implements Attempt {}
-
-  private enum Obstacle implements Attempt {
-    NO_INODE_NUMBER,
-    NO_ROOM,
-    TOO_MANY_LEASES,
-    NEEDS_CLUSTER
-  }
-
-  /** Enough for a rename's leases, and for a few turns at a full journal. */
-  private static final int ATTEMPTS = 16;
-
-  private final ClientContext context;
-  private final CacheSession cache;
-  private final Journal journal;
-  private final InodeReservation numbers;
-
-  // Guarded by the journal.
-  private final ExclusiveLeases leases;
-
-  /** The inodes that commands in flight change, with their count. The cache is stale for these. */
-  private final Map<Long, Integer> changing = new HashMap<>();
-
-  /** The commands in flight that may affect any local change. */
-  private int barriers;
-
-  private boolean closed;
-
-  private WriteBack(
-      ClientContext context, CacheSession cache, ByteBuffer memory, Consumer<String> warnings) {
-    this.context = context;
-    this.cache = cache;
-    this.journal = new Journal(context, memory, warnings);
-    this.numbers = new InodeReservation(context, journal);
-    this.leases = new ExclusiveLeases(context.clock());
+  private WriteBack(WriteBackCache changes) {
+    this.changes = changes;
   }
 
   /** Returns the size of the memory that {@link #enable} needs. */
@@ -141,30 +63,7 @@ public final class WriteBack {
    */
   public static WriteBack enable(
       SandstoreClient client, ByteBuffer memory, Consumer<String> warnings) {
-    ClientContext context = client.context();
-    CacheSession cache = context.cache();
-    if (cache == null || context.writeBack() != null) {
-      throw new IllegalStateException(
-          "write-back needs an inode cache, and can be enabled only once");
-    }
-    WriteBack writeBack = new WriteBack(context, cache, memory, warnings);
-    cache.setOwner(
-        new CacheSession.Owner() {
-          @Override
-          public void recalled(long tenure) {
-            context
-                .host()
-                .threads()
-                .start("return exclusive leases", () -> writeBack.endQuietly(tenure));
-          }
-
-          @Override
-          public void drain() throws IOException {
-            writeBack.journal.drain();
-          }
-        });
-    context.setWriteBack(writeBack);
-    return writeBack;
+    return new WriteBack(client.enableWriteBack(memory, warnings));
   }
 
   /**
@@ -174,19 +73,12 @@ public final class WriteBack {
    *     if any change was
    */
   public void sync(long inode, boolean isDirectory) throws IOException {
-    new Descriptor(null, inode, isDirectory).sync();
+    changes.sync(inode, isDirectory);
   }
 
   /** Returns the descriptor for a directory that a caller opens. A {@link SandFile} has its own. */
   public Descriptor openDirectory(SandstoreClient caller, long inode) {
-    return new Descriptor(caller.metadata().credentials().orElse(null), inode, true);
-  }
-
-  Descriptor open(MetadataClient caller, FileStat file, boolean readable) {
-    if (readable) {
-      journal.recordRead(file.inode());
-    }
-    return new Descriptor(caller.credentials().orElse(null), file.inode(), file.isDirectory());
+    return new Descriptor(caller, inode);
   }
 
   /**
@@ -195,299 +87,6 @@ public final class WriteBack {
    * @throws PosixException as {@link #sync} does for the root
    */
   public void close() throws IOException {
-    synchronized (journal) {
-      closed = true;
-    }
-    journal.drain();
-    synchronized (journal) {
-      journal.reports.reportToClose();
-    }
-  }
-
-  // --- Queries ---
-
-  /** As {@link CacheSession#read}, with the local changes applied. */
-  <T> Optional<T> read(Duration margin, Function<CacheView, @Nullable T> reader) {
-    synchronized (journal) {
-      return journal.overlay.isEmpty()
-          ? cache.read(margin, reader::apply)
-          : cache.readUnder(
-              leases.grant(),
-              margin,
-              store -> reader.apply(journal.overlay.over(store, leases.writers)));
-    }
-  }
-
-  /** Sends a query that the cache cannot answer, after the changes on which it depends. */
-  Answer query(Query query, Call<Answer> remote) throws IOException {
-    for (int i = 0; i < 2; i++) { // A batch that is committed meanwhile may outdate the answer.
-      boolean clean;
-      long settled;
-      synchronized (journal) {
-        clean = journal.overlay.isEmpty();
-        settled = journal.settled();
-        if (!clean && journal.overlay.affects(query)) {
-          break;
-        }
-      }
-      Answer answer = remote.run();
-      synchronized (journal) {
-        if (!clean && journal.overlay.outdates(answer)) {
-          break;
-        }
-        if (clean || settled == journal.settled()) {
-          return answer;
-        }
-      }
-    }
-    journal.drain();
-    return remote.run();
-  }
-
-  Journal journal() {
-    return journal;
-  }
-
-  /** Commits the pending changes if any of them is about this inode. */
-  void settle(long inode) throws IOException {
-    synchronized (journal) {
-      if (!journal.overlay.has(inode)) {
-        return;
-      }
-    }
-    journal.drain();
-  }
-
-  // --- Commands ---
-
-  /** Sends a command to the cluster, after all pending changes. */
-  Outcome send(MetadataClient caller, Command command, Call<Outcome> remote) throws IOException {
-    Footprint footprint;
-    boolean isBarrier;
-    synchronized (journal) {
-      footprint =
-          read(Duration.ZERO, view -> new Footprint(command, view))
-              .orElseGet(() -> new Footprint(command, CacheView.EMPTY));
-      footprint.inodes.forEach(inode -> changing.merge(inode, 1, Integer::sum));
-      isBarrier = footprint.outdatesLeases || footprint.hasUnknownName;
-      barriers += isBarrier ? 1 : 0;
-    }
-    try {
-      journal.drain();
-      if (!footprint.inodes.isEmpty() && !context.session().numbers().isRepeating()) {
-        reportLoss(caller, command);
-        if (journal.isPaused()) {
-          long source = source(caller, command);
-          synchronized (journal) {
-            journal.reports.requireIntact(source); // It must not replace a good file.
-          }
-        }
-      }
-      return remote.run();
-    } finally {
-      synchronized (journal) {
-        barriers -= isBarrier ? 1 : 0;
-        if (footprint.outdatesLeases) {
-          leases.requireNewGrants();
-        }
-        footprint.inodes.forEach(
-            inode -> changing.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1));
-      }
-    }
-  }
-
-  /** Returns the file that a rename or link gives a new name; otherwise 0. */
-  private static long source(MetadataClient caller, Command command) throws IOException {
-    if (!command.hasRename()) {
-      return command.getLink().getInode();
-    }
-    return caller
-        .lookup(Lookup.newBuilder().setLocation(command.getRename().getFrom()).setNoFollow(true))
-        .inode();
-  }
-
-  /** A write is spared, because failing it would lose the buffered data of an unrelated file. */
-  private void reportLoss(MetadataClient caller, Command command) throws PosixException {
-    if (!command.hasWrite() && caller.credentials().isPresent()) {
-      synchronized (journal) {
-        journal.reports.reportToChange(caller.credentials().get());
-      }
-    }
-  }
-
-  /** Completes a command locally. Returns empty if it must be sent to the cluster instead. */
-  Optional<Outcome> complete(MetadataClient caller, Command command) throws IOException {
-    if (caller.credentials().isEmpty()
-        || !LocalCommands.mayHandle(command)
-        || context.session().numbers().isRepeating()) {
-      return Optional.empty();
-    }
-    for (int i = 0; i < ATTEMPTS; i++) {
-      long tenure;
-      Attempt attempt;
-      synchronized (journal) {
-        reportLoss(caller, command);
-        tenure = leases.tenure();
-        attempt = attempt(caller, command);
-      }
-      switch (attempt) {
-        case Done(Outcome outcome) -> {
-          return Optional.of(outcome);
-        }
-        case NeedsLease(long directory) -> acquire(caller, directory, tenure);
-        case Obstacle.NO_INODE_NUMBER -> numbers.renew(caller);
-        case Obstacle.NO_ROOM -> journal.awaitRoom();
-        case Obstacle.TOO_MANY_LEASES -> end(tenure);
-        case Obstacle.NEEDS_CLUSTER -> {
-          return Optional.empty();
-        }
-      }
-    }
-    return Optional.empty();
-  }
-
-  private Attempt attempt(MetadataClient caller, Command command) {
-    if (closed
-        || barriers > 0
-        || leases.isReturning()
-        || journal.isPaused()
-        || !cache.acceptsCompounds()) {
-      return Obstacle.NEEDS_CLUSTER;
-    }
-    Function<CacheStore, @Nullable Attempt> attempt =
-        store -> attempt(caller, command, journal.overlay.over(store, leases.writers));
-    return (leases.grant() == 0
-            ? cache.read(Duration.ZERO, attempt)
-            : cache.readUnder(leases.grant(), Duration.ZERO, attempt))
-        .orElse(Obstacle.NEEDS_CLUSTER);
-  }
-
-  private Attempt attempt(MetadataClient caller, Command command, Overlay.View view) {
-    Footprint footprint = new Footprint(command, view);
-    if (!footprint.complete || footprint.inodes.stream().anyMatch(changing::containsKey)) {
-      return Obstacle.NEEDS_CLUSTER;
-    }
-    if (leases.isFull()) {
-      return Obstacle.TOO_MANY_LEASES;
-    }
-    Writer writer = leases.writers.get(caller.credentials());
-    for (long directory : footprint.directories) {
-      if (writer == null || !writer.directories.contains(directory)) {
-        return leases.wasRefused(directory) ? Obstacle.NEEDS_CLUSTER : new NeedsLease(directory);
-      }
-    }
-    long number = numbers.peek();
-    LocalChange change =
-        writer == null
-            ? null
-            : new LocalCommands(view, writer, leases.useNowMs(), number).apply(command);
-    if (writer == null || change == null) {
-      return Obstacle.NEEDS_CLUSTER;
-    }
-    Attributes subject = change.inodes().getFirst().attributes();
-    if (subject.getInode() == 0) {
-      return Obstacle.NO_INODE_NUMBER;
-    }
-    if (journal.isFull()) {
-      return Obstacle.NO_ROOM;
-    }
-    if (subject.getInode() == number) {
-      numbers.advance();
-    }
-    if (command.hasMkdir()) {
-      writer.directories.add(number);
-    }
-    journal.append(caller, change);
-    long appendedAt = subject.getSize() - command.getWrite().getInlineData().size();
-    return new Done(
-        Outcome.newBuilder()
-            .setAttributes(subject)
-            .setValue(command.getWrite().getAppend() ? appendedAt : 0)
-            .build());
-  }
-
-  // --- Leases ---
-
-  private void acquire(MetadataClient caller, long directory, long tenure) throws IOException {
-    settle(directory);
-    Access.Builder access =
-        Access.newBuilder()
-            .setInode(directory)
-            .setMask(SandstoreClient.WRITE | SandstoreClient.EXECUTE);
-    Ask.Builder ask =
-        Ask.newBuilder()
-            .setQuery(Query.newBuilder().setAccess(access))
-            .setCredentials(caller.credentials().orElseThrow())
-            .setCache(CacheRequest.newBuilder().setExclusive(true));
-    long generation;
-    synchronized (journal) {
-      generation = leases.generation();
-    }
-    Header response;
-    try {
-      response = cache.call(Header.newBuilder().setAsk(ask), context.deadline());
-    } catch (InterruptedException e) {
-      throw ClientContext.interrupted(e);
-    }
-    synchronized (journal) {
-      boolean first = leases.grant() == 0;
-      if (leases.receive(tenure, caller.credentials(), directory, response.getCacheUpdate())
-          && first) {
-        context.host().threads().start("hold exclusive leases", () -> holdWhileUsed(tenure));
-      }
-      if (generation != leases.generation()) {
-        leases.forget(caller.credentials(), directory);
-      }
-    }
-  }
-
-  private void holdWhileUsed(long tenure) {
-    try {
-      while (isUsed(tenure)) {
-        context.clock().sleep(Journal.DELAY);
-      }
-      endQuietly(tenure);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  private boolean isUsed(long tenure) {
-    synchronized (journal) {
-      return leases.tenure() == tenure
-          && !leases.isIdle()
-          && cache.readUnder(leases.grant(), Duration.ZERO, store -> store).isPresent();
-    }
-  }
-
-  private void endQuietly(long tenure) {
-    try {
-      returnLeases(tenure);
-    } catch (IOException e) {
-      // Interrupted, or the primary is unreachable. Every later request returns the leases too.
-    }
-  }
-
-  /** Returns the leases on another thread, since an interrupt must not leave that half done. */
-  private void end(long tenure) throws IOException {
-    Uninterrupted.run(
-        context.host(),
-        () -> {
-          endQuietly(tenure);
-          return true;
-        });
-  }
-
-  private void returnLeases(long tenure) throws IOException {
-    synchronized (journal) {
-      if (!leases.beginReturn(tenure)) {
-        return;
-      }
-    }
-    journal.drain();
-    synchronized (journal) {
-      cache.setTenure(leases.endReturn());
-    }
-    cache.announceTenure();
+    changes.close();
   }
 }

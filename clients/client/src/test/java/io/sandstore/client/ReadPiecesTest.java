@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.internal.io.ReadPieces;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.wire.Header;
 import java.io.IOException;
@@ -71,7 +72,7 @@ class ReadPiecesTest {
 
   @Test
   void whoComesBackFindsWhatIsThere() throws Exception {
-    ReadPieces pieces = new ReadPieces(client.context(), 1 << 20);
+    ReadPieces pieces = new ReadPieces(client.cluster, 1 << 20);
     try (SandFile file = open(pieces);
         SandFile other = open(pieces)) {
       read(file, 1000, 10);
@@ -88,7 +89,7 @@ class ReadPiecesTest {
 
   @Test
   void whoReadsOnIsReadAheadOfOnlyAfterAWhile() throws Exception {
-    try (SandFile file = open(new ReadPieces(client.context(), 1 << 20))) {
+    try (SandFile file = open(new ReadPieces(client.cluster, 1 << 20))) {
       for (int at = 0; at < PIECE; at += 1024) {
         read(file, at, 1024);
       }
@@ -103,7 +104,7 @@ class ReadPiecesTest {
 
   @Test
   void whatWasOverwrittenIsNotShown() throws Exception {
-    try (SandFile file = open(new ReadPieces(client.context(), 1 << 20))) {
+    try (SandFile file = open(new ReadPieces(client.cluster, 1 << 20))) {
       read(file, 0, 10);
       read(file, 100, 10);
       cluster.overwrite("/file");
@@ -116,7 +117,7 @@ class ReadPiecesTest {
 
   @Test
   void noMoreIsKeptThanMayBe() throws Exception {
-    ReadPieces pieces = new ReadPieces(client.context(), 2 * PIECE);
+    ReadPieces pieces = new ReadPieces(client.cluster, 2 * PIECE);
     try (SandFile file = open(pieces)) {
       for (int at = 0; at < content.length; at += PIECE) {
         read(file, at + 10, 10);

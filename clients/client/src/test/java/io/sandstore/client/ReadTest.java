@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.internal.io.ReadAhead;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.wire.Header;
@@ -118,7 +119,7 @@ class ReadTest {
     long bytesPerReader = 4 << 10;
     assertThat(RetainedHeap.bytes() - before)
         .isLessThan(2L * ReadAhead.COPIES_MAX * BLOCK_BYTES + readers.size() * bytesPerReader);
-    assertThat(client.context().readCopyPermits().availablePermits()).isZero();
+    assertThat(client.readCopyPermits.availablePermits()).isZero();
 
     for (SandFile reader : List.of(readers.get(20), readers.getLast())) {
       ByteBuffer next = ByteBuffer.allocate(BLOCK_BYTES + 7);
@@ -128,8 +129,7 @@ class ReadTest {
     for (SandFile reader : readers) {
       reader.close();
     }
-    assertThat(client.context().readCopyPermits().availablePermits())
-        .isEqualTo(ReadAhead.COPIES_MAX);
+    assertThat(client.readCopyPermits.availablePermits()).isEqualTo(ReadAhead.COPIES_MAX);
   }
 
   @Test

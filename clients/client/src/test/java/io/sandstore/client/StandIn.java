@@ -50,10 +50,10 @@ import java.util.function.LongUnaryOperator;
  * A cluster of some nodes in one process, without a log and without disks: files are extents of
  * blocks in memory. Every node answers everything. Tests say what a node does before it answers.
  */
-final class StandIn implements Closeable {
+public final class StandIn implements Closeable {
 
   /** What happens before a node answers; may wait, or refuse. */
-  interface Before {
+  public interface Before {
     void request(String node, Header request) throws IOException, InterruptedException;
   }
 
@@ -73,7 +73,7 @@ final class StandIn implements Closeable {
   private volatile int extentsPerAnswer = 1000;
   private volatile Before before = (node, request) -> {};
 
-  StandIn(int nodes) throws IOException {
+  public StandIn(int nodes) throws IOException {
     Host host = JvmHost.create(16);
     for (int i = 0; i < nodes; i++) {
       String address = "127.0.0.1:" + freePort();
@@ -88,11 +88,11 @@ final class StandIn implements Closeable {
     }
   }
 
-  String seeds() {
+  public String seeds() {
     return String.join(",", addresses);
   }
 
-  void before(Before todo) {
+  public void before(Before todo) {
     before = todo;
   }
 
@@ -320,28 +320,28 @@ final class StandIn implements Closeable {
   }
 
   /** The machine's clock, which a test can put forward. */
-  static final class LeapingClock implements Clock {
+  public static final class LeapingClock implements Clock {
     private final Clock machine;
     private final AtomicLong ahead = new AtomicLong();
     private final AtomicLong asleepMillis = new AtomicLong();
     private final AtomicInteger waiting = new AtomicInteger();
     private final Map<Duration, Runnable> pauses = new ConcurrentHashMap<>();
 
-    LeapingClock(Clock machine) {
+    public LeapingClock(Clock machine) {
       this.machine = machine;
     }
 
     /** What happens when somebody begins to sleep for just so long. */
-    void onPause(Duration time, Runnable todo) {
+    public void onPause(Duration time, Runnable todo) {
       pauses.put(time, todo);
     }
 
-    void leap(Duration time) {
+    public void leap(Duration time) {
       ahead.addAndGet(time.toNanos());
     }
 
     /** The same while somebody waits, who has worked out how long before. */
-    void leapUnderAWait(Duration time) throws InterruptedException {
+    public void leapUnderAWait(Duration time) throws InterruptedException {
       while (waiting.get() == 0) {
         Thread.sleep(1);
       }
@@ -354,7 +354,7 @@ final class StandIn implements Closeable {
     }
 
     /** The machine sleeps for so long, which its monotonic clock does not count. */
-    void sleepDeeply(Duration time) {
+    public void sleepDeeply(Duration time) {
       asleepMillis.addAndGet(time.toMillis());
     }
 
@@ -382,7 +382,7 @@ final class StandIn implements Closeable {
   }
 
   /** This machine, with another clock. */
-  static Host with(Host host, Clock clock) {
+  public static Host with(Host host, Clock clock) {
     return new Host(
         clock,
         host.random(),

@@ -3,6 +3,7 @@ package io.sandstore.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.internal.io.WriteBuffers;
 import io.sandstore.host.jvm.JvmHost;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -105,7 +106,7 @@ class WriteBuffersTest {
         SandFile file = client.open("/" + i, CREATE, 0644);
         open.add(file);
         file.write(ByteBuffer.wrap(data));
-        most = Math.max(most, client.context().writeBuffers().usedBytes());
+        most = Math.max(most, client.writeBuffers.usedBytes());
       }
       assertThat(most).isLessThanOrEqualTo(budget);
       for (SandFile file : open) {
@@ -116,7 +117,7 @@ class WriteBuffersTest {
         assertThat(client.stat("/" + i).size()).isEqualTo(data.length + 1000);
       }
       client.close();
-      assertThat(client.context().writeBuffers().usedBytes()).isZero();
+      assertThat(client.writeBuffers.usedBytes()).isZero();
     }
   }
 
@@ -167,7 +168,7 @@ class WriteBuffersTest {
       for (int i = 0; i < 10; i++) {
         assertThat(client.stat("/idle" + i).size()).isEqualTo(10_000);
       }
-      assertThat(client.context().writeBuffers().usedBytes()).isZero();
+      assertThat(client.writeBuffers.usedBytes()).isZero();
     }
   }
 }

@@ -140,6 +140,51 @@ class GroupPublishTest {
   }
 
   @Test
+  void invalidFileDoesNotPauseGrouping() throws Exception {
+    run(
+        () -> {
+          String invalid = "/d/" + "x/".repeat(4096);
+          together(i -> publish(client.as(Identity.of(1, 1)), i == 9 ? invalid : "/d/" + i, 100));
+          commands = 0;
+          assertThat(together(i -> publish(client, "/d/" + i, 40_000))).containsOnly(Errno.OK);
+          assertThat(commands).isEqualTo(2);
+        });
+  }
+
+  @Test
+  void invalidFileFailsNoLargeFileOfItsGroup() throws Exception {
+    run(
+        () -> {
+          String invalid = "/d/" + "x/".repeat(4096);
+          List<Errno> outcomes =
+              together(i -> publish(client, i == 9 ? invalid : "/d/" + i, 110_000));
+          assertThat(outcomes.get(9)).isEqualTo(Errno.ENAMETOOLONG);
+          assertThat(outcomes).filteredOn(Errno.OK::equals).hasSize(FILES - 1);
+        });
+  }
+
+  @Test
+  void groupingStartsWhenTheLevelRisesUnderAConnectedClient() throws Exception {
+    cluster = new CalmCluster(Map.of(), new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1)));
+    run(
+        () -> {
+          for (String name : cluster.names()) {
+            cluster.kill(name);
+            cluster.start(name, Build.THIS);
+            cluster.awaitAll(host);
+          }
+          host.clock().sleep(Duration.ofSeconds(10));
+          assertThat(publish(client, "/d/a", 110_000).join()).isEqualTo(Errno.EPROTO);
+          assertThat(blocks).isZero();
+          other.finalizeUpgrade();
+          host.clock().sleep(Duration.ofSeconds(3));
+          commands = 0;
+          assertThat(together(i -> publish(client, "/d/" + i, 40_000))).containsOnly(Errno.OK);
+          assertThat(commands).isEqualTo(2);
+        });
+  }
+
+  @Test
   void belowLevelTenSmallFilesGoAloneAndLargerOnesAreRefused() throws Exception {
     cluster = new CalmCluster(Map.of(), new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1)));
     run(
@@ -147,7 +192,7 @@ class GroupPublishTest {
           assertThat(together(i -> publish(client, "/d/" + i, 100))).containsOnly(Errno.OK);
           assertStored(100);
           assertThat(publish(client, "/d/a", 110_000).join()).isEqualTo(Errno.EPROTO);
-          assertThat(blocks).as("uploads while the refusal is remembered").isZero();
+          assertThat(blocks).as("uploads").isZero();
         });
   }
 

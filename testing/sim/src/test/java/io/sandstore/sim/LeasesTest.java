@@ -68,7 +68,9 @@ class LeasesTest {
     cluster.observe(
         sent -> {
           boolean request = sent.from().name.equals("client") && sent.header().getId() != 0;
-          if (request && !sent.header().getPing().getListNodes() && interesting.test(sent.header())) {
+          if (request
+              && !sent.header().getPing().getListNodes()
+              && interesting.test(sent.header())) {
             asked.merge(sent.header().getBodyCase().name(), 1, Integer::sum);
           }
         });

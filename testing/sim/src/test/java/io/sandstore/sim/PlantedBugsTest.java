@@ -82,7 +82,7 @@ class PlantedBugsTest {
             "client",
             "client/OpenFileKeeper",
             "if (file.hasPendingBlocks()) {",
-            "if (context.isClosed()) {"),
+            "if (closing.getAsBoolean()) {"),
         edit(
             "node",
             "node/Housekeeping",
@@ -139,11 +139,11 @@ class PlantedBugsTest {
         edit(
             "client",
             "client/SandFile",
-            "return metadata.mutate(command, locks.session(), context.deadline());",
-            "return metadata.mutate(command, Session.ANY, context.deadline());"),
+            "return metadata.mutate(command, locks.session());",
+            "return metadata.mutate(command, Session.ANY);"),
         edit(
             "client",
-            "client/HandleWriter",
+            "client/internal/io/HandleWriter",
             "command, locks.session(), handoverRecord, bytes,",
             "command, Session.ANY, handoverRecord, bytes,")),
     LOCKS_OUTLIVE_THEIR_SESSION(
@@ -200,14 +200,14 @@ class PlantedBugsTest {
         Guests.WRITING_BACK,
         edit(
             "client",
-            "client/WriteBack",
+            "client/internal/writeback/WriteBackCache",
             "    journal.drain();\n    synchronized (journal) {\n      cache.setTenure(",
             "    synchronized (journal) {\n      cache.setTenure(")),
     LOSS_OF_A_KILLED_CLIENT_IS_NOT_REPORTED(
         Guests.WRITING_BACK,
         edit(
             "client",
-            "client/Journal",
+            "client/internal/writeback/Journal",
             "this.record = new LossRecord(memory);",
             "this.record = new LossRecord(memory); record.commit(record.appended() - record.settled());")),
     A_LIST_RESTS_ON_THE_DIRECTORY_ALONE(

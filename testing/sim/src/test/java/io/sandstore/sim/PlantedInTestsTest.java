@@ -459,7 +459,7 @@ class PlantedInTestsTest {
         "sim.LeasesTest",
         edit(
             "client",
-            "client/KeptFiles",
+            "client/internal/cache/KeptFiles",
             "files.get(inode) != kept || untilNanos - now <= 0",
             "files.get(inode) != kept")),
     A_CLIENTS_LEASE_OUTLASTS_THAT_OF_THE_PRIMARY(
@@ -473,10 +473,10 @@ class PlantedInTestsTest {
         "chain.RoomTest",
         edit("chain", "chain/Room", "    if (!suffices(all)) {", "    if (all < 0) {")),
     SESSION_BEGUN_AGAIN(
-        "client.SessionTest",
+        "client.internal.session.SessionTest",
         edit(
             "client",
-            "client/Session",
+            "client/internal/session/Session",
             "    while (nonce == 0) {",
             "    for (int i = 0; i < 1; i++) {")),
     NO_ROOM_IS_MADE_FOR_A_NEW_CLIENT(
@@ -529,7 +529,7 @@ class PlantedInTestsTest {
         edit(
             "client",
             "client/OpenFileKeeper",
-            "from < inodes.size() && !context.isClosed();",
+            "from < inodes.size() && !closing.getAsBoolean();",
             "from == 0;")),
     A_NEGATIVE_OFFSET_IS_TAKEN(
         "namespace.CommandCheckTest#aNegativeInlineOffsetIsRefusedAndLeaksNoBlock",
@@ -545,14 +545,14 @@ class PlantedInTestsTest {
         "client.ReadTest#aReadEndsBehindWhatItCopiedWhenTheRestIsGone",
         edit(
             "client",
-            "client/HandleReader",
+            "client/internal/io/HandleReader",
             "int copied = into.position() - mark;",
             "int copied = into.position(mark).position() - mark;")),
     AN_APPENDED_RECORD_IS_TORN(
         "client.AppendTest",
         edit(
             "client",
-            "client/HandleWriter",
+            "client/internal/io/HandleWriter",
             "uploadBuffer(!append || !from.hasRemaining());",
             "uploadBuffer(true);")),
     A_GREETING_HAS_NO_DEADLINE(
@@ -569,12 +569,12 @@ class PlantedInTestsTest {
         "client.WriteBuffersTest#blocksAreHandedOutInTheOrderOfAskingAndNeverTooMany",
         edit(
             "client",
-            "client/WriteBuffers",
+            "client/internal/io/WriteBuffers",
             "waiting.isEmpty() && blocks < blocksMax",
             "waiting.isEmpty()")),
     AN_IDLE_READER_KEEPS_WHAT_IT_READ_AHEAD(
         "client.ReadTest#aReaderGivesBackWhatItReadAhead",
-        edit("client", "client/ReadAhead", "(idle ? 0 : share)", "share")),
+        edit("client", "client/internal/io/ReadAhead", "(idle ? 0 : share)", "share")),
     WHO_CANNOT_SERVE_STANDS_FOR_ELECTION(
         "raft.CatchUpTest",
         edit("raft", "raft/RaftCore", "    behind = is;", "    behind = false;"));

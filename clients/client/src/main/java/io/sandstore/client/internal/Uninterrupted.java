@@ -18,11 +18,12 @@ public final class Uninterrupted {
     T run() throws IOException;
   }
 
-  public static <T> T run(Host host, Action<T> action) throws IOException {
+  /** Starts an action on a new thread. The result completes with whatever the action throws. */
+  public static <T> CompletableFuture<T> start(Host host, String name, Action<T> action) {
     CompletableFuture<T> done = new CompletableFuture<>();
     host.threads()
         .start(
-            "uninterrupted",
+            name,
             () -> {
               try {
                 done.complete(action.run());
@@ -30,8 +31,12 @@ public final class Uninterrupted {
                 done.completeExceptionally(e);
               }
             });
+    return done;
+  }
+
+  public static <T> T run(Host host, Action<T> action) throws IOException {
     try {
-      return done.join();
+      return start(host, "uninterrupted", action).join();
     } catch (CompletionException e) {
       switch (e.getCause()) {
         case IOException refused -> throw refused;

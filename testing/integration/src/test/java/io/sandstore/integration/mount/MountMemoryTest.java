@@ -168,7 +168,8 @@ class MountMemoryTest {
     // The collector covers the dead space that it does not compact with filler arrays.
     long filler = number(histogram, "(\\d+) +\\[Ljdk.internal.vm.FillerElement");
     long heap = number(histogram, "Total +\\d+ +(\\d+)") - filler;
-    long inodes = number(histogram, "(\\d+) +\\d+ +io.sandstore.client.CachedInode\\s");
+    long inodes =
+        number(histogram, "(\\d+) +\\d+ +io.sandstore.client.internal.cache.CachedInode\\s");
     long resident = number(status, "VmHWM:\\s+(\\d+) kB") << 10;
     System.out.printf(
         "%d s, %s: %d MiB live, %d cached inodes, at most %d MiB resident%n",

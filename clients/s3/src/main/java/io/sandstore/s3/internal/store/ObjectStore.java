@@ -6,6 +6,8 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Condition;
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.client.internal.ClusterFeatures;
+import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
@@ -244,7 +246,7 @@ public final class ObjectStore {
   public StoredObject put(
       String bucket, String key, byte[] bytes, Attributes attributes, Conditions conditions)
       throws IOException {
-    try {
+    if (bytes.length <= GroupCommit.PLAIN_BYTES_MAX || ClusterFeatures.hasBatches(client)) {
       return publish(
           bucket,
           key,
@@ -253,10 +255,6 @@ public final class ObjectStore {
           0777,
           (target, path, condition) ->
               target.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EPROTO || bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX) {
-        throw e;
-      }
     }
     try (SandFile file = unnamed()) { // Below feature level 10.
       file.write(ByteBuffer.wrap(bytes));

@@ -10,6 +10,7 @@ import io.sandstore.client.BatchWriter;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.ClusterFeatures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -39,7 +40,6 @@ final class PackedUpload {
   private final Set<String> newDirectories;
   private final ProgressBar bar;
   private final Set<Item> uploaded = ConcurrentHashMap.newKeySet();
-  private volatile boolean supported = true;
 
   /**
    * @param newDirectories relative paths of the directories that were empty a moment ago
@@ -91,11 +91,14 @@ final class PackedUpload {
   }
 
   private void uploadGroup(List<Item> group) throws IOException {
+    if (!ClusterFeatures.hasBatches(client)) {
+      return;
+    }
     BatchWriter batch = new BatchWriter(client);
     List<Item> added = new ArrayList<>();
     try {
       for (Item file : group) {
-        Optional<byte[]> bytes = supported && isNew(file) ? read(file) : Optional.empty();
+        Optional<byte[]> bytes = isNew(file) ? read(file) : Optional.empty();
         if (bytes.isPresent()) {
           batch.add(
               NewFile.of(path(file), bytes.get())
@@ -111,9 +114,6 @@ final class PackedUpload {
     } catch (PosixException e) {
       if (e.errno() == Errno.ETIMEDOUT) {
         throw e;
-      }
-      if (e.errno() == Errno.EPROTO) {
-        supported = false;
       }
       return;
     }

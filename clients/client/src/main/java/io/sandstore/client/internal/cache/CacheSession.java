@@ -1,0 +1,396 @@
+package io.sandstore.client.internal.cache;
+
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Moment;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Host;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.CacheRenewal;
+import io.sandstore.wire.CacheRequest;
+import io.sandstore.wire.CacheUpdate;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Invalidation;
+import io.sandstore.wire.KeepLeases;
+import io.sandstore.wire.Mutate;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.StatFs;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The client's side of directory leases (decision 55). Requests leases with each query and command,
+ * applies the invalidations and states in each response to the {@link CacheStore}, and renews the
+ * leases in the background. Whenever it may have missed an invalidation, it starts a new epoch with
+ * an empty store. Thread-safe.
+ */
+public final class CacheSession {
+
+  /** How much slower than the primary's this client's clock may run. */
+  private static final int CLOCK_DRIFT_PERCENT = 10;
+
+  /** The leases are given up when the cache was not used for this long. */
+  private static final Duration IDLE = Duration.ofMinutes(10);
+
+  private static final Duration RENEW_LIMIT = Duration.ofSeconds(1);
+  private static final Duration CLOSE_LIMIT = Duration.ofMillis(200);
+
+  /** Of the lists in one renewal. */
+  private static final int INODES_MAX = 4096;
+
+  /** After this many, a leased subtree is not read-mostly, and only a new epoch releases it. */
+  private static final int STRAY_INVALIDATIONS_MAX = 4096;
+
+  /** Keeps a further cache coherent. See {@code InodeCache.Listener}. */
+  public interface Listener {
+    default void invalidate(List<Long> inodes, List<Long> directories)
+        throws InterruptedException {}
+
+    default void release(List<Long> directories) throws InterruptedException {}
+
+    default void awaitExpiry() throws InterruptedException {}
+  }
+
+  /** The holder of exclusive leases. */
+  public interface Owner {
+    /** Another client waits for the return of this tenure. Must not block. */
+    void recalled(long tenure);
+
+    /** Waits until the changes that were made under the leases are committed. */
+    void drain() throws IOException;
+  }
+
+  /** The state of one epoch, from its first grant. Guarded by the session. */
+  private static final class Epoch {
+    final long number;
+    final long grant;
+    final CacheStore store;
+    final List<Invalidation> forListener = new ArrayList<>();
+    final Set<Long> read = new LinkedHashSet<>();
+    long received;
+    long untilNanos;
+
+    /** When the request was sent that set {@link #untilNanos}. */
+    Moment extended;
+
+    Epoch(long number, long grant, CacheStore store, long untilNanos, Moment extended) {
+      this.number = number;
+      this.grant = grant;
+      this.store = store;
+      this.untilNanos = untilNanos;
+      this.extended = extended;
+    }
+  }
+
+  private final Host host;
+  private final ClusterClient cluster;
+
+  // Set once, before the cache is enabled.
+  private Listener listener = new Listener() {};
+  private int weightMax;
+  private long client;
+  private volatile boolean enabled;
+
+  // Guarded by this.
+  private long epochNumber = 1;
+  private @Nullable Epoch epoch;
+  private long usedNanos;
+  private boolean closed;
+  private long tenure = 1;
+
+  private volatile @Nullable Owner owner;
+  private volatile boolean acceptsCompounds;
+
+  /** Creates a session that only passes requests on until {@link #enable} is called. */
+  public CacheSession(Host host, ClusterClient cluster) {
+    this.host = host;
+    this.cluster = cluster;
+  }
+
+  public synchronized void enable(Listener newListener, int capacity) {
+    if (enabled) {
+      throw new IllegalStateException("this client already has an inode cache");
+    }
+    listener = newListener;
+    weightMax = capacity;
+    client = host.random().nextLong() | 1;
+    enabled = true;
+  }
+
+  public boolean isEnabled() {
+    return enabled;
+  }
+
+  // --- Reading ---
+
+  /** Reads from the store. Returns empty unless the leases are valid for at least this long. */
+  public synchronized <T> Optional<T> read(
+      Duration margin, Function<CacheStore, @Nullable T> reader) {
+    usedNanos = host.clock().nanos();
+    Epoch current = current();
+    return current == null || current.untilNanos - usedNanos <= margin.toNanos()
+        ? Optional.empty()
+        : Optional.ofNullable(reader.apply(current.store));
+  }
+
+  /** As {@link #read}, but only in the epoch that has this {@link CacheUpdate#getGrant}. */
+  public synchronized <T> Optional<T> readUnder(
+      long grant, Duration margin, Function<CacheStore, @Nullable T> reader) {
+    return epoch != null && epoch.grant == grant ? read(margin, reader) : Optional.empty();
+  }
+
+  /** Returns true once the cluster has said that it accepts compound commands. */
+  public boolean acceptsCompounds() {
+    return acceptsCompounds;
+  }
+
+  /** Drops an inode whose cached layout has led to an error. */
+  public synchronized void drop(long inode) {
+    if (epoch != null) {
+      epoch.store.remove(inode);
+    }
+  }
+
+  /** Tells the primary, with the next renewal, that a file was read. */
+  public synchronized void reportRead(long inode) {
+    if (epoch != null && epoch.read.size() < INODES_MAX) {
+      epoch.read.add(inode);
+    }
+  }
+
+  private @Nullable Epoch current() {
+    if (epoch != null
+        && (epoch.untilNanos - host.clock().nanos() <= 0 || epoch.extended.sleptSince())) {
+      endEpoch(epochNumber);
+    }
+    return epoch;
+  }
+
+  private synchronized void endEpoch(long number) {
+    if (number == epochNumber) {
+      epochNumber++;
+      epoch = null;
+    }
+  }
+
+  // --- Exclusive leases ---
+
+  public void setOwner(Owner newOwner) {
+    owner = newOwner;
+  }
+
+  /** Makes every further request return the earlier tenures. */
+  public synchronized void setTenure(long newTenure) {
+    tenure = newTenure;
+  }
+
+  /** Sends a request just for that purpose. */
+  public void announceTenure() throws IOException {
+    Query any = Query.newBuilder().setStatFs(StatFs.getDefaultInstance()).build();
+    try {
+      call(
+          Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any)),
+          host.clock().deadline(RENEW_LIMIT));
+    } catch (InterruptedException e) {
+      throw ClusterClient.interrupted(e);
+    }
+  }
+
+  // --- Requests ---
+
+  /** Sends a query or a command, and applies the response to the cache. */
+  public Header call(Header.Builder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    if (!enabled) {
+      return cluster.call(request, deadline);
+    }
+    CacheRequest.Builder cache = request.getAsk().getCache().toBuilder().setClient(client);
+    boolean leased;
+    synchronized (this) {
+      Epoch current = current();
+      leased = current != null;
+      cache
+          .setEpoch(epochNumber)
+          .setTenure(tenure)
+          .setReceived(current == null ? 0 : current.received);
+    }
+    Optional<Credentials> caller;
+    if (request.hasMutate()) {
+      Mutate.Builder mutate = request.getMutateBuilder().setCache(cache);
+      caller = mutate.hasCredentials() ? Optional.of(mutate.getCredentials()) : Optional.empty();
+    } else {
+      Ask.Builder ask = request.getAskBuilder().setCache(cache);
+      caller = ask.hasCredentials() ? Optional.of(ask.getCredentials()) : Optional.empty();
+    }
+    Moment sent = Moment.now(host.clock());
+    // A command's invalidations arrive with its response. Without them the cache is stale.
+    boolean stale = request.hasMutate();
+    try {
+      Header response = cluster.call(request, deadline);
+      stale = (leased || request.hasMutate()) && !response.hasCacheUpdate();
+      if (response.hasCacheUpdate()) {
+        synchronized (this) {
+          Epoch updated = apply(cache.getEpoch(), sent, response.getCacheUpdate());
+          if (updated != null) {
+            updated.store.install(
+                response.getCacheUpdate(),
+                caller,
+                request.getAsk().getQuery(),
+                response.getAnswer(),
+                sent.nanos());
+          }
+        }
+      }
+      return response;
+    } finally {
+      if (stale) {
+        endEpoch(cache.getEpoch());
+      }
+    }
+  }
+
+  /** Applies an update's invalidations and lease time. Returns null if its epoch has ended. */
+  private @Nullable Epoch apply(long number, Moment sent, CacheUpdate update) {
+    Epoch current = current();
+    if (closed || number != epochNumber) {
+      return null;
+    }
+    acceptsCompounds = update.getCompounds();
+    long validNanos = Integer.toUnsignedLong(update.getValidUs()) * 1000;
+    long until = sent.nanos() + validNanos / 100 * (100 - CLOCK_DRIFT_PERCENT);
+    if (current == null) {
+      Epoch first = new Epoch(number, update.getGrant(), new CacheStore(weightMax), until, sent);
+      epoch = first;
+      current = first;
+      usedNanos = host.clock().nanos();
+      host.threads().start("renew directory leases", () -> renewWhileCurrent(first));
+    } else if (current.grant != update.getGrant()) {
+      endEpoch(number);
+      return null;
+    }
+    for (Invalidation invalidation : update.getInvalidationsList()) {
+      if (invalidation.getNumber() > current.received) {
+        current.store.invalidate(invalidation);
+        if (!invalidation.getOwn()) {
+          current.forListener.add(invalidation);
+        }
+      }
+    }
+    current.received = Math.max(current.received, update.getNumber());
+    if (until - current.untilNanos > 0) {
+      current.untilNanos = until;
+      current.extended = sent;
+    }
+    return current();
+  }
+
+  // --- Renewing ---
+
+  private void renewWhileCurrent(Epoch renewed) {
+    try {
+      try {
+        for (long sequence = 1; isWanted(renewed); sequence++) {
+          renew(renewed, sequence);
+        }
+      } catch (IOException e) {
+        // The leases are lost.
+      } finally {
+        endEpoch(renewed.number);
+      }
+      listener.awaitExpiry();
+      Owner holder = owner;
+      if (holder != null) {
+        holder.drain();
+      }
+      release(renewed, RENEW_LIMIT);
+    } catch (IOException e) {
+      // Interrupted while draining. The leases expire.
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private synchronized boolean isWanted(Epoch renewed) {
+    return current() == renewed
+        && host.clock().nanos() - usedNanos < IDLE.toNanos()
+        && renewed.store.strayInvalidations() < STRAY_INVALIDATIONS_MAX;
+  }
+
+  private void renew(Epoch renewed, long sequence) throws IOException, InterruptedException {
+    CacheRenewal.Builder renewal = CacheRenewal.newBuilder().setSequence(sequence);
+    List<Invalidation> invalidations;
+    synchronized (this) {
+      invalidations = List.copyOf(renewed.forListener);
+      renewed.forListener.clear();
+      renewal
+          .setRequest(request(renewed))
+          .setAcknowledged(renewed.received)
+          .addAllReleased(renewed.store.toRelease(INODES_MAX))
+          .addAllRead(renewed.read);
+      renewed.read.clear();
+    }
+    for (Invalidation invalidation : invalidations) {
+      Owner holder = owner;
+      if (holder != null && invalidation.getRecalledTenure() != 0) {
+        holder.recalled(invalidation.getRecalledTenure());
+      }
+      listener.invalidate(invalidation.getInodesList(), invalidation.getDirectoriesList());
+    }
+    if (renewal.getReleasedCount() > 0) {
+      listener.release(renewal.getReleasedList());
+    }
+    Moment sent = Moment.now(host.clock());
+    Header response = send(renewal, RENEW_LIMIT);
+    synchronized (this) {
+      if (response.hasCacheUpdate()
+          && apply(renewed.number, sent, response.getCacheUpdate()) != null) {
+        renewed.store.released(renewal.getReleasedList(), response.getCacheUpdate().getNumber());
+      } else {
+        endEpoch(renewed.number);
+      }
+    }
+  }
+
+  private synchronized CacheRequest.Builder request(Epoch of) {
+    return CacheRequest.newBuilder()
+        .setClient(client)
+        .setEpoch(of.number)
+        .setReceived(of.received)
+        .setTenure(tenure);
+  }
+
+  private Header send(CacheRenewal.Builder renewal, Duration limit)
+      throws IOException, InterruptedException {
+    return cluster.call(
+        Header.newBuilder().setKeepLeases(KeepLeases.newBuilder().setCache(renewal)),
+        host.clock().deadline(limit));
+  }
+
+  private void release(Epoch ended, Duration limit) throws InterruptedException {
+    try {
+      send(CacheRenewal.newBuilder().setRequest(request(ended)).setDone(true), limit);
+    } catch (IOException e) {
+      // The leases expire.
+    }
+  }
+
+  /** Returns all leases. */
+  public void close() throws InterruptedException {
+    Epoch last;
+    synchronized (this) {
+      closed = true;
+      last = epoch;
+      endEpoch(epochNumber);
+    }
+    if (last != null) {
+      release(last, CLOSE_LIMIT);
+    }
+  }
+}

@@ -1,0 +1,354 @@
+package io.sandstore.client.internal.io;
+
+import io.sandstore.client.LockHolder;
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.HandoverState;
+import io.sandstore.client.internal.session.Session;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.CancelLock;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileLock;
+import io.sandstore.wire.GetLock;
+import io.sandstore.wire.LockFile;
+import io.sandstore.wire.LockState;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The locks of one open file. They were given to the client's session, and are gone with it: from
+ * then on the handle is good for nothing but to be closed.
+ */
+public final class HandleLocks {
+
+  /** How long a node may hold back the answer to one that waits. */
+  private static final Duration POLL = Duration.ofMillis(1500);
+
+  /** A node that lags behind does not hold it back; then so long passes between two questions. */
+  private static final Duration POLL_MIN = Duration.ofMillis(100);
+
+  /** How often a thread tries while another one waits for a lock of the same handle. */
+  private static final Duration RETRY = Duration.ofMillis(250);
+
+  private static final Duration RELEASE_LIMIT = Duration.ofSeconds(2);
+
+  private final Host host;
+  private final ClusterClient cluster;
+  private final Session clientSession;
+  private final MetadataClient metadata;
+  private final LockKeeper keeper;
+  private final long inode;
+  private final long owner;
+
+  /** Around a command and what is noted of its outcome. */
+  private final ReentrantLock commands = new ReentrantLock();
+
+  /** An owner waits for one lock at a time. */
+  private final Semaphore waiting = new Semaphore(1);
+
+  /** Whose session has the locks; 0: there are none. */
+  private volatile long session;
+
+  private volatile boolean closed;
+
+  /** Whose waits are taken for one; 0: just this handle's. */
+  private volatile long party;
+
+  /** Of a wait that could not be cancelled; 0: none. */
+  private long abandoned;
+
+  /** A client before this one may have waited for a lock. */
+  private boolean inherited;
+
+  private final HandoverState.@Nullable Open noted;
+
+  public HandleLocks(
+      Host host,
+      ClusterClient cluster,
+      Session clientSession,
+      MetadataClient metadata,
+      LockKeeper keeper,
+      long inode,
+      long owner,
+      HandoverState.@Nullable Open noted) {
+    this.host = host;
+    this.cluster = cluster;
+    this.clientSession = clientSession;
+    this.metadata = metadata;
+    this.keeper = keeper;
+    this.inode = inode;
+    this.owner = owner;
+    this.noted = noted;
+  }
+
+  /** What a client before this one had locked, this one has, as long as the session lasts. */
+  public void inherit() {
+    if (noted != null && noted.isLocked()) {
+      inherited = true;
+      session = clientSession.inherited();
+      keeper.add(this);
+    }
+  }
+
+  public void waitAs(long newParty) {
+    party = newParty == 0 ? 0 : newParty | Long.MIN_VALUE; // a handle by itself has a positive one
+  }
+
+  /** The session that has locks of this handle; 0 if there are none. */
+  public long session() {
+    return session;
+  }
+
+  /**
+   * Makes sure that the locks of this handle, if there are any, are still its own. Asks the cluster
+   * only if nothing was heard of it for a while.
+   *
+   * @throws PosixException ESTALE if they are not
+   */
+  public void check() throws IOException {
+    long holds = session;
+    if (holds != 0 && !clientSession.isConfirmed(holds)) {
+      keeper.keep(holds);
+    }
+  }
+
+  /**
+   * @return false if somebody else had it all the time
+   * @throws PosixException EDEADLK, ENOLCK; ETIMEDOUT if the cluster did not answer: whether the
+   *     lock is held is known after the next call
+   */
+  public boolean acquire(LockFile.Builder op, Duration limit) throws IOException {
+    Deadline until = host.clock().deadline(limit);
+    try {
+      if (limit.isZero()) {
+        return attempt(op);
+      }
+      while (!waiting.tryAcquire()) {
+        if (attempt(op)) {
+          return true;
+        }
+        if (until.passed()) {
+          return false;
+        }
+        host.clock().sleep(until.leftAtMost(RETRY));
+      }
+      try {
+        long ticket = keeper.nextTicket();
+        LockState state =
+            command(op.setHow(LockFile.How.WAIT).setTicket(ticket), cluster.deadline()).getLock();
+        boolean granted = state == LockState.LOCK_GRANTED || await(ticket, until);
+        checkOpen(); // a wait ends with the handle, too
+        return granted;
+      } finally {
+        waiting.release();
+      }
+    } catch (InterruptedException e) {
+      throw ClusterClient.interrupted(e);
+    }
+  }
+
+  private boolean attempt(LockFile.Builder op) throws IOException {
+    return command(op.setHow(LockFile.How.TRY), cluster.deadline()).getLock()
+        == LockState.LOCK_GRANTED;
+  }
+
+  private boolean await(long ticket, Deadline until) throws IOException, InterruptedException {
+    try {
+      while (!until.passed()) {
+        long begin = host.clock().nanos();
+        if (poll(ticket, until)) {
+          return true;
+        }
+        if (host.clock().nanos() - begin < POLL_MIN.toNanos()) {
+          host.clock().sleep(until.leftAtMost(POLL_MIN));
+        }
+      }
+      return cancel(ticket);
+    } catch (InterruptedException e) {
+      if (cancel(ticket)) {
+        Thread.currentThread().interrupt();
+        return true;
+      }
+      throw e;
+    }
+  }
+
+  /** True if the lock came. */
+  private boolean poll(long ticket, Deadline until) throws IOException, InterruptedException {
+    keeper.polls().acquire();
+    try {
+      // A waiter that is queued for a poll may already have its lock, and keep others waiting.
+      Duration limit = until.leftAtMost(keeper.polls().hasQueuedThreads() ? POLL_MIN : POLL);
+      GetLock op =
+          GetLock.newBuilder()
+              .setInode(inode)
+              .setSession(session)
+              .setTicket(ticket)
+              .setWaitMs((int) limit.toMillis())
+              .build();
+      Answer answer = metadata.queryInterruptibly(Query.newBuilder().setGetLock(op));
+      return answer.getLock() == LockState.LOCK_GRANTED;
+    } catch (PosixException e) {
+      if (e.errno() == Errno.ETIMEDOUT) {
+        return false; // the wait goes on where it is; whether it still is there is asked again
+      }
+      if (e.errno() == Errno.SESSION_EXPIRED) {
+        clientSession.forget(session);
+        throw Session.lost();
+      }
+      throw e;
+    } finally {
+      keeper.polls().release();
+    }
+  }
+
+  /** True if the lock came before. */
+  private boolean cancel(long ticket) throws IOException {
+    commands.lock();
+    try {
+      abandoned = ticket;
+      return cancelAbandoned();
+    } finally {
+      commands.unlock();
+    }
+  }
+
+  private boolean cancelAbandoned() throws IOException {
+    CancelLock op =
+        CancelLock.newBuilder().setInode(inode).setTicket(abandoned).setOwner(owner).build();
+    Outcome outcome = finish(Command.newBuilder().setCancelLock(op), cluster.deadline());
+    abandoned = 0;
+    note(outcome);
+    return outcome.getLock() == LockState.LOCK_GRANTED;
+  }
+
+  public void unlock(LockFile.Builder op) throws IOException {
+    if (session != 0) {
+      command(op.setHow(LockFile.How.UNLOCK), cluster.deadline());
+    }
+  }
+
+  /** One that waits for the answer holds up others, but not one that waits for its lock. */
+  private Outcome command(LockFile.Builder op, Deadline deadline) throws IOException {
+    commands.lock();
+    try {
+      checkOpen();
+      if (inherited) {
+        abandoned = inheritedWait();
+        inherited = false;
+      }
+      if (abandoned != 0) {
+        cancelAbandoned();
+      }
+      Command.Builder command =
+          Command.newBuilder().setLockFile(op.setInode(inode).setOwner(owner).setParty(party));
+      boolean first = session == 0;
+      Outcome outcome;
+      try {
+        outcome = bound(command, deadline);
+      } catch (PosixException e) {
+        if (first && e.errno() != Errno.ETIMEDOUT) {
+          note(Outcome.getDefaultInstance()); // there is nothing that could be lost
+        }
+        if (!first || e.errno() != Errno.ESTALE) {
+          throw e;
+        }
+        outcome = bound(command, deadline);
+      }
+      note(outcome);
+      return outcome;
+    } finally {
+      commands.unlock();
+    }
+  }
+
+  /** The ticket of a wait of which only a client before this one knew; 0: there is none. */
+  private long inheritedWait() throws IOException {
+    GetLock op = GetLock.newBuilder().setInode(inode).build();
+    return metadata.query(Query.newBuilder().setGetLock(op)).getLocksList().stream()
+        .filter(FileLock::getWaiting)
+        .filter(lock -> lock.getSession() == session && lock.getOwner() == owner)
+        .mapToLong(FileLock::getTicket)
+        .findFirst()
+        .orElse(0);
+  }
+
+  private Outcome bound(Command.Builder command, Deadline deadline) throws IOException {
+    if (session == 0) {
+      session = clientSession.id(deadline);
+    }
+    noteLocked(true);
+    keeper.add(this);
+    return finish(command, deadline);
+  }
+
+  /** An interrupt would leave open whether there is a lock. */
+  private Outcome finish(Command.Builder command, Deadline deadline) throws IOException {
+    return Uninterrupted.run(host, () -> metadata.mutate(command, session, deadline));
+  }
+
+  private void checkOpen() throws PosixException {
+    if (closed) {
+      throw new PosixException(Errno.EBADF, "the file is closed");
+    }
+  }
+
+  /** After each command it is said how many locks and waits the handle has. */
+  private void note(Outcome outcome) {
+    if (outcome.getValue() == 0) {
+      session = 0;
+      keeper.remove(this);
+      noteLocked(false);
+    }
+  }
+
+  private void noteLocked(boolean locked) {
+    if (noted != null) {
+      noted.setLocked(locked);
+    }
+  }
+
+  /**
+   * Locks of the file, of whomever, that overlap a range, and who waits for some; 1,000 at most.
+   */
+  public List<LockHolder> holders(long start, long length) throws IOException {
+    GetLock op = GetLock.newBuilder().setInode(inode).setStart(start).setLength(length).build();
+    long own = session;
+    return metadata.query(Query.newBuilder().setGetLock(op)).getLocksList().stream()
+        .map(lock -> FromWire.holder(lock, lock.getSession() == own && lock.getOwner() == owner))
+        .toList();
+  }
+
+  /** Gives up all; if that cannot be said now, it is said later. */
+  public void close() {
+    commands.lock();
+    try {
+      closed = true;
+      if (session == 0) {
+        return;
+      }
+      LockFile release =
+          LockFile.newBuilder()
+              .setInode(inode)
+              .setOwner(owner)
+              .setHow(LockFile.How.RELEASE)
+              .build();
+      keeper.remove(this);
+      keeper.release(release, session, RELEASE_LIMIT);
+    } finally {
+      commands.unlock();
+    }
+  }
+}

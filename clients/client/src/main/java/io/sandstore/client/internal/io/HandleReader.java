@@ -1,0 +1,253 @@
+package io.sandstore.client.internal.io;
+
+import static io.sandstore.client.internal.transport.ClusterClient.interrupted;
+
+import io.sandstore.client.internal.cache.KeptFiles;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Extent;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The read path of one open file. Serves a read from the contents that arrived with the open, from
+ * read-ahead, from the small-read cache or directly from a replica. It sees only committed data, so
+ * the caller flushes first.
+ *
+ * <p>The caller must hold the file's lock, except where a method states otherwise.
+ */
+public final class HandleReader {
+
+  /** The client verifies the checksums of reads of at least this size; nodes verify the others. */
+  public static final int CLIENT_VERIFIED_BYTES = 256 << 10;
+
+  /** With a small-read cache, read-ahead starts after this many sequential bytes. */
+  private static final long READ_AHEAD_AFTER_BYTES = 128 << 10;
+
+  /** How often to retry a block that no reachable node has. */
+  private static final Duration MISSING_BLOCK_RETRY = Duration.ofMillis(200);
+
+  private static final byte[] ZEROS = new byte[4096];
+
+  private final Clock clock;
+  private final ClusterClient cluster;
+  private final KeptFiles keptFiles;
+  private final LayoutSource layouts;
+  private final ReadAhead readAhead;
+  private final long inode;
+
+  /** The end of the last read. A read that starts here is sequential. */
+  private long nextOffset = -1;
+
+  /** The number of bytes read sequentially up to {@link #nextOffset}. */
+  private long sequentialBytes;
+
+  /** The size in the layout of the last read. */
+  private volatile long lastSize;
+
+  /** Null if small reads are not cached. */
+  private @Nullable ReadPieces smallReadCache;
+
+  /** The whole file as it was when it was opened, or null. */
+  private volatile @Nullable AsOpened contents;
+
+  /** {@link #contents} is valid while this cache entry is. Null means until the file is closed. */
+  private KeptFiles.@Nullable Kept contentsLease;
+
+  public HandleReader(
+      Clock clock,
+      ClusterClient cluster,
+      KeptFiles keptFiles,
+      LayoutSource layouts,
+      ReadAhead readAhead,
+      long inode) {
+    this.clock = clock;
+    this.cluster = cluster;
+    this.keptFiles = keptFiles;
+    this.layouts = layouts;
+    this.readAhead = readAhead;
+    this.inode = inode;
+  }
+
+  /** Serves small reads from a shared cache. Call this before the first read. */
+  public void useSmallReadCache(ReadPieces cache) {
+    smallReadCache = cache;
+  }
+
+  /**
+   * Serves reads from the contents that arrived with the open. Call this before the first read.
+   *
+   * @param bytes null if no contents arrived
+   * @param lease the cache entry that keeps them valid; null if they never expire
+   */
+  public void useContents(@Nullable AsOpened bytes, KeptFiles.@Nullable Kept lease) {
+    contents = bytes;
+    contentsLease = lease;
+  }
+
+  /** See {@code SandFile.willRead}. */
+  public void willRead(long start, long end) {
+    readAhead.restrictTo(start, end);
+  }
+
+  /** Reads from an offset. Returns the number of bytes, or -1 at or after the end of the file. */
+  public int read(ByteBuffer into, long offset) throws IOException {
+    if (!into.hasRemaining()) {
+      return 0;
+    }
+    AsOpened cached = contents;
+    if (cached != null) {
+      KeptFiles.Kept lease = contentsLease;
+      if (lease == null || keptFiles.isTrue(inode, lease)) {
+        return cached.read(into, offset);
+      }
+      contents = null;
+      cached.close();
+    }
+    sequentialBytes = offset == nextOffset ? sequentialBytes : 0;
+    boolean continues =
+        offset == nextOffset
+            && (smallReadCache == null || sequentialBytes >= READ_AHEAD_AFTER_BYTES);
+    boolean announced = readAhead.staysInRange(offset, into.remaining());
+    boolean sequential = announced || continues || into.remaining() >= ReadAhead.WINDOW_BYTES;
+    if (!sequential) {
+      readAhead.clear();
+    }
+    Deadline deadline = cluster.deadline();
+    List<Extent> failedExtents = List.of();
+    while (true) {
+      long window = sequential ? ReadAhead.STREAMING_BYTES : 0;
+      Answer layout =
+          announced
+              ? layouts.getShared(offset, into.remaining(), window)
+              : layouts.get(offset, into.remaining() + window);
+      long size = layout.getAttributes().getSize();
+      lastSize = size;
+      if (offset >= size) {
+        return -1;
+      }
+      int length = (int) Math.min(into.remaining(), coveredEnd(layout, size) - offset);
+      int mark = into.position();
+      try {
+        fill(into, offset, length, layout, sequential);
+        nextOffset = offset + length;
+        sequentialBytes += length;
+        return length;
+      } catch (PosixException e) {
+        // ENOENT usually means that the file changed and a block of this layout was deleted.
+        readAhead.clear();
+        layouts.invalidate();
+        int copied = into.position() - mark;
+        if (e.errno() == Errno.ENOENT && copied > 0) {
+          nextOffset = offset + copied;
+          return copied; // The remaining bytes would come from a later version of the file.
+        }
+        if (e.errno() != Errno.ENOENT || deadline.passed()) {
+          throw e;
+        }
+        sequential = false; // Fetch the first block alone, before it too is overwritten.
+        if (layout.getExtentsList().equals(failedExtents)) {
+          pauseForReplica(); // The layout is unchanged: the block is lost or its replicas are down.
+        }
+        failedExtents = layout.getExtentsList();
+      }
+    }
+  }
+
+  /** See {@code SandFile.sizeWhenRead}. Needs no lock. */
+  public long lastSize() {
+    return lastSize;
+  }
+
+  private void pauseForReplica() throws IOException {
+    try {
+      clock.sleep(MISSING_BLOCK_RETRY);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /** Returns the offset up to which a possibly truncated layout describes the file. */
+  private static long coveredEnd(Answer layout, long size) {
+    if (!layout.getMore()) {
+      return size;
+    }
+    Extent last = layout.getExtents(layout.getExtentsCount() - 1);
+    return last.getOffset() + last.getLength();
+  }
+
+  /** Copies a range of the file into the buffer. Holes read as zeros. */
+  private void fill(ByteBuffer into, long offset, int length, Answer layout, boolean sequential)
+      throws IOException {
+    long end = offset + length;
+    long at = offset;
+    List<Extent> extents = layout.getExtentsList();
+    for (int i = 0; i < extents.size(); i++) {
+      Extent extent = extents.get(i);
+      long start = Math.max(extent.getOffset(), at);
+      long stop = Math.min(extent.getOffset() + extent.getLength(), end);
+      if (start >= stop) {
+        continue;
+      }
+      putZeros(into, start - at);
+      int from = extent.getBlockOffset() + (int) (start - extent.getOffset());
+      int count = (int) (stop - start);
+      if (sequential) {
+        List<Extent> following = extents.subList(i + 1, extents.size());
+        readAhead.read(into, extent, from, from + count, following);
+      } else {
+        readBlock(into, extent, from, count);
+      }
+      at = stop;
+    }
+    putZeros(into, end - at);
+  }
+
+  private static void putZeros(ByteBuffer into, long count) {
+    for (long left = count; left > 0; left -= ZEROS.length) {
+      into.put(ZEROS, 0, (int) Math.min(left, ZEROS.length));
+    }
+  }
+
+  private void readBlock(ByteBuffer into, Extent extent, int offset, int length)
+      throws IOException {
+    ReadPieces cache = smallReadCache;
+    if (cache != null && length < ReadPieces.PIECE_BYTES) {
+      cache.read(into, extent, offset, offset + length, sequentialBytes > 0);
+      return;
+    }
+    // To verify a small read here, the node would have to send the whole chunks around it.
+    cluster.read(into, extent, offset, length, length >= CLIENT_VERIFIED_BYTES);
+  }
+
+  /** Returns the number of read-ahead permits that this file holds. Needs no lock. */
+  public int permitsHeld() {
+    AsOpened cached = contents;
+    return readAhead.held() + (cached != null && cached.holds() ? 1 : 0);
+  }
+
+  /** Releases the read-ahead permits above {@code share}, or all of them if the file is idle. */
+  public void trimPermits(int share) {
+    readAhead.share(share);
+    AsOpened cached = contents;
+    if (cached != null) {
+      cached.settle();
+    }
+  }
+
+  /** Releases all buffers and permits. */
+  public void close() {
+    AsOpened cached = contents;
+    if (cached != null) {
+      cached.close();
+    }
+    readAhead.clear();
+  }
+}

@@ -1,0 +1,240 @@
+package io.sandstore.client.internal.io;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.cache.CacheSession;
+import io.sandstore.client.internal.cache.KeptFiles;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Attributes;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Extent;
+import io.sandstore.wire.Layout;
+import io.sandstore.wire.Lookup;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Provides the current layout (size and extents) of one open file. Every call queries the cluster
+ * unless the layout is cached under a lease, so that a read never misses another client's
+ * acknowledged write. The caller must hold the file's lock.
+ */
+public final class LayoutSource {
+
+  /** Request a layout lease after this many layout queries less than {@link #QUERY_GAP} apart. */
+  private static final int QUERIES_BEFORE_LEASE = 8;
+
+  private static final Duration QUERY_GAP = Duration.ofMillis(50);
+
+  private static final int SHORT_LAYOUT_EXTENTS = 32;
+
+  /** A shared layout covers this much more than its first read needs. */
+  private static final long SHARED_BYTES = 64 << 20;
+
+  private static final Duration SHARED_FOR = Duration.ofSeconds(1);
+
+  /** A layout of the pinned version, for reads from {@code start} to before {@code end}. */
+  private record Shared(Answer layout, long start, long end, Deadline expiry) {}
+
+  private final Clock clock;
+  private final KeptFiles keptFiles;
+  private final CacheSession cache;
+  private final MetadataClient metadata;
+  private final long inode;
+
+  /** Whether the full layout proved uncacheable, so that only ranges are queried. */
+  private boolean uncacheable;
+
+  /** If set, only layouts that still have the bytes of this version are returned. */
+  private @Nullable FileStat pinned;
+
+  private long pinnedOverwrites;
+
+  private @Nullable Shared shared;
+
+  private int lastExtents;
+  private int recentQueries;
+  private long lastQueryNanos;
+
+  public LayoutSource(
+      Clock clock, KeptFiles keptFiles, CacheSession cache, MetadataClient metadata, long inode) {
+    this.clock = clock;
+    this.keptFiles = keptFiles;
+    this.cache = cache;
+    this.metadata = metadata;
+    this.inode = inode;
+  }
+
+  /** Makes {@link #get} fail with ESTALE once bytes of this version of the file have changed. */
+  public void pin(FileStat version, long overwrites) {
+    pinned = version;
+    pinnedOverwrites = overwrites;
+  }
+
+  /** Returns a layout that covers the range, or its start if the response has {@code more} set. */
+  Answer get(long offset, long length) throws IOException {
+    Answer layout = current(offset, length);
+    FileStat version = pinned;
+    if (version != null && !hasBytesOf(version, layout.getAttributes())) {
+      throw new PosixException(
+          Errno.ESTALE, "cannot read inode " + inode + ": it was modified after it was opened");
+    }
+    return layout;
+  }
+
+  /**
+   * Like {@link #get}, but reuses a recent layout if the version is pinned. Blocks are immutable,
+   * so that layout leads either to the pinned bytes or to a missing block.
+   *
+   * @param ahead further bytes to cover for read-ahead
+   */
+  Answer getShared(long offset, int length, long ahead) throws IOException {
+    FileStat version = pinned;
+    if (version == null || length > version.size() - offset) {
+      return get(offset, length + ahead);
+    }
+    Shared last = shared;
+    if (last != null
+        && offset >= last.start
+        && length <= last.end - offset
+        && !last.expiry.passed()) {
+      return last.layout;
+    }
+    Deadline expiry = clock.deadline(SHARED_FOR);
+    Answer layout = get(offset, length + SHARED_BYTES + ahead);
+    shared =
+        layout.getMore()
+            ? null
+            : new Shared(layout, offset, offset + length + SHARED_BYTES, expiry);
+    return layout;
+  }
+
+  /** Below feature level 10, overwrites are not counted and only the mtime reveals them. */
+  private boolean hasBytesOf(FileStat version, Attributes now) {
+    boolean sameTime =
+        now.getMtimeMs() == version.mtimeMs() && now.getMtimeNs() == version.mtimeNs();
+    return now.getOverwrites() == pinnedOverwrites
+        && (now.getSize() > version.size() || (now.getSize() == version.size() && sameTime));
+  }
+
+  private Answer current(long offset, long length) throws IOException {
+    Optional<Answer> full = cache.isEnabled() ? underDirectoryLease() : underFileLease();
+    if (full.isPresent() && !full.get().getMore()) {
+      return full.get();
+    }
+    return metadata.query(
+        Query.newBuilder()
+            .setLayout(Layout.newBuilder().setInode(inode).setOffset(offset).setLength(length)));
+  }
+
+  private Optional<Answer> underFileLease() throws IOException {
+    Optional<Answer> full = keptFiles.find(inode);
+    if (full.isEmpty() && !uncacheable) {
+      full = metadata.leaseLayout(inode, countQuery());
+      uncacheable = full.isPresent() && !KeptFiles.mayBeKept(full.get());
+    }
+    return full;
+  }
+
+  private Optional<Answer> underDirectoryLease() throws IOException {
+    cache.reportRead(inode);
+    Optional<Answer> full = metadata.cached(MetadataClient.wholeLayoutQuery(inode).build());
+    if (full.isPresent() || uncacheable) {
+      return full;
+    }
+    // A long layout of a file that keeps changing is not worth sending for every read.
+    if (lastExtents > SHORT_LAYOUT_EXTENTS && !countQuery()) {
+      return Optional.empty();
+    }
+    recentQueries = 0;
+    Answer layout = metadata.wholeLayout(inode);
+    lastExtents = layout.getExtentsCount();
+    uncacheable = layout.getMore();
+    return Optional.of(layout);
+  }
+
+  /** Counts a query and returns whether queries are frequent enough to justify a lease. */
+  private boolean countQuery() {
+    long now = clock.nanos();
+    recentQueries = now - lastQueryNanos < QUERY_GAP.toNanos() ? recentQueries + 1 : 1;
+    lastQueryNanos = now;
+    return recentQueries >= QUERIES_BEFORE_LEASE;
+  }
+
+  /** Restarts the query count: a handle that also writes would return each lease immediately. */
+  public void recordLocalChange() {
+    recentQueries = 0;
+  }
+
+  /** Returns the file's current attributes. */
+  public FileStat stat() throws IOException {
+    Optional<Answer> cached = keptFiles.find(inode);
+    return cached.isPresent()
+        ? FromWire.stat(cached.get().getAttributes())
+        : metadata.lookup(Lookup.newBuilder().setInode(inode));
+  }
+
+  /** Drops the cached layout. */
+  void invalidate() {
+    shared = null;
+    keptFiles.drop(inode);
+    cache.drop(inode);
+  }
+
+  /**
+   * Returns the start of the first data range or hole at or after an offset.
+   *
+   * @throws PosixException ENXIO if the offset is outside the file, or no data follows it
+   */
+  public long seek(long offset, boolean toData) throws IOException {
+    long at = offset;
+    while (true) {
+      if (at < 0) {
+        throw seekFailed(offset, toData, "the offset must be at least 0");
+      }
+      Answer layout = get(at, Long.MAX_VALUE - at);
+      long size = layout.getAttributes().getSize();
+      if (at >= size) {
+        if (toData || at == offset) {
+          throw seekFailed(offset, toData, "the file ends at offset " + size);
+        }
+        return size;
+      }
+      for (Extent extent : layout.getExtentsList()) {
+        long end = extent.getOffset() + extent.getLength();
+        if (toData && end > at) {
+          return Math.max(at, extent.getOffset());
+        }
+        if (extent.getOffset() > at) {
+          return at;
+        }
+        at = Math.max(at, end);
+      }
+      if (!layout.getMore()) {
+        if (toData) {
+          throw seekFailed(offset, true, "the rest of the file is a hole");
+        }
+        return Math.min(at, size);
+      }
+    }
+  }
+
+  private PosixException seekFailed(long offset, boolean toData, String reason) {
+    return new PosixException(
+        Errno.ENXIO,
+        "cannot seek to "
+            + (toData ? "data" : "a hole")
+            + " in inode "
+            + inode
+            + " from offset "
+            + offset
+            + ": "
+            + reason);
+  }
+}

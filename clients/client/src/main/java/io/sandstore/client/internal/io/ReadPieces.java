@@ -1,0 +1,116 @@
+package io.sandstore.client.internal.io;
+
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.host.ChunkSums;
+import io.sandstore.wire.Extent;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Pieces of blocks that readers of a few bytes at a time came back to, of all files of a client.
+ * Blocks never change and their ids are not used again, so a piece is right as long as anybody
+ * wants it; which blocks a file consists of is another question, and not answered here.
+ *
+ * <p>The first reader of a piece gets what it asked for and no more: who reads here and there in
+ * much more than fits would else fetch far too much. The second gets the whole. What was not used
+ * for longest goes. Thread-safe.
+ */
+public final class ReadPieces {
+
+  /** Reads of more than this are not worth keeping. */
+  static final int PIECE_BYTES = ChunkSums.CHUNK_BYTES;
+
+  private static final int TOUCHED_MAX = 16_384;
+
+  /** Some bytes of a block. */
+  private record Piece(long block, int from, int to) {}
+
+  /** A sixteenth of the heap within bounds. */
+  private static final long BYTES_MIN = 8 << 20;
+
+  private static final long BYTES_MAX = 64 << 20;
+
+  private final ClusterClient cluster;
+  private final long bytesMax;
+  private final LinkedHashMap<Piece, byte[]> pieces = new LinkedHashMap<>(16, 0.75f, true);
+
+  /** What was read from once and is not kept. */
+  private final LinkedHashSet<Piece> touched = new LinkedHashSet<>();
+
+  private long bytes;
+
+  public ReadPieces(ClusterClient cluster) {
+    this(cluster, Math.clamp(Runtime.getRuntime().maxMemory() / 16, BYTES_MIN, BYTES_MAX));
+  }
+
+  /**
+   * @param bytesMax memory for it, of the heap
+   */
+  public ReadPieces(ClusterClient cluster, long bytesMax) {
+    this.cluster = cluster;
+    this.bytesMax = bytesMax;
+  }
+
+  /**
+   * Copies a part of an extent's block.
+   *
+   * @param from offset in the block, as {@code to} behind the last byte
+   * @param goesOn the reader was just before it, and is likely to want what follows
+   */
+  void read(ByteBuffer into, Extent extent, int from, int to, boolean goesOn) throws IOException {
+    int end = extent.getBlockOffset() + extent.getLength();
+    for (int at = from; at < to; ) {
+      int start = at / PIECE_BYTES * PIECE_BYTES;
+      int first = Math.max(start, extent.getBlockOffset());
+      Piece piece = new Piece(extent.getBlock(), first, Math.min(start + PIECE_BYTES, end));
+      int count = Math.min(to, piece.to) - at;
+      byte[] known = find(piece);
+      if (known == null && isNew(piece) && !goesOn) {
+        fetch(into, extent, at, count);
+      } else {
+        if (known == null) {
+          known = new byte[piece.to - piece.from];
+          fetch(ByteBuffer.wrap(known), extent, piece.from, known.length);
+          keep(piece, known);
+        }
+        into.put(known, at - piece.from, count);
+      }
+      at += count;
+    }
+  }
+
+  private void fetch(ByteBuffer into, Extent extent, int offset, int length) throws IOException {
+    // A node checks small parts itself: a whole chunk around them would be more to send.
+    cluster.read(into, extent, offset, length, length == PIECE_BYTES);
+  }
+
+  private synchronized byte @Nullable [] find(Piece piece) {
+    return pieces.get(piece);
+  }
+
+  private synchronized boolean isNew(Piece piece) {
+    if (touched.remove(piece)) {
+      return false;
+    }
+    if (touched.size() == TOUCHED_MAX) {
+      touched.removeFirst();
+    }
+    return touched.add(piece);
+  }
+
+  private synchronized void keep(Piece piece, byte[] content) {
+    byte[] before = pieces.put(piece, content);
+    bytes += content.length - (before == null ? 0 : before.length);
+    while (bytes > bytesMax) {
+      bytes -= pieces.pollFirstEntry().getValue().length;
+    }
+  }
+
+  /** Bytes that are kept. */
+  public synchronized long keptBytes() {
+    return bytes;
+  }
+}

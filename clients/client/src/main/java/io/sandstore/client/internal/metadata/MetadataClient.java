@@ -1,0 +1,553 @@
+package io.sandstore.client.internal.metadata;
+
+import static io.sandstore.client.internal.transport.ClusterClient.interrupted;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.cache.CacheSession;
+import io.sandstore.client.internal.cache.CacheView;
+import io.sandstore.client.internal.cache.CachedQueries;
+import io.sandstore.client.internal.cache.KeptFiles;
+import io.sandstore.client.internal.commit.Requester;
+import io.sandstore.client.internal.session.HandoverState;
+import io.sandstore.client.internal.session.Session;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.writeback.WriteBackCache;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Frame;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Exchange;
+import io.sandstore.wire.FileType;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Layout;
+import io.sandstore.wire.Link;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Lookup;
+import io.sandstore.wire.MakeNode;
+import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.Mutate;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.ReadDirectory;
+import io.sandstore.wire.ReadLink;
+import io.sandstore.wire.Rename;
+import io.sandstore.wire.Rmdir;
+import io.sandstore.wire.SetAttributes;
+import io.sandstore.wire.Symlink;
+import io.sandstore.wire.Unlink;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends namespace queries and commands on behalf of one identity. It adds the credentials, applies
+ * the umask and keeps the metadata cache consistent with its own commands. Thread-safe.
+ *
+ * <p>{@code SandstoreClient} documents the semantics of each operation.
+ */
+public final class MetadataClient implements Requester {
+
+  /** The largest file whose contents {@link #lookupWithContents} returns. */
+  private static final int CONTENTS_BYTES_MAX = 128 << 10;
+
+  private static final long TREE_HEAP_BYTES_MAX = 64 << 20;
+
+  private final Clock clock;
+  private final ClusterClient cluster;
+  private final Session session;
+  private final KeptFiles keptFiles;
+  private final CacheSession cache;
+  private final Supplier<@Nullable WriteBackCache> enabledWriteBack;
+  private final Optional<Credentials> credentials;
+  private final int umask;
+
+  /**
+   * @param enabledWriteBack supplies null until write-back is enabled
+   */
+  public MetadataClient(
+      Clock clock,
+      ClusterClient cluster,
+      Session session,
+      KeptFiles keptFiles,
+      CacheSession cache,
+      Supplier<@Nullable WriteBackCache> enabledWriteBack,
+      Optional<Credentials> credentials,
+      int umask) {
+    this.clock = clock;
+    this.cluster = cluster;
+    this.session = session;
+    this.keptFiles = keptFiles;
+    this.cache = cache;
+    this.enabledWriteBack = enabledWriteBack;
+    this.credentials = credentials;
+    this.umask = umask;
+  }
+
+  /** Returns a client for another identity that shares this one's session and caches. */
+  public MetadataClient as(Credentials otherCredentials, int otherUmask) {
+    return new MetadataClient(
+        clock,
+        cluster,
+        session,
+        keptFiles,
+        cache,
+        enabledWriteBack,
+        Optional.of(otherCredentials),
+        otherUmask);
+  }
+
+  /** Returns a client with the identity of one that belongs to another cluster. */
+  public MetadataClient as(MetadataClient other) {
+    return other.credentials.map(who -> as(who, other.umask)).orElse(this);
+  }
+
+  @Override
+  public Optional<Credentials> credentials() {
+    return credentials;
+  }
+
+  public int applyUmask(int mode) {
+    return mode & ~umask;
+  }
+
+  public static Location location(String path) {
+    return Location.newBuilder().setPath(path).build();
+  }
+
+  // --- Queries ---
+
+  @Override
+  public FileStat lookup(Lookup.Builder op) throws IOException {
+    return FromWire.stat(query(Query.newBuilder().setLookup(op)).getAttributes());
+  }
+
+  /**
+   * Looks up a file for reading. The payload of the response is the file's contents if it is small.
+   * The caller must close the response.
+   *
+   * @param xattrs names of the extended attributes to return as well
+   * @param lease the lease to request with the lookup, if any
+   */
+  public Frame lookupWithContents(
+      Location location, boolean noFollow, List<String> xattrs, Optional<KeptFiles.Asked> lease)
+      throws IOException {
+    Lookup.Builder op =
+        Lookup.newBuilder()
+            .setLocation(location)
+            .setNoFollow(noFollow)
+            .setMask(CacheView.READ)
+            .addAllXattrs(xattrs);
+    Ask.Builder ask =
+        Ask.newBuilder()
+            .setQuery(Query.newBuilder().setLookup(op))
+            .setFirstBytes(CONTENTS_BYTES_MAX);
+    lease.ifPresent(request -> ask.setKeeper(request.keeper()));
+    if (lease.filter(KeptFiles.Asked::shared).isPresent()) {
+      ask.setLeaseFrom(cluster.primary());
+    }
+    credentials.ifPresent(ask::setCredentials);
+    WriteBackCache writeBack = enabledWriteBack.get();
+    if (writeBack != null) {
+      writeBack.drain();
+    }
+    try {
+      session.settle(cluster.deadline());
+      Frame response = cluster.ask(Header.newBuilder().setAsk(ask), cluster.deadline());
+      if (response.header().getAnswer().hasFault()) {
+        response.close();
+      }
+      throwIfFault(response.header().getAnswer());
+      return response;
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /**
+   * Returns the inode of a directory.
+   *
+   * @throws PosixException ENOTDIR for another file type, ELOOP for a symbolic link
+   */
+  public long lookupDirectory(Location location, boolean noFollow) throws IOException {
+    FileStat stat = lookup(Lookup.newBuilder().setLocation(location).setNoFollow(noFollow));
+    if (stat.isSymlink()) {
+      throw new PosixException(
+          Errno.ELOOP, "cannot open directory: " + location.getPath() + " is a symbolic link");
+    }
+    if (!stat.isDirectory()) {
+      throw new PosixException(
+          Errno.ENOTDIR,
+          "cannot open directory: "
+              + location.getPath()
+              + " is not a directory (its type is "
+              + stat.type()
+              + ")");
+    }
+    return stat.inode();
+  }
+
+  public String readlink(Location location) throws IOException {
+    return readlink(ReadLink.newBuilder().setLocation(location));
+  }
+
+  public String readlink(ReadLink.Builder op) throws IOException {
+    return query(Query.newBuilder().setReadLink(op)).getTarget();
+  }
+
+  public DirectoryPage readdir(Location location, String after, int limit) throws IOException {
+    return FromWire.page(query(listing(location, after, limit)));
+  }
+
+  /** Returns a page of a directory, from the metadata cache if its listing is or can be leased. */
+  public DirectoryPage readdirCached(long inode, String after, int limit) throws IOException {
+    Optional<Answer> cached = keptFiles.find(inode, credentials);
+    if (cached.isEmpty() && after.isEmpty()) {
+      cached = leaseListing(inode);
+    }
+    Optional<DirectoryPage> page = cached.flatMap(list -> FromWire.page(list, after, limit));
+    return page.isPresent() ? page.get() : readdir(location(inode), after, limit);
+  }
+
+  /** Fetches and caches a full listing. Returns empty if a single page is the better request. */
+  private Optional<Answer> leaseListing(long inode) throws IOException {
+    Optional<KeptFiles.Asked> lease = keptFiles.askAgain(inode);
+    return lease.isEmpty()
+        ? Optional.empty()
+        : Optional.of(queryAndCache(listing(location(inode), "", 0), lease.get()));
+  }
+
+  /** Returns the location of an inode itself. */
+  public static Location location(long inode) {
+    return Location.newBuilder().setBase(inode).build();
+  }
+
+  private static Query.Builder listing(Location location, String after, int limit) {
+    return Query.newBuilder()
+        .setReadDirectory(
+            ReadDirectory.newBuilder().setLocation(location).setAfter(after).setLimit(limit));
+  }
+
+  /**
+   * Fetches the full layout of a file and caches it if the cluster grants a lease. Returns empty if
+   * the caller should query only the range that it needs.
+   *
+   * @param frequent whether the caller has been querying this layout at a high rate
+   */
+  public Optional<Answer> leaseLayout(long inode, boolean frequent) throws IOException {
+    Optional<KeptFiles.Asked> lease = frequent ? keptFiles.ask() : keptFiles.askAtOnce();
+    if (lease.isEmpty()) {
+      return Optional.empty();
+    }
+    return Optional.of(queryAndCache(wholeLayoutQuery(inode), lease.get()));
+  }
+
+  /** Returns the layout of a file, or its first part if the response has {@code more} set. */
+  public Answer wholeLayout(long inode) throws IOException {
+    return query(wholeLayoutQuery(inode));
+  }
+
+  public static Query.Builder wholeLayoutQuery(long inode) {
+    return Query.newBuilder()
+        .setLayout(Layout.newBuilder().setInode(inode).setLength(Long.MAX_VALUE));
+  }
+
+  private Answer queryAndCache(Query.Builder query, KeptFiles.Asked lease) throws IOException {
+    try {
+      Answer response = send(query, lease.keeper());
+      cache(lease, response);
+      return response;
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /** Caches the response to a lease request. Returns the cache entry, if one was created. */
+  public Optional<KeptFiles.Kept> cache(KeptFiles.Asked lease, Answer response) {
+    return keptFiles.take(lease, response, credentials);
+  }
+
+  public Answer query(Query.Builder query) throws IOException {
+    try {
+      return queryInterruptibly(query);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  public Answer queryInterruptibly(Query.Builder query) throws IOException, InterruptedException {
+    return send(query, 0);
+  }
+
+  private Answer send(Query.Builder query, long leaseHolder)
+      throws IOException, InterruptedException {
+    Query built = query.build();
+    Optional<Answer> cached = cached(built);
+    if (cached.isPresent()) {
+      return cached.get();
+    }
+    WriteBackCache writeBack = enabledWriteBack.get();
+    if (writeBack == null) {
+      return throwIfFault(ask(built, leaseHolder));
+    }
+    return throwIfFault(
+        writeBack.query(
+            built,
+            () -> {
+              try {
+                return ask(built, leaseHolder);
+              } catch (InterruptedException e) {
+                throw interrupted(e);
+              }
+            }));
+  }
+
+  private Answer ask(Query built, long leaseHolder) throws IOException, InterruptedException {
+    session.settle(cluster.deadline());
+    Ask.Builder ask = Ask.newBuilder().setQuery(built).setKeeper(leaseHolder);
+    credentials.ifPresent(ask::setCredentials);
+    Header.Builder request = Header.newBuilder().setAsk(ask);
+    Header response =
+        built.hasWatch()
+            ? cluster.call(request, cluster.deadline())
+            : cache.call(request, cluster.deadline());
+    return response.getAnswer();
+  }
+
+  /** Returns the answer to a query if the {@code InodeCache} has it. */
+  public Optional<Answer> cached(Query query) throws PosixException {
+    Optional<Answer> answer =
+        readCache(
+            Duration.ZERO, view -> CachedQueries.answer(view, query, credentials, clock.nanos()));
+    return answer.isPresent() ? Optional.of(throwIfFault(answer.get())) : answer;
+  }
+
+  /** As {@link CacheSession#read}, with local changes applied. */
+  public <T> Optional<T> readCache(Duration margin, Function<CacheView, @Nullable T> reader) {
+    WriteBackCache writeBack = enabledWriteBack.get();
+    if (writeBack != null) {
+      return writeBack.read(margin, reader);
+    }
+    return cache.isEnabled() ? cache.read(margin, reader::apply) : Optional.empty();
+  }
+
+  private static Answer throwIfFault(Answer response) throws PosixException {
+    if (response.hasFault()) {
+      throw PosixException.of(response.getFault());
+    }
+    return response;
+  }
+
+  // --- Commands ---
+
+  /** Returns true if durable commands may be combined. With write-back, the journal does that. */
+  public boolean combinesCommands() {
+    return cache.acceptsCompounds() && enabledWriteBack.get() == null;
+  }
+
+  /** Commits the local changes if any of them is about this inode. */
+  public void settle(long inode) throws IOException {
+    WriteBackCache writeBack = enabledWriteBack.get();
+    if (writeBack != null) {
+      writeBack.settle(inode);
+    }
+  }
+
+  public FileStat setattr(SetAttributes.Builder op, AttributeChange change) throws IOException {
+    return setattr(op, change, Session.ANY);
+  }
+
+  public FileStat setattr(SetAttributes.Builder op, AttributeChange change, long requiredSession)
+      throws IOException {
+    Command.Builder command = Command.newBuilder().setSetAttributes(withChange(op, change));
+    return FromWire.stat(mutate(command, requiredSession).getAttributes());
+  }
+
+  public SetAttributes.Builder withChange(SetAttributes.Builder op, AttributeChange change) {
+    change.mode().ifPresent(op::setMode);
+    change.uid().ifPresent(op::setUid);
+    change.gid().ifPresent(op::setGid);
+    change.atimeMs().ifPresent(op::setAtimeMs);
+    change.mtimeMs().ifPresent(op::setMtimeMs);
+    change.atimeNs().ifPresent(op::setAtimeNs);
+    change.mtimeNs().ifPresent(op::setMtimeNs);
+    if (change.timesNow()) {
+      // A cluster below feature level 3 supports only explicit timestamps.
+      long now = clock.millis();
+      op.setNowAtime(true).setNowMtime(true).setAtimeMs(now).setMtimeMs(now);
+    }
+    return op;
+  }
+
+  public void unlink(Location location) throws IOException {
+    mutate(Command.newBuilder().setUnlink(Unlink.newBuilder().setLocation(location)));
+  }
+
+  public void rename(Location from, Location to, boolean noReplace) throws IOException {
+    mutate(
+        Command.newBuilder()
+            .setRename(Rename.newBuilder().setFrom(from).setTo(to).setNoReplace(noReplace)));
+  }
+
+  public void exchange(Location first, Location second) throws IOException {
+    mutate(
+        Command.newBuilder().setExchange(Exchange.newBuilder().setFirst(first).setSecond(second)));
+  }
+
+  public void link(Location existing, Location name, boolean follow) throws IOException {
+    mutate(
+        Command.newBuilder()
+            .setLink(Link.newBuilder().setFrom(existing).setTo(name).setFollow(follow)));
+  }
+
+  public void link(long inode, Location name) throws IOException {
+    mutate(Command.newBuilder().setLink(Link.newBuilder().setInode(inode).setTo(name)));
+  }
+
+  public FileStat symlink(String target, Location location) throws IOException {
+    return create(
+        Command.newBuilder()
+            .setSymlink(Symlink.newBuilder().setLocation(location).setTarget(target)));
+  }
+
+  public FileStat makeNode(Location location, FileStat.Type type, int mode, long device)
+      throws IOException {
+    return create(
+        Command.newBuilder()
+            .setMakeNode(
+                MakeNode.newBuilder()
+                    .setLocation(location)
+                    .setType(wire(type))
+                    .setMode(applyUmask(mode))
+                    .setDevice(device)));
+  }
+
+  private static FileType wire(FileStat.Type type) {
+    return switch (type) {
+      case FILE -> FileType.REGULAR;
+      case DIRECTORY -> FileType.DIRECTORY;
+      case SYMLINK -> FileType.SYMLINK;
+      case FIFO -> FileType.FIFO;
+      case SOCKET -> FileType.SOCKET;
+      case CHARACTER_DEVICE -> FileType.CHARACTER_DEVICE;
+      case BLOCK_DEVICE -> FileType.BLOCK_DEVICE;
+    };
+  }
+
+  public FileStat mkdir(Location location, int mode) throws IOException {
+    return create(
+        Command.newBuilder()
+            .setMkdir(Mkdir.newBuilder().setLocation(location).setMode(applyUmask(mode))));
+  }
+
+  public void rmdir(Location location) throws IOException {
+    mutate(Command.newBuilder().setRmdir(Rmdir.newBuilder().setLocation(location)));
+  }
+
+  /** Applies a command that creates an inode and returns the inode's attributes. */
+  public FileStat create(Command.Builder command) throws IOException {
+    return FromWire.stat(mutate(command).getAttributes());
+  }
+
+  /** Applies a command that copies a tree. The primary reserves its limit, so that starts small. */
+  public Outcome copyTree(Command.Builder command) throws IOException {
+    for (long bytes = TREE_HEAP_BYTES_MAX / 4; ; bytes = TREE_HEAP_BYTES_MAX) {
+      try {
+        return mutate(command.setHeapBytesMax(bytes));
+      } catch (PosixException e) {
+        if (e.errno() != Errno.E2BIG || bytes == TREE_HEAP_BYTES_MAX) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  @Override
+  public Outcome mutate(Command.Builder command) throws IOException {
+    return mutate(command, Session.ANY);
+  }
+
+  public Outcome mutate(Command.Builder command, long requiredSession) throws IOException {
+    return mutate(command, requiredSession, cluster.deadline());
+  }
+
+  public Outcome mutate(Command.Builder command, long requiredSession, Deadline deadline)
+      throws IOException {
+    return mutate(command, requiredSession, null, 0, deadline);
+  }
+
+  /**
+   * Applies a command exactly once.
+   *
+   * @param requiredSession the command fails unless it runs in this session; {@link Session#ANY}
+   *     accepts any session
+   * @param file the handover record of the file whose data the command commits, or null
+   * @param bytes the number of that file's bytes that the command commits
+   */
+  public Outcome mutate(
+      Command.Builder command,
+      long requiredSession,
+      HandoverState.@Nullable Open file,
+      long bytes,
+      Deadline deadline)
+      throws IOException {
+    WriteBackCache writeBack = enabledWriteBack.get();
+    if (writeBack == null) {
+      return commit(command, requiredSession, file, bytes, deadline);
+    }
+    Command built = command.build();
+    // Writes have had their chance, and a command under a lock must not outlive that.
+    Optional<Outcome> local =
+        built.hasWrite() || requiredSession != Session.ANY
+            ? Optional.empty()
+            : writeBack.complete(this, built);
+    return local.isPresent()
+        ? local.get()
+        : writeBack.send(
+            this, built, () -> commit(command, requiredSession, file, bytes, deadline));
+  }
+
+  @Override
+  public Outcome commit(Command.Builder command, Deadline deadline) throws IOException {
+    return commit(command, Session.ANY, null, 0, deadline);
+  }
+
+  private Outcome commit(
+      Command.Builder command,
+      long requiredSession,
+      HandoverState.@Nullable Open file,
+      long bytes,
+      Deadline deadline)
+      throws IOException {
+    try {
+      Mutate.Builder request = Mutate.newBuilder().setCommand(command);
+      credentials.ifPresent(request::setCredentials);
+      keptFiles.letGo(changedInode(command)).ifPresent(request::setLetGo);
+      return session.apply(request, requiredSession, file, bytes, deadline);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /** Returns the inode that a command changes, or 0 if there is none or it is given by path. */
+  private static long changedInode(Command.Builder command) {
+    return switch (command.getOpCase()) {
+      case WRITE -> command.getWrite().getInode();
+      case SET_ATTRIBUTES -> command.getSetAttributes().getInode();
+      case ALLOCATE -> command.getAllocate().getInode();
+      case COPY_RANGE -> command.getCopyRange().getTarget();
+      default -> 0;
+    };
+  }
+}

@@ -1,0 +1,362 @@
+package io.sandstore.client.internal.session;
+
+import io.sandstore.client.internal.cache.CacheSession;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Moment;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.CloseSession;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.KeepSession;
+import io.sandstore.wire.Mutate;
+import io.sandstore.wire.OpenSession;
+import io.sandstore.wire.Outcome;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * This client's name in the cluster, under which every request has a number of its own: a request
+ * whose answer got lost is sent again under the same number and applied once.
+ */
+public final class Session {
+
+  private static final int OUTSTANDING_MAX = 512;
+  static final Duration RETRY = Duration.ofMillis(5);
+
+  /**
+   * A session is kept for a minute at least after it was used. If it is gone sooner after a request
+   * was first sent, that request was not applied; later it may have been.
+   */
+  private static final Duration KNOWN_FOR = Duration.ofSeconds(45);
+
+  private static final Duration CLOSE_LIMIT = Duration.ofSeconds(2);
+
+  /**
+   * The cluster keeps locks for a minute after it heard of their session. For half of that nobody
+   * asks whether it still does.
+   */
+  private static final Duration TRUSTED_FOR = Duration.ofSeconds(30);
+
+  /** In place of a session: whichever there is. */
+  public static final long ANY = 0;
+
+  private final Host host;
+  private final ClusterClient clusterClient;
+  private final CacheSession cache;
+  private final ReentrantLock opening = new ReentrantLock();
+  private final Semaphore outstandingPermits = new Semaphore(OUTSTANDING_MAX);
+  private final @Nullable HandoverState handover;
+  private final Numbers numbers;
+
+  /** That the client before this one had; 0: none. */
+  private final long inherited;
+
+  private long id;
+
+  /** When something was sent last that the cluster did under this session; null: nothing yet. */
+  private volatile @Nullable Confirmation confirmed;
+
+  private record Confirmation(long session, Moment sent) {}
+
+  /** Of the session, or of the attempt to begin one; 0 before that. */
+  private long nonce;
+
+  private boolean closed;
+
+  /**
+   * @param handover where it is noted, and what the client before this one left; null: nowhere
+   */
+  public Session(
+      Host host,
+      ClusterClient clusterClient,
+      CacheSession cache,
+      @Nullable HandoverState handover) {
+    this.host = host;
+    this.clusterClient = clusterClient;
+    this.cache = cache;
+    this.handover = handover;
+    this.numbers = new Numbers(handover);
+    this.inherited = handover == null ? 0 : handover.session();
+    this.id = inherited;
+    this.nonce = handover == null ? 0 : handover.nonce();
+  }
+
+  public Numbers numbers() {
+    return numbers;
+  }
+
+  /** The session that the client before this one had; 0: none. */
+  public long inherited() {
+    return inherited;
+  }
+
+  /**
+   * Has a command applied exactly once.
+   *
+   * @param request with the command, and on whose behalf
+   * @throws PosixException the command's refusal; ETIMEDOUT if the outcome is unknown
+   */
+  public Outcome apply(Mutate.Builder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    return apply(request, ANY, null, 0, deadline);
+  }
+
+  /**
+   * Has a command applied exactly once, under this very session.
+   *
+   * @param only the session; {@link #ANY}: whichever there is
+   * @param file whose bytes it stores, if that is noted
+   * @param bytes of them
+   * @throws PosixException as above; {@link #lost} if that session is gone
+   */
+  public Outcome apply(
+      Mutate.Builder request,
+      long only,
+      HandoverState.@Nullable Open file,
+      long bytes,
+      Deadline deadline)
+      throws IOException, InterruptedException {
+    outstandingPermits.acquire();
+    try {
+      return applyNumbered(request, only, file, bytes, deadline);
+    } finally {
+      outstandingPermits.release();
+    }
+  }
+
+  private Outcome applyNumbered(
+      Mutate.Builder request,
+      long only,
+      HandoverState.@Nullable Open file,
+      long bytes,
+      Deadline deadline)
+      throws IOException, InterruptedException {
+    Numbers.Asked asked = numbers.askedFor(request.getCommandBuilder());
+    while (true) {
+      long session = only == ANY || isCurrent(only) ? open(deadline) : only;
+      if (only != ANY && !isCurrent(only)) {
+        throw lost();
+      }
+      if (numbers.areFull(asked) && !deadline.passed()) {
+        host.clock().sleep(RETRY);
+        continue;
+      }
+      Numbers.Numbered number =
+          numbers.take(session, request.getCommandBuilder(), asked, file, bytes);
+      final Moment sent = Moment.now(host.clock());
+      boolean applied = false;
+      try {
+        if (number.isEarlier() && session != inherited) {
+          throw unknown();
+        }
+        Outcome outcome = send(request, deadline);
+        if (outcome.getFault().getErrno() == Errno.SESSION_EXPIRED) {
+          forget(session);
+          if (only != ANY) {
+            throw lost();
+          }
+          if (number.isEarlier() || !sent.isLessAgoThan(KNOWN_FOR)) {
+            throw unknown();
+          }
+          continue;
+        }
+        confirm(session, sent);
+        if (outcome.getFault().getErrno() == Errno.EAGAIN && !deadline.passed()) {
+          // Refused, not applied: too many answers wait for the oldest one to be acknowledged.
+          host.clock().sleep(RETRY);
+          continue;
+        }
+        if (outcome.hasFault()) {
+          throw PosixException.of(outcome.getFault());
+        }
+        applied = !outcome.hasStepFault() || outcome.getValue() > 0;
+        return outcome;
+      } finally {
+        numbers.done(number, applied);
+      }
+    }
+  }
+
+  private static PosixException unknown() {
+    return new PosixException(
+        Errno.ETIMEDOUT,
+        "the session expired before the response arrived:"
+            + " the operation may have been applied");
+  }
+
+  /** Why nothing is done any more under a lock: others may have it by now. */
+  public static PosixException lost() {
+    return new PosixException(Errno.ESTALE, "the lock was lost: the client's session expired");
+  }
+
+  private void confirm(long session, Moment sent) {
+    opening.lock();
+    try {
+      if (id == session && (confirmed == null || sent.nanos() - confirmed.sent.nanos() > 0)) {
+        confirmed = new Confirmation(session, sent);
+      }
+    } finally {
+      opening.unlock();
+    }
+  }
+
+  /** False of one that ended, as far as is known here. */
+  public boolean isCurrent(long session) {
+    opening.lock();
+    try {
+      return id == session && !closed;
+    } finally {
+      opening.unlock();
+    }
+  }
+
+  /** True if the cluster is sure to have this session still. */
+  public boolean isConfirmed(long session) {
+    Confirmation last = confirmed;
+    return last != null && last.session == session && last.sent.isLessAgoThan(TRUSTED_FOR);
+  }
+
+  private Outcome send(Mutate.Builder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    return cache.call(Header.newBuilder().setMutate(request), deadline).getOutcome();
+  }
+
+  private static Mutate.Builder request(Command.Builder command) {
+    return Mutate.newBuilder().setCommand(command);
+  }
+
+  public long id() throws IOException {
+    return id(clusterClient.deadline());
+  }
+
+  /** Returns the session's ID, and opens the session first if there is none. */
+  public long id(Deadline deadline) throws IOException {
+    try {
+      return open(deadline);
+    } catch (InterruptedException e) {
+      throw ClusterClient.interrupted(e);
+    }
+  }
+
+  long open(Deadline deadline) throws IOException, InterruptedException {
+    opening.lockInterruptibly();
+    try {
+      if (closed) {
+        clusterClient.requireNotAbandoned();
+        throw new PosixException(Errno.EBADF, "the client is closed");
+      }
+      settleLeft(deadline);
+      if (id == 0) {
+        id = ask(deadline);
+        note();
+      }
+      return id;
+    } finally {
+      opening.unlock();
+    }
+  }
+
+  private void note() {
+    HandoverState notes = handover;
+    if (notes != null) {
+      notes.setSession(id, nonce);
+    }
+  }
+
+  /**
+   * To be called before anything is asked: what is still on its way from the client before this one
+   * must not change what was seen.
+   */
+  public void settle(Deadline deadline) throws IOException, InterruptedException {
+    if (!numbers.isSettled()) {
+      opening.lockInterruptibly();
+      try {
+        settleLeft(deadline);
+      } finally {
+        opening.unlock();
+      }
+    }
+  }
+
+  /**
+   * Finds out what became of what the client before this one had sent. Its numbers are used for
+   * commands that change nothing: one that was applied is answered as it was then, and one that is
+   * still on its way comes too late.
+   */
+  private void settleLeft(Deadline deadline) throws IOException, InterruptedException {
+    HandoverState.Request left = numbers.leftCommand();
+    while (left != null) {
+      Command.Builder keep =
+          Command.newBuilder()
+              .setKeepSession(KeepSession.getDefaultInstance())
+              .setSession(inherited)
+              .setSequence(left.sequence())
+              .setAcknowledgedBelow(numbers.lowest());
+      Outcome outcome = send(request(keep), deadline);
+      if (outcome.getFault().getErrno() == Errno.EAGAIN) {
+        throw new PosixException(Errno.ETIMEDOUT, outcome.getFault().getMessage());
+      }
+      if (outcome.getFault().getErrno() == Errno.SESSION_EXPIRED) {
+        forget(inherited); // nothing of it is applied any more
+      }
+      numbers.settle(left, outcome.hasAttributes()); // which a write has, and this one has not
+      left = numbers.leftCommand();
+    }
+    numbers.judge();
+  }
+
+  /** Under the same nonce until there is an answer: a session may have begun without one. */
+  private long ask(Deadline deadline) throws IOException, InterruptedException {
+    while (nonce == 0) {
+      nonce = host.random().nextLong();
+    }
+    note();
+    OpenSession op = OpenSession.newBuilder().setNonce(nonce).build();
+    Outcome outcome = send(request(Command.newBuilder().setOpenSession(op)), deadline);
+    if (outcome.hasFault()) {
+      throw PosixException.of(outcome.getFault());
+    }
+    return outcome.getValue();
+  }
+
+  /** Has the cluster forget this client; if that cannot be said now, it will by itself. */
+  public void close() throws InterruptedException {
+    opening.lockInterruptibly();
+    try {
+      closed = true;
+      if (nonce != 0) {
+        Deadline deadline = host.clock().deadline(CLOSE_LIMIT);
+        long session = id != 0 ? id : ask(deadline);
+        CloseSession op = CloseSession.newBuilder().setSession(session).setNonce(nonce).build();
+        id = 0;
+        nonce = 0;
+        send(request(Command.newBuilder().setCloseSession(op)), deadline);
+      }
+    } catch (IOException e) {
+      // It expires.
+    } finally {
+      opening.unlock();
+    }
+  }
+
+  /** It is gone, as the cluster says. */
+  public void forget(long session) {
+    opening.lock();
+    try {
+      if (id == session) {
+        id = 0;
+        nonce = 0;
+        confirmed = null;
+        note();
+      }
+    } finally {
+      opening.unlock();
+    }
+  }
+}

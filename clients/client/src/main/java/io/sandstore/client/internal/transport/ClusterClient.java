@@ -1,0 +1,639 @@
+package io.sandstore.client.internal.transport;
+
+import io.sandstore.client.ClientConfig;
+import io.sandstore.host.ChunkSums;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Crc32c;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Frame;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.DamagedException;
+import io.sandstore.rpc.LostException;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.Transfers;
+import io.sandstore.rpc.UntrustedException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Extent;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Hello;
+import io.sandstore.wire.HelloReply;
+import io.sandstore.wire.Ping;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.ReadBlockReply;
+import io.sandstore.wire.ReadRanges;
+import io.sandstore.wire.StatFs;
+import io.sandstore.wire.WriteBlock;
+import io.sandstore.wire.WriteBlockReply;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The nodes a client knows, and how a request gets to one that answers: the one that answered last
+ * first, then the others, again and again until the deadline. All requests carry an id or change
+ * nothing, so that sending one twice is safe.
+ */
+public final class ClusterClient implements Closeable {
+
+  private static final Duration RETRY_MIN = Duration.ofMillis(10);
+  private static final Duration RETRY_MAX = Duration.ofMillis(250);
+
+  /** A node that hangs must not use up the time in which another one would answer. */
+  private static final Duration ATTEMPT_LIMIT = Duration.ofSeconds(3);
+
+  private final Host host;
+  private final Clock clock;
+  private final Duration timeout;
+  private final AtomicInteger level = new AtomicInteger();
+  private final Routes routes;
+  private final HedgeDelay hedges = new HedgeDelay();
+  private final AtomicLong turn = new AtomicLong();
+  private final Readers readers;
+  private final Transfers uploads;
+  private final Transfers downloads;
+  private final ClusterRecord record;
+
+  private volatile RpcClient preferred;
+  private volatile String clusterId = "";
+  private volatile boolean replaced;
+  private volatile @Nullable PosixException abandoned;
+
+  public ClusterClient(Host host, ClientConfig config) {
+    this(host, config, ClusterRecord.none());
+  }
+
+  /** Continues with the cluster and the nodes in {@code record}, if it has any. */
+  public ClusterClient(Host host, ClientConfig config, ClusterRecord record) {
+    this.host = host;
+    this.clock = host.clock();
+    this.timeout = config.timeout();
+    this.routes = new Routes(host, config, this::hello);
+    this.readers = new Readers(host);
+    this.uploads = new Transfers(clock, config.timeout());
+    this.downloads = new Transfers(clock, config.timeout());
+    this.preferred = routes.peers().getFirst();
+    this.record = record;
+    HelloReply inherited = record.read();
+    this.clusterId = inherited.getClusterId();
+    routes.heard(inherited);
+  }
+
+  public Duration timeout() {
+    return timeout;
+  }
+
+  /** Returns the deadline of a request that starts now. */
+  public Deadline deadline() {
+    return clock.deadline(timeout);
+  }
+
+  /** Restores the thread's interrupt status and returns the exception for the caller to throw. */
+  public static InterruptedIOException interrupted(InterruptedException e) {
+    Thread.currentThread().interrupt();
+    InterruptedIOException wrapped = new InterruptedIOException("interrupted");
+    wrapped.initCause(e);
+    return wrapped;
+  }
+
+  /** Returns the highest feature level that a node has reported, or 0. */
+  int reportedLevel() {
+    return level.get();
+  }
+
+  void reportLevel(int reported) {
+    if (reported > level.get()) {
+      level.accumulateAndGet(reported, Math::max);
+    }
+  }
+
+  /** Whose nodes these are; empty before the first of them has answered. */
+  public String clusterId() {
+    return clusterId;
+  }
+
+  /** Returns true if a seed belongs to another cluster, and no poll has reached this one since. */
+  boolean isReplaced() {
+    return replaced;
+  }
+
+  /** Makes every current and future request fail with ESTALE, without a retry. */
+  void abandon() {
+    abandoned = new PosixException(Errno.MISMATCH, "a new cluster has replaced it");
+  }
+
+  public void requireNotAbandoned() throws PosixException {
+    PosixException reason = abandoned;
+    if (reason != null) {
+      throw otherCluster(reason);
+    }
+  }
+
+  /**
+   * Requests the list of nodes from the first node that responds, and connects to new ones. Unlike
+   * a request, a late poll closes no connection.
+   *
+   * @param round selects the node to try first, since a partitioned node has an outdated list
+   * @return false if no node of the cluster responded
+   */
+  boolean pollNodes(int round) throws InterruptedException {
+    Ping ping = Ping.newBuilder().setListNodes(true).build();
+    List<RpcClient> peers = routes.peers();
+    try {
+      for (RpcClient peer : order(peers.get(Math.floorMod(round, peers.size())))) {
+        try (Frame response =
+            peer.call(Header.newBuilder().setPing(ping), clock.deadline(ATTEMPT_LIMIT))) {
+          HelloReply nodes = response.header().getHelloReply();
+          if (nodes.getClusterId().equals(clusterId)) {
+            replaced = false;
+            reportLevel(nodes.getFeatureLevel());
+            if (nodes.getNodesCount() > 0 && routes.polled(nodes)) {
+              record.write(nodes);
+            }
+            return true;
+          }
+          if (response.header().hasDone()) {
+            routes.pollUnsupported();
+            return true;
+          }
+        } catch (PosixException e) {
+          if (e.errno() == Errno.MISMATCH && !continuesWithout(peer)) {
+            replaced = true;
+            return false;
+          }
+        } catch (IOException _) {
+          routes.failed(peer);
+        }
+      }
+      return false;
+    } finally {
+      routes.seek();
+    }
+  }
+
+  /** Returns true if the cluster may still exist although another one has this address. */
+  private boolean continuesWithout(RpcClient foreign) {
+    return routes.forget(foreign) || routes.reaches(clusterId, foreign);
+  }
+
+  public Transfers uploads() {
+    return uploads;
+  }
+
+  public Transfers downloads() {
+    return downloads;
+  }
+
+  private Hello hello() {
+    return Hello.newBuilder().setClusterId(clusterId).setToken(host.network().token()).build();
+  }
+
+  /**
+   * Metadata: to the node that carries it out if it is known, else to who answered last. Queries,
+   * where every node answers them, to the one that this client chose.
+   */
+  public Header call(Header.Builder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    try (Frame answer = ask(request, deadline)) {
+      return answer.header();
+    }
+  }
+
+  /** Likewise, with the payload that came with the answer; the caller releases it. */
+  public Frame ask(Header.Builder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    Frame answer = call(request, Frame.NO_PAYLOAD, deadline, first(request), false);
+    if (!answer.header().getRoute().isEmpty()) {
+      follow(answer.header().getRoute());
+    }
+    return answer;
+  }
+
+  /** Sends a request with the client's timeout. */
+  public Header call(Header.Builder request) throws IOException {
+    try {
+      return call(request, deadline());
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /** Waits until a node answers a query. */
+  void awaitService() throws IOException {
+    Query.Builder any = Query.newBuilder().setStatFs(StatFs.getDefaultInstance());
+    Answer answer = call(Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any))).getAnswer();
+    if (answer.hasFault()) {
+      throw PosixException.of(answer.getFault());
+    }
+  }
+
+  /** The name of who orders commands, as far as is known; empty before it greeted. */
+  public String primary() {
+    return Readers.name(preferred);
+  }
+
+  /** True if who orders commands, as far as is known, lets clients keep answers. */
+  public boolean givesLeases() {
+    return Readers.givesLeases(preferred);
+  }
+
+  /** True of a cluster for work that reads much more than it writes. */
+  public boolean isForReaders() {
+    return Readers.answers(preferred);
+  }
+
+  private RpcClient first(Header.Builder request) {
+    Ask ask = request.getAsk();
+    boolean anyone =
+        request.hasAsk()
+            && !ask.hasCache()
+            && (ask.getKeeper() == 0 || !ask.getLeaseFrom().isEmpty());
+    if (!anyone || !Readers.answers(preferred)) {
+      return preferred;
+    }
+    routes.seek();
+    return readers.choose(routes.peers(), preferred).orElse(preferred);
+  }
+
+  /** The next metadata goes to the node itself, if it greeted us; who has not is being asked. */
+  private void follow(String route) {
+    routes.named(route).ifPresentOrElse(peer -> preferred = peer, routes::seek);
+  }
+
+  /**
+   * Stores a block. Every replica keeps the checksums computed here, and returns them to readers.
+   */
+  public WriteBlockReply store(ByteBuffer data, Deadline deadline)
+      throws IOException, InterruptedException {
+    return store(WriteBlock.getDefaultInstance(), data, deadline);
+  }
+
+  public WriteBlockReply store(WriteBlock options, ByteBuffer data, Deadline deadline)
+      throws IOException, InterruptedException {
+    ChunkSums checksums = ChunkSums.of(data, host.telemetry());
+    Header.Builder request =
+        Header.newBuilder()
+            .setWriteBlock(options)
+            .setChunkBytes(checksums.chunkBytes())
+            .addAllChunkCrcs(checksums.crcs());
+    return send(request, data, deadline).getWriteBlockReply();
+  }
+
+  /** A block to store: to the nodes in turn, which spreads the work. */
+  Header send(Header.Builder request, ByteBuffer payload, Deadline deadline)
+      throws IOException, InterruptedException {
+    routes.seek();
+    try (Frame answer =
+        uploads.run(
+            payload.remaining(),
+            deadline,
+            limit -> call(request, payload, limit, next(routes.peers()), true))) {
+      return answer.header();
+    }
+  }
+
+  private RpcClient next(List<RpcClient> peers) {
+    return peers.get((int) Math.floorMod(turn.getAndIncrement(), (long) peers.size()));
+  }
+
+  /**
+   * A part of a block: from a holder if one is known, and from another one if the first takes long.
+   * Bytes that are damaged are asked for again, to be checked by the node, which mends its block or
+   * gets them from another one.
+   *
+   * @return whose {@link #asked} bytes are what was asked for; the caller releases it
+   */
+  public Frame fetch(ReadBlock part, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    Frame answer = fetched(part, holders, deadline);
+    if (asked(answer, part).remaining() != part.getLength()) {
+      answer.close();
+      throw new PosixException(Errno.EIO, "short read of block " + part.getBlock());
+    }
+    return answer;
+  }
+
+  /**
+   * Copies a range of an extent's block into a buffer.
+   *
+   * @param verifyHere whether the client verifies the checksums instead of the node
+   */
+  public void read(ByteBuffer into, Extent extent, int offset, int length, boolean verifyHere)
+      throws IOException {
+    ReadBlock part =
+        ReadBlock.newBuilder()
+            .setBlock(extent.getBlock())
+            .setCapability(extent.getCapability())
+            .setOffset(offset)
+            .setLength(length)
+            .setUnchecked(verifyHere)
+            .build();
+    try (Frame response = fetch(part, extent.getHoldersList(), deadline())) {
+      into.put(asked(response, part));
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /** See {@link Readers#preferredReplicas}. */
+  public List<String> preferredReplicas(long block, List<String> holders) {
+    return Readers.preferredReplicas(routes.peers(), block, holders);
+  }
+
+  /** Returns the replica whose turn it is, which is a healthy one if there is any. */
+  public RpcClient replica(List<String> holders) {
+    routes.seek();
+    return holder(holders, Optional.empty());
+  }
+
+  /** Reads ranges from a node, or from another if that one fails. The caller closes the reply. */
+  public Frame fetch(ReadRanges ranges, RpcClient node, Deadline deadline)
+      throws IOException, InterruptedException {
+    Header.Builder request = Header.newBuilder().setReadRanges(ranges);
+    return downloads.run(
+        requestedBytes(request),
+        deadline,
+        limit -> call(request, Frame.NO_PAYLOAD, limit, node, true));
+  }
+
+  private static int requestedBytes(Header.Builder request) {
+    return request.hasReadRanges()
+        ? request.getReadRanges().getRangesList().stream().mapToInt(ReadBlock::getLength).sum()
+        : request.getReadBlock().getLength();
+  }
+
+  /** Returns the CRC32C of a range. A node that returns the bytes instead is understood too. */
+  public int checksum(ReadBlock range, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    try (Frame answer =
+        fromAny(range.toBuilder().setChecksumOnly(true).build(), holders, deadline)) {
+      ReadBlockReply reply = answer.header().getReadBlockReply();
+      return reply.hasRangeCrc()
+          ? reply.getRangeCrc()
+          : Crc32c.of(asked(answer, range), host.telemetry());
+    }
+  }
+
+  private Frame fetched(ReadBlock part, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    long since = clock.nanos();
+    Duration limit = deadline.left();
+    try {
+      return downloads.run(part.getLength(), deadline, putOff -> hedged(part, holders, putOff));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EAGAIN && e.errno() != Errno.MISMATCH) {
+        throw e;
+      }
+      // Who waits for a holder to come back takes no room on the link.
+      return fromAny(part, holders, downloads.withoutProgress(since, limit));
+    }
+  }
+
+  private Frame hedged(ReadBlock part, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    long begin = clock.nanos();
+    try {
+      return await(begin(part, holders, deadline), holders);
+    } catch (PosixException e) {
+      throw e;
+    } catch (DamagedException e) {
+      return fromAny(part.toBuilder().clearUnchecked().build(), holders, deadline);
+    } catch (IOException e) {
+      if (clock.nanos() - begin < ATTEMPT_LIMIT.toNanos() && !deadline.passed()) {
+        throw new PosixException(Errno.EAGAIN, String.valueOf(e.getMessage())); // gone, not slow
+      }
+      return fromAny(part, holders, deadline);
+    }
+  }
+
+  /** Of one node after the other. */
+  private Frame fromAny(ReadBlock part, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    Header.Builder again = Header.newBuilder().setReadBlock(part);
+    try {
+      return call(again, Frame.NO_PAYLOAD, deadline, holder(holders, Optional.empty()), true);
+    } catch (DamagedException e) {
+      again.getReadBlockBuilder().clearUnchecked();
+      return call(again, Frame.NO_PAYLOAD, deadline, holder(holders, Optional.empty()), true);
+    }
+  }
+
+  /** Asks for a part of a block, to be waited for later; if it fails: {@link #fetch}. */
+  public HedgedRead begin(ReadBlock part, List<String> holders, Deadline deadline) {
+    routes.seek();
+    RpcClient first = holder(holders, Optional.empty());
+    Deadline limit = clock.deadline(deadline.leftAtMost(downloads.patience(part.getLength())));
+    return new HedgedRead(host, hedges, downloads, part, first, limit);
+  }
+
+  /** Waits for a part that was asked for; if it is late, asks another holder, too. */
+  public Frame await(HedgedRead begun, List<String> holders)
+      throws IOException, InterruptedException {
+    return begun.await(
+        first -> Optional.of(holder(holders, Optional.of(first))).filter(other -> other != first));
+  }
+
+  /** The bytes of an answer that were asked for: it may hold whole chunks around them. */
+  public static ByteBuffer asked(Frame answer, ReadBlock part) {
+    ByteBuffer payload = answer.payload();
+    int chunkBytes = answer.header().getReadBlockReply().getChunkBytes();
+    int before = chunkBytes == 0 ? 0 : part.getOffset() % chunkBytes;
+    int from = Math.min(before, payload.remaining());
+    return payload.slice(from, Math.min(part.getLength(), payload.remaining() - from));
+  }
+
+  /** The node to ask for a block, in turns among those that are equally good. */
+  private RpcClient holder(List<String> holders, Optional<RpcClient> not) {
+    routes.expect(holders);
+    List<RpcClient> peers = routes.peers();
+    int start = (int) Math.floorMod(turn.getAndIncrement(), (long) peers.size());
+    RpcClient best = peers.get(start);
+    int bestRank = Integer.MAX_VALUE;
+    for (int i = 0; i < peers.size(); i++) {
+      RpcClient candidate = peers.get((start + i) % peers.size());
+      int rank = rank(candidate, holders) + (not.isPresent() && not.get() == candidate ? 8 : 0);
+      if (rank < bestRank) {
+        best = candidate;
+        bestRank = rank;
+      }
+    }
+    return best;
+  }
+
+  /** Holders first, then those that fetch it, then strangers; the suspect behind all of them. */
+  private static int rank(RpcClient peer, List<String> holders) {
+    HelloReply greeting = peer.greeting();
+    int rank = greeting == null ? 2 : holders.contains(greeting.getName()) ? 0 : 1;
+    return rank + (peer.isSuspect() ? 4 : 0);
+  }
+
+  /**
+   * All nodes, from one on in turn, the suspect behind the others, and strangers behind those that
+   * have greeted: one that stands still takes a dial and never greets.
+   */
+  private List<RpcClient> order(RpcClient first) {
+    List<RpcClient> peers = routes.peers();
+    int start = Math.max(0, peers.indexOf(first));
+    return IntStream.range(0, peers.size())
+        .mapToObj(i -> peers.get((start + i) % peers.size()))
+        .sorted(
+            Comparator.comparing(RpcClient::isSuspect)
+                .thenComparing(peer -> peer.greeting() == null))
+        .toList();
+  }
+
+  private Frame call(
+      Header.Builder request, ByteBuffer payload, Deadline deadline, RpcClient first, boolean bulk)
+      throws IOException, InterruptedException {
+    Duration pause = RETRY_MIN;
+    routes.meet(deadline);
+    List<RpcClient> order = order(first);
+    boolean mayHaveHappened = false;
+    int untrusted = 0;
+    for (int attempt = 0; ; attempt++) {
+      requireNotAbandoned();
+      RpcClient peer = order.get(attempt);
+      IOException last;
+      try {
+        Frame answer =
+            bulk
+                ? transfer(peer, request, payload, deadline)
+                : peer.call(request.clone(), clock.deadline(deadline.leftAtMost(ATTEMPT_LIMIT)));
+        boolean anyone = request.hasKeepLeases() || (request.hasAsk() && Readers.answers(peer));
+        remember(peer, bulk || anyone);
+        return answer;
+      } catch (PosixException e) {
+        boolean elsewhere = e.errno() == Errno.MISMATCH && continuesWithout(peer);
+        boolean open = mayHaveHappened && e.isOfOneNode();
+        if (!elsewhere && !isTransient(e.errno()) && !open) {
+          if (e.errno() == Errno.MISMATCH) {
+            replaced = true;
+          }
+          throw e.errno() == Errno.MISMATCH ? otherCluster(e) : e;
+        }
+        if (request.hasAsk()) {
+          readers.failed(peer);
+        }
+        mayHaveHappened |= request.hasMutate() && e.errno() == Errno.ETIMEDOUT;
+        last = e;
+      } catch (DamagedException e) {
+        if (request.getReadBlock().getUnchecked()) {
+          throw e;
+        }
+        last = e;
+      } catch (LostException e) {
+        peer.failed(); // where only the cluster was slow, the next probe says so
+        peer.drop(); // a link that says nothing may be one that nobody holds the other end of
+        routes.failed(peer);
+        mayHaveHappened |= request.hasMutate();
+        last = e;
+      } catch (UntrustedException e) {
+        untrusted++;
+        routes.failed(peer);
+        last = e;
+      } catch (IOException e) {
+        routes.failed(peer);
+        last = e;
+      }
+      routes.seek();
+      if (deadline.left().compareTo(pause) <= 0) {
+        throw timeout(last);
+      }
+      if (attempt + 1 == order.size()) {
+        if (untrusted == order.size()) {
+          throw mayHaveHappened ? timeout(last) : last; // nobody's matter of time
+        }
+        untrusted = 0;
+        long jitter = host.random().nextLong(pause.toNanos());
+        clock.sleep(pause.plusNanos(jitter));
+        order = order(first);
+        attempt = -1;
+        pause = pause.plus(pause).compareTo(RETRY_MAX) < 0 ? pause.plus(pause) : RETRY_MAX;
+      }
+    }
+  }
+
+  /** One attempt to send a block, or to fetch a part of one. */
+  private Frame transfer(
+      RpcClient peer, Header.Builder request, ByteBuffer payload, Deadline deadline)
+      throws IOException, InterruptedException {
+    Transfers transfers = request.hasReadBlock() || request.hasReadRanges() ? downloads : uploads;
+    Duration patience = transfers.patience(payload.remaining() + requestedBytes(request));
+    long begin = clock.nanos();
+    try {
+      Deadline limit = clock.deadline(deadline.leftAtMost(patience));
+      return peer.call(peer.bulkLane(), request.clone(), payload.duplicate(), limit);
+    } finally {
+      transfers.attempted(begin);
+    }
+  }
+
+  /**
+   * @param anyone would have done
+   */
+  private void remember(RpcClient peer, boolean anyone) {
+    if (!anyone) {
+      preferred = peer;
+    }
+    HelloReply greeting = peer.greeting();
+    routes.heard(greeting);
+    reportLevel(greeting == null ? 0 : greeting.getFeatureLevel());
+    if (clusterId.isEmpty() && greeting != null && !greeting.getClusterId().isEmpty()) {
+      record.write(greeting);
+      clusterId = greeting.getClusterId();
+    }
+  }
+
+  private static boolean isTransient(Errno errno) {
+    return switch (errno) {
+      case EAGAIN, ETIMEDOUT, NOT_PRIMARY -> true;
+      default -> false;
+    };
+  }
+
+  /** A seed stays: what this client knows of, files and sessions, is not there any more. */
+  private static PosixException otherCluster(PosixException refusal) {
+    PosixException stale =
+        new PosixException(
+            Errno.ESTALE,
+            "the cluster that this client connected to no longer exists: " + refusal.getMessage());
+    stale.initCause(refusal);
+    return stale;
+  }
+
+  private PosixException timeout(IOException last) {
+    List<String> addresses = routes.peers().stream().map(RpcClient::address).toList();
+    PosixException timeout =
+        new PosixException(
+            Errno.ETIMEDOUT, "request to %s timed out: %s".formatted(addresses, last.getMessage()));
+    timeout.initCause(last);
+    return timeout;
+  }
+
+  /** A link of an operator, for whom a node keeps places when clients have taken all of theirs. */
+  RpcClient operator(String address) {
+    return new RpcClient(host, address, () -> hello().toBuilder().setOperator(true).build());
+  }
+
+  /** Every known node, for questions to each of them. */
+  List<RpcClient> peers() {
+    return routes.peers();
+  }
+
+  @Override
+  public void close() {
+    routes.close();
+  }
+}

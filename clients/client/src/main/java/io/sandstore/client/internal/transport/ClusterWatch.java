@@ -1,0 +1,114 @@
+package io.sandstore.client.internal.transport;
+
+import io.sandstore.client.ClientConfig;
+import io.sandstore.host.Host;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+
+/** Notices when a cluster's nodes change, and when a new cluster has replaced it. Thread-safe. */
+public final class ClusterWatch {
+  /** Shorter than the time in which a node can join and all others can leave. */
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  /** During an outage, so that a replacement is usually known before the next request. */
+  private static final Duration RETRY = Duration.ofMillis(250);
+
+  private final Host host;
+  private final ClientConfig config;
+  private final ClusterClient cluster;
+  private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
+  private final ReentrantLock probing = new ReentrantLock();
+  private volatile Probe latest = new Probe(false, null);
+
+  private record Probe(boolean replaced, @Nullable IOException failure) {}
+
+  public ClusterWatch(Host host, ClientConfig config, ClusterClient cluster) {
+    this.host = host;
+    this.config = config;
+    this.cluster = cluster;
+  }
+
+  /** Polls the list of nodes from the client's first response until {@link #close}. */
+  public void start() {
+    host.threads().start("watch cluster", this::poll);
+  }
+
+  private void poll() {
+    try {
+      Duration pause = INTERVAL;
+      boolean logged = false;
+      for (int round = 0; staysOpenFor(pause); round++) {
+        try {
+          boolean outage =
+              !cluster.clusterId().isEmpty() && !cluster.pollNodes(round) && !cluster.isReplaced();
+          pause = outage ? RETRY : INTERVAL;
+        } catch (RuntimeException e) {
+          if (!logged) {
+            LoggerFactory.getLogger(ClusterWatch.class).warn("cannot poll the nodes; retrying", e);
+          }
+          logged = true;
+          pause = INTERVAL;
+        }
+      }
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private boolean staysOpenFor(Duration pause) throws InterruptedException {
+    try {
+      host.clock().await(closed, pause);
+      return false;
+    } catch (ExecutionException | TimeoutException _) {
+      return true;
+    }
+  }
+
+  /** See {@code SandstoreClient.isClusterReplaced}. Concurrent callers share one probe. */
+  public boolean isReplaced() throws IOException {
+    Probe before = latest;
+    if (before.replaced || !cluster.isReplaced()) {
+      return before.replaced;
+    }
+    probing.lock();
+    try {
+      if (latest == before) {
+        latest = probe();
+      }
+      if (latest.failure != null) {
+        throw latest.failure;
+      }
+      return latest.replaced;
+    } finally {
+      probing.unlock();
+    }
+  }
+
+  /** Only in-memory clusters count generations. A new cluster on disks is not followed. */
+  private Probe probe() {
+    try (ClusterClient probe = new ClusterClient(host, config)) {
+      probe.awaitService();
+      boolean replaced =
+          !probe.clusterId().equals(cluster.clusterId())
+              && new AdminClient(host.clock(), probe)
+                  .status().getNodesList().stream()
+                      .anyMatch(node -> node.getStatus().getGeneration() > 0);
+      if (replaced) {
+        cluster.abandon();
+      }
+      return new Probe(replaced, null);
+    } catch (IOException e) {
+      return new Probe(false, e);
+    }
+  }
+
+  public void close() {
+    closed.complete(true);
+  }
+}

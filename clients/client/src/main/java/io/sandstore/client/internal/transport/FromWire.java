@@ -1,0 +1,89 @@
+package io.sandstore.client.internal.transport;
+
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.LockHolder;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Attributes;
+import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.FileLock;
+import io.sandstore.wire.FileType;
+import java.util.List;
+import java.util.Optional;
+
+/** Converts the messages of the protocol to the values of the API. */
+public final class FromWire {
+
+  private FromWire() {}
+
+  public static FileStat stat(Attributes a) {
+    FileType type = a.getType();
+    return new FileStat(
+        a.getInode(),
+        switch (type) {
+          case REGULAR, FILE_TYPE_UNKNOWN, UNRECOGNIZED -> FileStat.Type.FILE;
+          case DIRECTORY -> FileStat.Type.DIRECTORY;
+          case SYMLINK -> FileStat.Type.SYMLINK;
+          case FIFO -> FileStat.Type.FIFO;
+          case SOCKET -> FileStat.Type.SOCKET;
+          case CHARACTER_DEVICE -> FileStat.Type.CHARACTER_DEVICE;
+          case BLOCK_DEVICE -> FileStat.Type.BLOCK_DEVICE;
+        },
+        a.getMode(),
+        a.getUid(),
+        a.getGid(),
+        a.getSize(),
+        a.getLinks(),
+        a.getAtimeMs(),
+        a.getMtimeMs(),
+        a.getCtimeMs(),
+        a.getAtimeNs(),
+        a.getMtimeNs(),
+        a.getCtimeNs(),
+        a.getDevice());
+  }
+
+  public static DirectoryPage page(Answer answer) {
+    return new DirectoryPage(stats(answer.getEntriesList()), answer.getMore());
+  }
+
+  private static List<DirectoryPage.Entry> stats(List<DirectoryEntry> entries) {
+    return entries.stream()
+        .map(e -> new DirectoryPage.Entry(e.getName(), stat(e.getAttributes())))
+        .toList();
+  }
+
+  /**
+   * A page of a list that begins with the first name; empty if the name is not in it behind which
+   * the page begins.
+   *
+   * @param limit 0: all that there are
+   */
+  public static Optional<DirectoryPage> page(Answer list, String after, int limit) {
+    List<DirectoryEntry> all = list.getEntriesList();
+    int from = 0;
+    if (!after.isEmpty()) {
+      while (from < all.size() && !all.get(from).getName().equals(after)) {
+        from++;
+      }
+      from++;
+    }
+    if (from > all.size()) {
+      return Optional.empty();
+    }
+    int to = limit <= 0 ? all.size() : Math.min(all.size(), from + limit);
+    boolean more = to < all.size() || list.getMore();
+    return Optional.of(new DirectoryPage(stats(all.subList(from, to)), more));
+  }
+
+  public static LockHolder holder(FileLock lock, boolean own) {
+    return new LockHolder(
+        own,
+        lock.getSession(),
+        lock.getWhole(),
+        lock.getShared(),
+        lock.getStart(),
+        lock.getLength(),
+        lock.getWaiting());
+  }
+}

@@ -1,0 +1,66 @@
+package io.sandstore.client.internal.writeback;
+
+import io.sandstore.client.internal.cache.CachedInode;
+import io.sandstore.client.internal.cache.CachedNames;
+import io.sandstore.wire.Compound;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.SetAttributes;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * A command that has completed locally.
+ *
+ * @param step what to commit; a write still has its data inline
+ * @param inodes the changed inodes, at most {@link #INODES_MAX}; the command's subject comes first
+ * @param names what the changed names refer to now
+ */
+record LocalChange(
+    Compound.Step step, List<CachedInode> inodes, Map<Location, CachedNames.Target> names) {
+
+  /** Those of a rename that replaces a file in another directory. */
+  static final int INODES_MAX = 4;
+
+  long subject() {
+    return inodes.getFirst().id();
+  }
+
+  /** Returns the changed inodes and the subject's directory, at most {@link #INODES_MAX}. */
+  Set<Long> affected() {
+    Set<Long> affected = new LinkedHashSet<>();
+    inodes.forEach(inode -> affected.add(inode.id()));
+    affected.add(inodes.getFirst().scope);
+    return affected;
+  }
+
+  /** Returns true if the subject is missing or incomplete without this change. */
+  boolean addsContent() {
+    return step.hasCreate() || step.hasMkdir() || step.hasSymlink() || step.hasWrite();
+  }
+
+  /** Returns true if this change sets the subject's mode, owner or group. */
+  boolean changesAccess() {
+    SetAttributes op = step.getSetAttributes();
+    return op.hasMode() || op.hasUid() || op.hasGid();
+  }
+
+  /** Returns the file that this change unlinks or replaces, or 0. */
+  long removed() {
+    return step.hasUnlink() ? step.getInode() : step.getReplaced();
+  }
+
+  /** Describes the change for the log. */
+  String describe() {
+    return "%s of inode %d in directory %d%s"
+        .formatted(
+            step.getOpCase().name().toLowerCase(Locale.ROOT),
+            subject(),
+            inodes.getFirst().scope,
+            names.isEmpty()
+                ? ""
+                : " " + names.keySet().stream().map(Location::getPath).sorted().toList());
+  }
+}

@@ -1,0 +1,131 @@
+package io.sandstore.client.internal.writeback;
+
+import io.sandstore.client.internal.writeback.LossRecord.Victim;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Errno;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.SequencedMap;
+import java.util.SequencedSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which calls fail because local changes were lost. Each affected user and each open
+ * descriptor gets its own report. The {@link Journal}'s monitor guards it.
+ */
+final class LossReports {
+
+  /** After a loss, commands go to the cluster for this long, so that their errors are exact. */
+  private static final Duration PAUSE = Duration.ofMinutes(1);
+
+  private static final long ROOT = 1;
+
+  // Recorded in place of an inode, for the reports that a user gets about any loss.
+  private static final long NEXT_CHANGE = -1;
+  private static final long NEXT_DIRECTORY_SYNC = -2;
+
+  private final Clock clock;
+  private final LossRecord record;
+
+  /** The inodes that lost changes, and the count of losses at that time. */
+  private final SequencedMap<Long, Long> lostAt = new LinkedHashMap<>();
+
+  private long count;
+  private long countBeforePause;
+  private @Nullable Deadline pausedUntil;
+  private Errno errno = Errno.EIO;
+  private String reason = "see the log of the previous process";
+
+  LossReports(Clock clock, LossRecord record) {
+    this.clock = clock;
+    this.record = record;
+  }
+
+  /** Records the loss of uncommitted changes, given by their numbers. */
+  void add(List<Long> changes, Errno cause, String why) {
+    countBeforePause = isPaused() ? countBeforePause : count;
+    count++;
+    pausedUntil = clock.deadline(PAUSE);
+    errno = cause == Errno.ENOSPC || cause == Errno.EDQUOT ? cause : Errno.EIO;
+    reason = why;
+    SequencedSet<Victim> victims = new LinkedHashSet<>();
+    changes.forEach(change -> victims.addAll(record.victims(change)));
+    for (int uid : victims.stream().map(Victim::uid).distinct().toList()) {
+      for (long report : List.of(ROOT, NEXT_CHANGE, NEXT_DIRECTORY_SYNC)) {
+        victims.addLast(new Victim(report, uid));
+      }
+    }
+    for (Victim victim : victims) {
+      record.lose(victim);
+      lostAt.putLast(victim.inode(), count);
+    }
+    while (lostAt.size() > LossRecord.LOST_MAX) {
+      lostAt.pollFirstEntry();
+    }
+  }
+
+  boolean isPaused() {
+    return pausedUntil != null && !pausedUntil.passed();
+  }
+
+  /** Returns how often changes were lost. */
+  long count() {
+    return count;
+  }
+
+  /** Returns the error if the inode has lost changes since there were this many losses. */
+  @Nullable PosixException since(long inode, long earlierCount) {
+    return lostAt.getOrDefault(inode, 0L) > earlierCount ? error() : null;
+  }
+
+  /** Fails if the inode has just lost changes. */
+  void requireIntact(long inode) throws PosixException {
+    throwIf(isPaused() && since(inode, countBeforePause) != null);
+  }
+
+  /** Fails once after this user has lost a change. */
+  void reportToChange(Credentials user) throws PosixException {
+    throwIf(record.take(NEXT_CHANGE, user.getUid()));
+  }
+
+  /**
+   * Fails as {@code WriteBack.Descriptor.sync} describes.
+   *
+   * @param user null stands for all users
+   * @param earlierCount the losses that the descriptor has seen
+   */
+  void reportToSync(@Nullable Credentials user, long inode, boolean isDirectory, long earlierCount)
+      throws PosixException {
+    boolean first = record.markSeen(inode);
+    boolean own = take(inode, user);
+    boolean elsewhere = isDirectory && inode != ROOT && take(NEXT_DIRECTORY_SYNC, user);
+    throwIf(first || own || elsewhere || since(inode, earlierCount) != null);
+  }
+
+  /**
+   * Fails as a sync of the root does, and forgets the files, whose numbers a new cluster reuses.
+   */
+  void reportToClose() throws PosixException {
+    record.lostInodes().stream().filter(inode -> inode > ROOT).forEach(record::takeAll);
+    throwIf(record.takeAll(ROOT));
+  }
+
+  private boolean take(long inode, @Nullable Credentials user) {
+    return user == null ? record.takeAll(inode) : record.take(inode, user.getUid());
+  }
+
+  private void throwIf(boolean lost) throws PosixException {
+    if (lost) {
+      throw error();
+    }
+  }
+
+  private PosixException error() {
+    return new PosixException(errno, "earlier operations were lost: " + reason);
+  }
+}
