@@ -17,6 +17,7 @@ import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
 import io.sandstore.rpc.PosixException;
 import java.io.BufferedReader;
+import java.io.ByteArrayOutputStream;
 import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -744,7 +745,15 @@ class ToolCommandsTest {
   @Test
   void syncWarnsOfADoubledSlashAndUsesThePath() throws Exception {
     Files.writeString(local.resolve("f"), "x");
-    assertThat(run("sync", local.toString(), "sand://a%20b").err()).contains("the path /a%20b");
+    ByteArrayOutputStream warnings = new ByteArrayOutputStream();
+    PrintStream original = System.err;
+    System.setErr(new PrintStream(warnings, true, StandardCharsets.UTF_8));
+    try {
+      done("sync", local.toString(), "sand://a%20b");
+    } finally {
+      System.setErr(original);
+    }
+    assertThat(warnings.toString(StandardCharsets.UTF_8)).contains("the path /a%20b");
     assertThat(read("/a%20b/f")).isEqualTo("x");
   }
 
