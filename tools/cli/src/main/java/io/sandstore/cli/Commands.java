@@ -42,8 +42,8 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
 /**
- * All commands: the line that the list shows, and an example. What a command is made of is loaded
- * when it is called, not for the list.
+ * All commands: the name, the line that the list shows, and an example. What a command is made of
+ * is loaded when it is called, not for the list.
  */
 final class Commands {
 

@@ -8,7 +8,6 @@ import picocli.CommandLine.Parameters;
 
 /** Completes commands and options in a shell. */
 @Command(
-    name = "completion",
     description = {
       "For bash, add 'source <(sandstore completion bash)' to ~/.bashrc.",
       "For zsh, add 'source <(sandstore completion zsh)' to ~/.zshrc."

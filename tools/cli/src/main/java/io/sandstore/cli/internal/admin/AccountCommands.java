@@ -30,62 +30,45 @@ public final class AccountCommands {
   private AccountCommands() {}
 
   @Command(synopsisSubcommandLabel = "(add | list | revoke)")
-  abstract static class Kind {
-    final KindCase kind;
-
-    Kind(KindCase kind) {
-      this.kind = kind;
+  abstract static sealed class Kind {
+    KindCase kind() {
+      return switch (this) {
+        case Users _ -> KindCase.USER;
+        case Groups _ -> KindCase.GROUP;
+        case Tokens _ -> KindCase.TOKEN;
+        case Keys _ -> KindCase.KEY;
+      };
     }
   }
 
   @Command(
-      name = "user",
       description =
           "Manage users. A user has a role, and a uid and gids for file permission checks. "
               + "Users authenticate with a certificate that has their name and role, a token, or "
               + "an S3 access key. See docs/operations/security.md.",
       subcommands = {AddUser.class, Show.class, Revoke.class})
-  public static final class Users extends Kind {
-    public Users() {
-      super(KindCase.USER);
-    }
-  }
+  public static final class Users extends Kind {}
 
   @Command(
-      name = "group",
       description =
           "Manage groups. A group maps a name to a gid. Add members with 'sandstore user "
               + "add --group'.",
       subcommands = {AddGroup.class, Show.class, Revoke.class})
-  public static final class Groups extends Kind {
-    public Groups() {
-      super(KindCase.GROUP);
-    }
-  }
+  public static final class Groups extends Kind {}
 
   @Command(
-      name = "token",
       description =
           "Manage access tokens. A token authenticates its user on the dashboard. For "
               + "commands, set SANDSTORE_TOKEN and use a guest certificate.",
       subcommands = {AddToken.class, Show.class, Revoke.class})
-  public static final class Tokens extends Kind {
-    public Tokens() {
-      super(KindCase.TOKEN);
-    }
-  }
+  public static final class Tokens extends Kind {}
 
   @Command(
-      name = "key",
       description =
           "Manage S3 access keys. A key gives its user the same permissions at the S3 "
               + "gateways as on files.",
       subcommands = {AddKey.class, Show.class, Revoke.class})
-  public static final class Keys extends Kind {
-    public Keys() {
-      super(KindCase.KEY);
-    }
-  }
+  public static final class Keys extends Kind {}
 
   @Command(
       name = "add",
@@ -223,7 +206,7 @@ public final class AccountCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      List<Account> all = new AccountBook(client).list(of.kind);
+      List<Account> all = new AccountBook(client).list(of.kind());
       if (json) {
         Output.json(all.stream().map(AccountCommands::fields).toList());
       } else {
@@ -246,8 +229,8 @@ public final class AccountCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException {
       AccountBook book = new AccountBook(client);
-      String role = book.find(of.kind, name).map(found -> found.getUser().getRole()).orElse("");
-      book.revoke(of.kind, name);
+      String role = book.find(of.kind(), name).map(found -> found.getUser().getRole()).orElse("");
+      book.revoke(of.kind(), name);
       if (List.of("admin", "operator").contains(role)) {
         System.err.println(
             "warning: a certificate with role "

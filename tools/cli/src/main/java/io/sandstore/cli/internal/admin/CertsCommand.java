@@ -20,7 +20,6 @@ import picocli.CommandLine.Parameters;
 
 /** Certificates of nodes and clients, a directory for each. */
 @Command(
-    name = "certs",
     description =
         "Manage the cluster's certificate authority (CA) and TLS certificates. A node or "
             + "client with a certificate accepts only peers of the same cluster. Set "

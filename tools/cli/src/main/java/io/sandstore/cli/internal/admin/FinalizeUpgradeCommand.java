@@ -7,7 +7,6 @@ import picocli.CommandLine.Command;
 
 /** Raises the feature level without waiting for the end of the rollback period. */
 @Command(
-    name = "finalize",
     description =
         "Raise the cluster's feature level now instead of one hour after the last node was "
             + "upgraded. The previous release cannot run in the cluster afterwards. Needs the "

@@ -39,7 +39,6 @@ import picocli.CommandLine.Command;
 
 /** Runs a node until it is told to stop. */
 @Command(
-    name = "node",
     subcommands = {
       MemberCommands.Add.class,
       MemberCommands.Drain.class,

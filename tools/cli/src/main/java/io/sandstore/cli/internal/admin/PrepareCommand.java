@@ -28,7 +28,6 @@ import picocli.CommandLine.Parameters;
 
 /** Writes the configuration and certificates of a cluster on separate machines. */
 @Command(
-    name = "prepare",
     description =
         "Create DIR with one subdirectory per machine, an admin's certificate (admin) and the "
             + "CA (authority). Copy each machine's subdirectory to it, and run 'sandstore node "

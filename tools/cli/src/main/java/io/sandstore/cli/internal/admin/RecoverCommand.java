@@ -24,7 +24,6 @@ import picocli.CommandLine.Parameters;
 
 /** What is left when more nodes lost their disks than a cluster survives. */
 @Command(
-    name = "recover",
     description = {
       "Without options, show the contents of the data directories of stopped nodes and "
           + "change nothing.",

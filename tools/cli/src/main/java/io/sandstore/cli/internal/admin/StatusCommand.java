@@ -1,6 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.cli.internal.connection.Target;
+import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.EscapingPrintStream;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Text;
@@ -23,24 +23,19 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** What every node says of itself. */
 @Command(
-    name = "status",
     description =
         "Show each node's role, readiness, term, log position, blocks, disk usage, "
             + "zone and data still to move. "
             + "Exits with 69 if there is no primary, and with 3 if the cluster is degraded: "
             + "a node cannot store its replicas, for example because its disk is full, "
             + "or all replicas of a block are on unresponsive nodes.")
-public final class StatusCommand implements Callable<Integer> {
-
-  @Mixin final Target target = new Target();
+public final class StatusCommand extends FileCommand {
 
   @Option(names = "--json", description = "print JSON")
   boolean json;
@@ -54,24 +49,23 @@ public final class StatusCommand implements Callable<Integer> {
       DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT).withZone(ZoneId.systemDefault());
 
   @Override
-  public Integer call() throws IOException, InterruptedException {
-    try (SandstoreClient client = target.connect()) {
-      while (true) {
-        ClusterStatus status = ask(client);
-        if (watch && System.console() != null) {
-          EscapingPrintStream.printExactly(
-              System.out, "\033[H\033[2J"); // to the top of an empty screen
-        }
-        if (json) {
-          System.out.println(StatusJson.pretty(status));
-        } else {
-          print(status);
-        }
-        if (!watch) {
-          return exitCode(status).number();
-        }
-        Thread.sleep(EVERY);
+  protected void run(SandstoreClient client) throws IOException, InterruptedException {
+    while (true) {
+      ClusterStatus status = ask(client);
+      if (watch && System.console() != null) {
+        EscapingPrintStream.printExactly(
+            System.out, "\033[H\033[2J"); // to the top of an empty screen
       }
+      if (json) {
+        System.out.println(StatusJson.pretty(status));
+      } else {
+        print(status);
+      }
+      if (!watch) {
+        exitCode = exitCode(status);
+        return;
+      }
+      Thread.sleep(EVERY);
     }
   }
 

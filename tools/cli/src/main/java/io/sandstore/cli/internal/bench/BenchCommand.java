@@ -28,7 +28,6 @@ import picocli.CommandLine.Option;
 
 /** Measures a cluster from where it is run. */
 @Command(
-    name = "bench",
     description =
         "Measure this machine, then the throughput and latency of the cluster, in one "
             + "timed phase per operation type. Latencies are corrected for coordinated omission. "

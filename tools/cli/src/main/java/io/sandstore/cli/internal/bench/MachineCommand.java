@@ -10,7 +10,6 @@ import picocli.CommandLine.Option;
 
 /** Measures the machine itself. */
 @Command(
-    name = "machine",
     description =
         "Measure this machine's fsync rate, disk throughput, and loopback throughput and "
             + "latency. Takes a few seconds. 'sandstore bench' reports its results as "

@@ -20,7 +20,6 @@ import picocli.CommandLine.Parameters;
 
 /** Compares runs that were taken in turns. */
 @Command(
-    name = "ratios",
     description =
         "Compare alternating runs with two labels in a file written by 'bench --csv'. For "
             + "each pair of runs, divide the throughput of --of by that of --over: MB/s for data "

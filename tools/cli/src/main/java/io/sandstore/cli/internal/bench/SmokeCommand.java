@@ -2,7 +2,7 @@ package io.sandstore.cli.internal.bench;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.Latencies;
-import io.sandstore.cli.internal.connection.Target;
+import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.testkit.Failover;
@@ -12,22 +12,17 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Tries everything a file store must do. */
 @Command(
-    name = "smoke",
     description =
         "Check basic file operations, printing one line per step, then measure their "
             + "latency. Exits with 65 if a step fails.")
-public final class SmokeCommand implements Callable<Integer> {
+public final class SmokeCommand extends FileCommand {
 
   private static final int ROUNDS = 50;
-
-  @Mixin final Target target = new Target();
 
   @Option(names = "--json", description = "print JSON")
   boolean json;
@@ -41,10 +36,8 @@ public final class SmokeCommand implements Callable<Integer> {
   Optional<String> failover = Optional.empty();
 
   @Override
-  public Integer call() throws IOException, InterruptedException {
-    try (SandstoreClient client = target.connect()) {
-      return run(client, json, failover) ? 0 : ExitCode.DATA.number();
-    }
+  protected void run(SandstoreClient client) throws IOException, InterruptedException {
+    exitCode = run(client, json, failover) ? ExitCode.DONE : ExitCode.DATA;
   }
 
   /** Runs all steps; true if all passed. */

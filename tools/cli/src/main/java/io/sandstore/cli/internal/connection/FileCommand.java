@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.connection;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
@@ -19,6 +20,9 @@ public abstract class FileCommand implements Callable<Integer> {
 
   @Mixin public final Target target = new Target();
 
+  /** The exit code if {@link #run} returns normally. */
+  protected ExitCode exitCode = ExitCode.DONE;
+
   protected abstract void run(SandstoreClient client) throws IOException, InterruptedException;
 
   @Override
@@ -26,7 +30,7 @@ public abstract class FileCommand implements Callable<Integer> {
     try (SandstoreClient client = target.connect()) {
       run(client);
     }
-    return 0;
+    return exitCode.number();
   }
 
   /**

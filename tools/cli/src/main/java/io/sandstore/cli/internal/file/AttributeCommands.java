@@ -53,7 +53,6 @@ public final class AttributeCommands {
   }
 
   @Command(
-      name = "chmod",
       description =
           "MODE is octal, including the setuid, setgid and sticky bits, or symbolic, such "
               + "as u+rwx,go-w: [ugoa][-+=][rwxXst]. Without u, g, o or a (as in +w), the write "
@@ -84,7 +83,6 @@ public final class AttributeCommands {
   }
 
   @Command(
-      name = "chown",
       description =
           "OWNER is numeric: UID, UID:GID or :GID. Symbolic links given as arguments are "
               + "followed; -R skips those inside the tree.")

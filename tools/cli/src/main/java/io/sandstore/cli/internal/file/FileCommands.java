@@ -49,7 +49,6 @@ public final class FileCommands {
     };
   }
 
-  @Command(name = "ls")
   public static final class Ls extends FileCommand {
     private static final DateTimeFormatter TIME =
         DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm").withZone(ZoneId.systemDefault());
@@ -116,7 +115,6 @@ public final class FileCommands {
     }
   }
 
-  @Command(name = "stat")
   public static final class Stat extends FileCommand {
     @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
     List<String> paths = List.of();
@@ -138,7 +136,6 @@ public final class FileCommands {
     }
   }
 
-  @Command(name = "cat")
   public static final class Cat extends FileCommand {
     @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
     List<String> paths = List.of();
@@ -160,7 +157,6 @@ public final class FileCommands {
     }
   }
 
-  @Command(name = "mkdir")
   public static final class Mkdir extends FileCommand {
     @Parameters(arity = "1..*", paramLabel = "PATH", description = "directories to create")
     List<String> paths = List.of();
@@ -181,7 +177,6 @@ public final class FileCommands {
   }
 
   @Command(
-      name = "mv",
       description =
           "An existing target file is replaced. If the target is a directory, the sources "
               + "are moved into it.")
@@ -215,7 +210,6 @@ public final class FileCommands {
   }
 
   @Command(
-      name = "rm",
       description = "A PATH that exists is taken literally; otherwise it is expanded as a pattern.")
   public static final class Rm extends FileCommand {
     @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
@@ -279,7 +273,6 @@ public final class FileCommands {
     }
   }
 
-  @Command(name = "truncate")
   public static final class Truncate extends FileCommand {
     @Option(
         names = {"-s", "--size"},
@@ -301,7 +294,6 @@ public final class FileCommands {
     }
   }
 
-  @Command(name = "df")
   public static final class Df extends FileCommand {
     @Parameters(
         arity = "0..1",

@@ -37,7 +37,6 @@ public final class MakeCommands {
   private MakeCommands() {}
 
   @Command(
-      name = "ln",
       description =
           "Create a hard link, or with -s a symbolic link. The target of a symbolic link "
               + "is stored as given and does not have to exist.")
@@ -111,7 +110,6 @@ public final class MakeCommands {
   }
 
   @Command(
-      name = "touch",
       description =
           "Missing files are created unless -c is given. Without -d or -r, the timestamps "
               + "are set to this machine's current time.")
@@ -225,7 +223,6 @@ public final class MakeCommands {
   }
 
   @Command(
-      name = "mktemp",
       description =
           "Replace the last run of three or more X in the template's file name with random "
               + "characters, create the file (mode 0600) or directory (mode 0700), and print its "

@@ -21,7 +21,6 @@ import picocli.CommandLine.Parameters;
 
 /** The command {@code quota} and its subcommands. */
 @Command(
-    name = "quota",
     synopsisSubcommandLabel = "(set | remove | show | list)",
     description = {
       "A quota limits the bytes and files below a directory or owned by a user.",

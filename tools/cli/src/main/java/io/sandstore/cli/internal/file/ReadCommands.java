@@ -70,7 +70,6 @@ public final class ReadCommands {
     }
   }
 
-  @Command(name = "head")
   public static final class Head extends Part {
     @Override
     protected void run(SandstoreClient client) throws IOException {
@@ -113,7 +112,6 @@ public final class ReadCommands {
   }
 
   @Command(
-      name = "tail",
       description =
           "With -f, poll the file and print appended data until interrupted. If the file "
               + "is truncated or replaced, start again from its beginning; if it is removed, "

@@ -21,7 +21,6 @@ import picocli.CommandLine.Parameters;
 
 /** The command {@code snapshot} and its subcommands. */
 @Command(
-    name = "snapshot",
     synopsisSubcommandLabel = "(create | list | restore | delete)",
     description = {
       "A snapshot is an atomic, read-only copy of a directory that shares its blocks.",

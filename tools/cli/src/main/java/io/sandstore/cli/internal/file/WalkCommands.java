@@ -30,7 +30,6 @@ public final class WalkCommands {
   private WalkCommands() {}
 
   @Command(
-      name = "find",
       description =
           "Print the paths that match all conditions, sorted by name, each directory "
               + "before its contents. For numbers, N means exactly N, +N more than N, and -N "
@@ -217,7 +216,6 @@ public final class WalkCommands {
   }
 
   @Command(
-      name = "du",
       description =
           "Sum the apparent size of the files below each directory, in bytes. Replicas are "
               + "not counted, and a file with several hard links is counted once.")

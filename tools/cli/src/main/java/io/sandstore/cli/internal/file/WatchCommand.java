@@ -19,7 +19,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
-    name = "watch",
     description =
         "Print one line per change until interrupted: its type (added, removed, content, "
             + "attributes) and path. A move appears as removed and added. To resume later, even "

@@ -27,7 +27,6 @@ public final class WorkspaceCommands {
   private WorkspaceCommands() {}
 
   @Command(
-      name = "clone",
       description = {
         "The copy is atomic and shares all blocks with its source, which may have up to",
         "100,000 entries. See docs/guides/snapshots.md."
@@ -71,7 +70,6 @@ public final class WorkspaceCommands {
   }
 
   @Command(
-      name = "diff",
       description = {
         "Prints A (added), D (deleted), M (modified) or P (only attributes) and the path.",
         "With one argument, shows what promoting a clone changes, and prints the clone's",
@@ -153,7 +151,6 @@ public final class WorkspaceCommands {
   }
 
   @Command(
-      name = "promote",
       description = {
         "Makes the source equal to the clone and removes the clone, atomically. Fails if",
         "the source has changed since the clone was created."
@@ -199,7 +196,6 @@ public final class WorkspaceCommands {
     }
   }
 
-  @Command(name = "discard")
   public static final class Discard extends FileCommand {
     @Parameters(paramLabel = "CLONE", description = "directory created by 'sandstore clone'")
     String clone = "";

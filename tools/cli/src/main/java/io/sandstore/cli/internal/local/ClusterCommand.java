@@ -39,7 +39,6 @@ import picocli.CommandLine.Spec;
 
 /** The local cluster behind {@code make up} and {@code make down}. */
 @Command(
-    name = "cluster",
     description = "Run a local cluster of three to nine nodes for development and testing.",
     synopsisSubcommandLabel = "(up | down)")
 public final class ClusterCommand {

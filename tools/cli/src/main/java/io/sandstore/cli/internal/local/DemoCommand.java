@@ -31,7 +31,6 @@ import picocli.CommandLine.Option;
 
 /** Shows the whole thing on real files, on this machine, and leaves nothing behind. */
 @Command(
-    name = "demo",
     description =
         "Start three nodes, copy a directory tree in and out, and verify every byte. Then "
             + "kill the primary during a second copy, verify again, and delete everything.")

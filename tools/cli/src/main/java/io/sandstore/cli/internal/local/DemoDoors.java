@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 
@@ -54,7 +55,7 @@ final class DemoDoors {
       System.out.println("S3 skipped: signing requests needs curl 7.75 or later");
       return;
     }
-    gateway.start(address, seeds);
+    gateway.start(address, seeds, false, List.of());
     client.mkdir("/by-s3", 0777);
     // The secret is no argument: everybody can see those.
     String curl =

@@ -26,7 +26,6 @@ import picocli.CommandLine.Option;
 
 /** What the loss of a node costs those who write, by what it did for the others. */
 @Command(
-    name = "failover",
     description =
         "Start a temporary three-node cluster without TLS, then repeatedly kill (SIGKILL) "
             + "and restart a node of each role. Report the time until the next write succeeds "
@@ -64,7 +63,7 @@ public final class FailoverCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws Exception {
-    Map<String, String> environment = LocalNodes.environment(profile);
+    Map<String, String> environment = LocalNodes.environment(profile, 0);
     Path work = Files.createTempDirectory("sandstore-failover");
     LocalCluster cluster = LocalNodes.complete(new LocalCluster(work, port, environment), profile);
     Thread cleaner = new Thread(() -> clean(cluster));

@@ -51,11 +51,6 @@ final class LocalGateway {
     return hasKeysInEnvironment() ? "$" + S3Command.VARIABLE : keys().toString();
   }
 
-  /** Starts it unless it runs, and waits until it can be used. */
-  void start(String address, String seeds) throws IOException, InterruptedException {
-    start(address, seeds, false, List.of());
-  }
-
   /**
    * Starts it with the keys in the environment, if there are any.
    *
@@ -96,8 +91,8 @@ final class LocalGateway {
     return Files.exists(file("options")) ? Files.readAllLines(file("options")) : List.of();
   }
 
-  private void start(
-      String address, String seeds, boolean keysFromEnvironment, List<String> options)
+  /** Starts it unless it runs, and waits until it can be used. */
+  void start(String address, String seeds, boolean keysFromEnvironment, List<String> options)
       throws IOException, InterruptedException {
     if (running().process().isPresent()) {
       return;

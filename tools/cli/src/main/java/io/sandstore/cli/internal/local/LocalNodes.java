@@ -59,14 +59,8 @@ public final class LocalNodes {
    * Returns the nodes' environment.
    *
    * @param name a profile's name, or the path of its file
-   * @throws IllegalArgumentException if the profile or a setting is invalid
-   */
-  public static Map<String, String> environment(String name) {
-    return environment(name, 0);
-  }
-
-  /**
    * @param megabytes the least memory for blocks, unless the caller or the profile sets it
+   * @throws IllegalArgumentException if the profile or a setting is invalid
    */
   public static Map<String, String> environment(String name, long megabytes) {
     warnings(name, System.getenv()).forEach(Output::warn);

@@ -18,7 +18,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
-    name = "csi",
     description =
         "Serve the Container Storage Interface on a Unix socket. The Helm chart runs this "
             + "command if csi.enabled is set. Requires Linux and an admin's certificate. See "

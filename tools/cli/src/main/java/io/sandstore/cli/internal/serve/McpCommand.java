@@ -33,7 +33,6 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 @Command(
-    name = "mcp",
     description =
         "Serve the Model Context Protocol on standard input and output, or over HTTP. The agent"
             + " acts as the user of --certs, and can only read unless --allow-write is given. See"

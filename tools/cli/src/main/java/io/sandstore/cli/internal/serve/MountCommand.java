@@ -35,7 +35,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
-    name = "mount",
     description =
         "Mount the cluster with FUSE and return when the mount is ready. A background "
             + "process serves it until 'sandstore umount DIR' and is restarted if it is killed. "

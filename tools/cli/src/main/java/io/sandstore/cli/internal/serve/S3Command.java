@@ -20,7 +20,6 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 @Command(
-    name = "s3",
     description =
         "Serve the S3 API until stopped. Each directory in --root is a bucket and each "
             + "file is an object. Any number of gateways can serve one cluster. See "

@@ -16,7 +16,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
-    name = "umount",
     description =
         "Unmount DIR. Files that were written and closed are already stored, so this does not "
             + "wait for the cluster, except to sync a mount with --writeback. Also removes a stale "

@@ -24,7 +24,6 @@ import picocli.CommandLine.Parameters;
 
 /** Creates, lists and verifies backups. */
 @Command(
-    name = "backup",
     description =
         "Write a point-in-time copy of the cluster directory SOURCE (/ for everything) to "
             + "PLACE, a local directory or s3://BUCKET/PREFIX. Clients can keep writing. Later "

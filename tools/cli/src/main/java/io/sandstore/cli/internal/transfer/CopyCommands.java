@@ -49,6 +49,7 @@ public final class CopyCommands {
 
     @Override
     protected final void run(SandstoreClient client) throws IOException, InterruptedException {
+      checkParallel();
       temporaries.removeOnSignalDuring(() -> transfer(client));
     }
 
@@ -57,10 +58,6 @@ public final class CopyCommands {
     }
 
     /** What cannot be copied is said, once everything else was. */
-    static void requireAll(Plan plan) throws NotCopiedException {
-      requireAll(plan.skipped(), List.of());
-    }
-
     static void requireAll(List<String> special, List<String> collisions)
         throws NotCopiedException {
       List<String> reasons = new ArrayList<>();
@@ -101,7 +98,6 @@ public final class CopyCommands {
     boolean inPlace;
 
     TreeTransfer copy(SandstoreClient client) {
-      checkParallel();
       if (resume && inPlace) {
         throw new IllegalArgumentException("--resume and --in-place cannot be combined");
       }
@@ -111,7 +107,6 @@ public final class CopyCommands {
   }
 
   @Command(
-      name = "put",
       description =
           "Copy SOURCE recursively. If TARGET is an existing directory, SOURCE is copied "
               + "into it, as with cp -r. The data is durable when the command returns. Each file "
@@ -160,12 +155,11 @@ public final class CopyCommands {
         copy.put(plan, root, goal, bar);
         report(plan, bar);
       }
-      requireAll(plan);
+      requireAll(plan.skipped(), List.of());
     }
   }
 
   @Command(
-      name = "get",
       description =
           "Copy recursively. If the target is an existing directory, the sources are "
               + "copied into it, as with cp -r. Permissions and modification times are "
@@ -203,7 +197,6 @@ public final class CopyCommands {
   }
 
   @Command(
-      name = "cp",
       description =
           "If the target is an existing directory, the sources are copied into it. An "
               + "existing file is replaced atomically. Copies share blocks with their source, so "
@@ -225,7 +218,6 @@ public final class CopyCommands {
 
     @Override
     void transfer(SandstoreClient client) throws IOException, InterruptedException {
-      checkParallel();
       TreeTransfer copy = new TreeTransfer(client, parallel, Way.REPLACE, keep, temporaries);
       String goal = absolute(paths.getLast());
       List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
@@ -260,7 +252,7 @@ public final class CopyCommands {
         copy.copy(plan, source, goal, noReplace, bar);
         report(plan, bar);
       }
-      requireAll(plan);
+      requireAll(plan.skipped(), List.of());
     }
   }
 }

@@ -73,7 +73,6 @@ public abstract class ImportCommands extends BackupPlaces {
   }
 
   @Command(
-      name = "import",
       description =
           "Copy a bucket or a prefix from another store into a directory, replacing files that differ. "
               + ACCESS)
@@ -101,7 +100,6 @@ public abstract class ImportCommands extends BackupPlaces {
   }
 
   @Command(
-      name = "prefetch",
       description =
           "Fill a bucket that was attached with 'sandstore s3 --attach' from its origin. " + ACCESS)
   public static final class Prefetch extends ImportCommands {

@@ -17,7 +17,6 @@ import picocli.CommandLine.Parameters;
 
 /** Restores a backup into a cluster. */
 @Command(
-    name = "restore",
     description =
         "Restore a backup from PLACE into the directory TARGET, with all file metadata. "
             + "The cluster can have any profile. TARGET is created if it is missing. To resume "

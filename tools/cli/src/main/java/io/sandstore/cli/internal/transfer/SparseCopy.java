@@ -31,7 +31,9 @@ final class SparseCopy {
     int read(ByteBuffer into) throws IOException;
 
     /** Passes zeros that are there without having been written; how many. */
-    long skipHole() throws IOException;
+    default long skipHole() throws IOException {
+      return 0; // the JDK does not say where a local file has holes
+    }
   }
 
   /** What is written from its position on. Nothing is behind that. */
@@ -44,20 +46,6 @@ final class SparseCopy {
 
     /** Makes the last bytes part of the file that were passed. */
     void endAtPosition() throws IOException;
-  }
-
-  static Source from(FileChannel file) {
-    return new Source() {
-      @Override
-      public int read(ByteBuffer into) throws IOException {
-        return file.read(into);
-      }
-
-      @Override
-      public long skipHole() {
-        return 0; // the JDK does not say where a file has holes
-      }
-    };
   }
 
   static Source from(SandFile file) {

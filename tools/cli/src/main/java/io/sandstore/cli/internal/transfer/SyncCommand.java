@@ -32,7 +32,6 @@ import picocli.CommandLine.Parameters;
 
 /** Makes a tree like another. */
 @Command(
-    name = "sync",
     description =
         "Copy the contents of directory FROM to directory TO, with permissions and "
             + "modification times. One of them is in the cluster, written sand:/path or "
@@ -161,7 +160,6 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
 
   @Override
   void transfer(SandstoreClient client) throws IOException, InterruptedException {
-    checkParallel();
     boolean up = Location.hasScheme(to);
     if (up == Location.hasScheme(from)) {
       throw new IllegalArgumentException(

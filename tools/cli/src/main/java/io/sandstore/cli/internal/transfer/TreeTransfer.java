@@ -292,7 +292,7 @@ public final class TreeTransfer {
 
   private static void copy(FileChannel in, SandFile out, Item item, ProgressBar bar)
       throws IOException {
-    SparseCopy.copy(SparseCopy.from(in), SparseCopy.to(out), item.size, bar);
+    SparseCopy.copy(in::read, SparseCopy.to(out), item.size, bar);
   }
 
   private void resumePut(Item item, FileChannel in, String target, ProgressBar bar)

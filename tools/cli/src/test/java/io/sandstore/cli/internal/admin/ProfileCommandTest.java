@@ -177,11 +177,11 @@ class ProfileCommandTest {
 
   @Test
   void nodesOnThisMachineAreGivenTheFilesPlace() throws Exception {
-    Map<String, String> environment = LocalNodes.environment(mine().toString());
+    Map<String, String> environment = LocalNodes.environment(mine().toString(), 0);
     assertThat(environment)
         .containsEntry("SANDSTORE_PROFILE", directory.resolve("mine.conf").toAbsolutePath() + "")
         .containsEntry("SANDSTORE_RESERVE_MB", "128");
-    assertThat(LocalNodes.environment(mine("SANDSTORE_SNAPSHOT_MB = 200").toString()))
+    assertThat(LocalNodes.environment(mine("SANDSTORE_SNAPSHOT_MB = 200").toString(), 0))
         .as("what it is tuned to needs more room than that")
         .doesNotContainKey("SANDSTORE_RESERVE_MB");
   }
