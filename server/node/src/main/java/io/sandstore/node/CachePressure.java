@@ -2,7 +2,6 @@ package io.sandstore.node;
 
 import io.sandstore.host.Clock;
 import io.sandstore.namespace.CacheFiles.CacheFile;
-import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.namespace.internal.CacheSpace.Fill;
 import io.sandstore.namespace.internal.CacheSpace.Resource;
@@ -34,7 +33,7 @@ final class CachePressure {
   private record Gone(long atNanos, long blockBytes, long indexBytes) {}
 
   private final Clock clock;
-  private final Namespace namespace;
+  private final CacheView namespace;
   private final CacheSpace space;
   private final BlockPlane blocks;
   private final Budget budget;
@@ -44,7 +43,7 @@ final class CachePressure {
 
   CachePressure(
       Clock clock,
-      Namespace namespace,
+      CacheView namespace,
       BlockPlane blocks,
       Budget budget,
       int highPercent,

@@ -1,7 +1,6 @@
 package io.sandstore.node;
 
 import io.sandstore.host.Clock;
-import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.wire.Evict;
 import java.io.IOException;
@@ -35,11 +34,11 @@ final class EmptiedDirectories {
   private record Emptied(long atNanos, long changedMs) {}
 
   private final Clock clock;
-  private final Namespace namespace;
+  private final CacheView namespace;
   private final CacheSpace space;
   private final Map<Long, Emptied> emptied = new HashMap<>();
 
-  EmptiedDirectories(Clock clock, Namespace namespace) {
+  EmptiedDirectories(Clock clock, CacheView namespace) {
     this.clock = clock;
     this.namespace = namespace;
     this.space = namespace.cacheSpace();
@@ -48,12 +47,8 @@ final class EmptiedDirectories {
   /** Records a directory from which something was evicted, if it is empty now. */
   void add(long directory) {
     if (emptied.size() < TRACKED_MAX && space.parentIfEmpty(directory) != 0) {
-      emptied.put(directory, new Emptied(clock.nanos(), changedMs(directory)));
+      emptied.put(directory, new Emptied(clock.nanos(), namespace.changedMs(directory)));
     }
-  }
-
-  private long changedMs(long directory) {
-    return namespace.attributesOf(directory).getCtimeMs();
   }
 
   /** Removes those that have not changed for the grace period. */
@@ -62,7 +57,7 @@ final class EmptiedDirectories {
     Set<Long> due = new HashSet<>();
     emptied.forEach(
         (directory, when) -> {
-          if (when.atNanos - dueNanos <= 0 && when.changedMs == changedMs(directory)) {
+          if (when.atNanos - dueNanos <= 0 && when.changedMs == namespace.changedMs(directory)) {
             due.add(directory);
           }
         });

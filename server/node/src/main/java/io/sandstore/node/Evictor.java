@@ -1,14 +1,11 @@
 package io.sandstore.node;
 
 import io.sandstore.config.NodeConfig;
-import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.CacheFiles;
 import io.sandstore.namespace.CacheFiles.CacheFile;
 import io.sandstore.namespace.CommandCheck;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.internal.CacheSpace.Fill;
 import io.sandstore.namespace.internal.CacheSpace.Kind;
 import io.sandstore.namespace.internal.CacheSpace.Resource;
@@ -57,7 +54,7 @@ import org.slf4j.LoggerFactory;
  * used of a sample. Bounds: {@link #PAGE} names under the lock at a time and {@link #CHOSEN_MAX}
  * files per round.
  */
-final class Evictor {
+final class Evictor extends PeriodicJob {
 
   private static final Logger log = LoggerFactory.getLogger(Evictor.class);
   private static final Duration EVERY = Duration.ofSeconds(5);
@@ -117,11 +114,9 @@ final class Evictor {
   }
 
   private final Host host;
-  private final Clock clock;
-  private final Retries retries;
   private final Cluster cluster;
   private final CommandLog commands;
-  private final Namespace namespace;
+  private final CacheView namespace;
   private final BlockPlane blocks;
   private final CacheUses uses;
   private final NodeConfig.Cache config;
@@ -138,7 +133,6 @@ final class Evictor {
   private final boolean inMemory;
   private final ExpiryClock date;
   private CacheFiles.Position cursor = CacheFiles.Position.BEGIN;
-  private volatile boolean running = true;
 
   /** The deadline of the request that waits for the current round. Guarded by {@link #turn}. */
   private Optional<Deadline> waiter = Optional.empty();
@@ -147,16 +141,15 @@ final class Evictor {
       Host host,
       Cluster cluster,
       CommandLog commands,
-      Namespace namespace,
+      CacheView namespace,
       BlockPlane blocks,
       Budget budget,
       CacheUses uses,
       NodeConfig.Cache config,
       boolean inMemory) {
+    super("eviction", host.clock(), EVERY);
     this.inMemory = inMemory;
     this.host = host;
-    this.clock = host.clock();
-    this.retries = new Retries("eviction", clock);
     this.cluster = cluster;
     this.commands = commands;
     this.namespace = namespace;
@@ -188,35 +181,21 @@ final class Evictor {
     return bytes.get();
   }
 
-  void close() {
-    running = false;
-  }
-
-  /** Until {@link #close}. */
-  void run() {
-    while (running) {
-      try {
-        clock.sleep(EVERY);
-        date.observe();
-        if (namespace.level().includes(FeatureLevel.CACHE) && namespace.hasCache()) {
-          uses.begin();
-          tell();
-          if (commands.coordinates()) {
-            evictPeriodically();
-          }
-          if (inMemory
-              && config.evict()
-              && !blocks.degraded().isEmpty()
-              && !blocks.health().complete()) {
-            askForRoom(
-                Duration.ZERO, clock.deadline(LIMIT)); // This member is too full to become ready.
-          }
-        }
-      } catch (IOException | RuntimeException | Error e) {
-        retries.failed(e);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
+  @Override
+  protected void step() throws IOException, InterruptedException {
+    date.observe();
+    if (namespace.hasCache()) {
+      uses.begin();
+      tell();
+      if (commands.coordinates()) {
+        evictPeriodically();
+      }
+      if (inMemory
+          && config.evict()
+          && !blocks.degraded().isEmpty()
+          && !blocks.health().complete()) {
+        askForRoom(
+            Duration.ZERO, clock.deadline(LIMIT)); // This member is too full to become ready.
       }
     }
   }
@@ -398,7 +377,7 @@ final class Evictor {
    */
   private long round(Map<Resource, Long> needs, Cause cause, long spared)
       throws IOException, InterruptedException {
-    if (!namespace.level().includes(FeatureLevel.CACHE) || !namespace.hasCache()) {
+    if (!namespace.hasCache()) {
       return 0;
     }
     boolean full = cause == Cause.FULL;
@@ -445,7 +424,7 @@ final class Evictor {
     int pagesMax = !needs.isEmpty() || mayBeLost ? SAMPLE_PAGES : EXPIRY_PAGES;
     boolean fromStart = cursor.equals(CacheFiles.Position.BEGIN);
     long firstSeen = 0;
-    for (int pages = 0; running && (pages < pagesMax || (full && firstSeen == 0)); pages++) {
+    for (int pages = 0; isRunning() && (pages < pagesMax || (full && firstSeen == 0)); pages++) {
       CacheFiles.Page page = namespace.cacheFiles(cursor, PAGE, emptyBefore);
       for (CacheFile file : page.files()) {
         if (firstSeen == file.inode()) {
@@ -502,7 +481,7 @@ final class Evictor {
     if (files > 0) {
       log.debug("evicted {} files from the cache", files);
       entries.stream().map(Evict.Entry::getDirectory).distinct().forEach(emptied::add);
-      while (namespace.anyOrphanUnusedSince(1)) { // those that nobody has open
+      while (namespace.hasClosedOrphans()) {
         propose(Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(1)));
       }
       pressure.evicted(files, bytes.get() - bytesBefore);

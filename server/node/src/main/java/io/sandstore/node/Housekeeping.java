@@ -3,7 +3,6 @@ package io.sandstore.node;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
-import io.sandstore.namespace.Namespace;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.wire.AllocateBlocks;
@@ -22,7 +21,7 @@ import java.util.ArrayDeque;
  * nobody reads any more, and raises the block floor and the feature level. None of it is needed for
  * safety.
  */
-final class Housekeeping {
+final class Housekeeping extends PeriodicJob {
 
   private static final Duration EVERY = Duration.ofSeconds(5);
   private static final Duration LIMIT = Duration.ofSeconds(10);
@@ -35,29 +34,25 @@ final class Housekeeping {
 
   private record Sample(long atNanos, long nextBlock) {}
 
-  private final Clock clock;
-  private final Retries retries;
   private final Cluster cluster;
   private final CommandLog commands;
-  private final Namespace namespace;
+  private final ExpiryView namespace;
   private final BlockHolds holds;
   private final LevelRaise level;
   private final NodeConfig config;
   private final ArrayDeque<Sample> samples = new ArrayDeque<>();
   private final Age age = new Age();
   private long floorAtNanos;
-  private volatile boolean running = true;
 
   Housekeeping(
       Clock clock,
       Cluster cluster,
       CommandLog commands,
-      Namespace namespace,
+      ExpiryView namespace,
       BlockHolds holds,
       LevelRaise level,
       NodeConfig config) {
-    this.clock = clock;
-    this.retries = new Retries("chores", clock);
+    super("chores", clock, min(EVERY, config.orphanGrace().dividedBy(2)));
     this.cluster = cluster;
     this.commands = commands;
     this.namespace = namespace;
@@ -86,33 +81,20 @@ final class Housekeeping {
     }
   }
 
-  void run() {
-    while (running) {
-      try {
-        clock.sleep(min(EVERY, Duration.ofNanos(config.orphanGrace().toNanos() / 2)));
-        if (commands.coordinates()) {
-          commands.readBarrier(clock.deadline(LIMIT)); // alone it would only count the time
-          raiseFloor();
-          reapOrphans();
-          expireSessions();
-          expireLocks();
-          level.step();
-          expireSnapshots();
-        } else {
-          samples.clear();
-          level.forget();
-        }
-      } catch (IOException | RuntimeException | Error e) { // nobody else would do them
-        retries.failed(e);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
-      }
+  @Override
+  protected void step() throws IOException, InterruptedException {
+    if (commands.coordinates()) {
+      commands.readBarrier(clock.deadline(LIMIT)); // alone it would only count the time
+      raiseFloor();
+      reapOrphans();
+      expireSessions();
+      expireLocks();
+      level.step();
+      expireSnapshots();
+    } else {
+      samples.clear();
+      level.forget();
     }
-  }
-
-  void close() {
-    running = false;
   }
 
   private static Duration min(Duration a, Duration b) {

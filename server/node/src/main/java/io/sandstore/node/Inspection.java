@@ -69,12 +69,12 @@ public final class Inspection {
 
   /** Small pieces that this member put into larger blocks since it started. */
   public long mergedPieces() {
-    return parts.merger().merged();
+    return parts.rewriter().mergedExtents();
   }
 
   /** Returns the number of partly dead blocks that this member rewrote since it started. */
   public long compactedBlocks() {
-    return parts.merger().compactor().rewritten();
+    return parts.rewriter().compactedBlocks();
   }
 
   public long underReplicated() {

@@ -4,7 +4,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,7 +43,8 @@ final class LevelRaise {
 
   private final Clock clock;
   private final Cluster cluster;
-  private final Namespace namespace;
+  private final Catalog catalog;
+  private final Supplier<FeatureLevel> current;
   private final Build build;
   private final UpgradeOutlook outlook;
 
@@ -66,10 +68,16 @@ final class LevelRaise {
   }
 
   LevelRaise(
-      Clock clock, Cluster cluster, Namespace namespace, Build build, UpgradeOutlook outlook) {
+      Clock clock,
+      Cluster cluster,
+      Catalog catalog,
+      Supplier<FeatureLevel> current,
+      Build build,
+      UpgradeOutlook outlook) {
     this.clock = clock;
     this.cluster = cluster;
-    this.namespace = namespace;
+    this.catalog = catalog;
+    this.current = current;
     this.build = build;
     this.outlook = outlook;
   }
@@ -82,16 +90,16 @@ final class LevelRaise {
 
   /** Returns when the level will rise or why it cannot, or "" if this node does not know. */
   String forecast() {
-    return namespace.level().includes(build.known()) ? "" : outlook.forecast().orElse("");
+    return current.get().includes(build.known()) ? "" : outlook.forecast().orElse("");
   }
 
   /** Asks all members, and raises the level if it is time. Called again and again. */
   void step() throws IOException, InterruptedException {
-    FeatureLevel level = namespace.level();
+    FeatureLevel level = current.get();
     if (level.includes(build.known())) {
       return;
     }
-    List<Member> members = namespace.configuration().getMembersList();
+    List<Member> members = catalog.configuration().getMembersList();
     Survey survey = survey(members);
     if (!survey.absent().isEmpty()) {
       outlook.blockedBy(survey.describe());
@@ -130,9 +138,9 @@ final class LevelRaise {
    *     release
    */
   int raiseNow(Deadline deadline) throws IOException, InterruptedException {
-    List<Member> members = namespace.configuration().getMembersList();
+    List<Member> members = catalog.configuration().getMembersList();
     Survey survey = survey(members);
-    int level = namespace.level().number();
+    int level = current.get().number();
     if (level >= survey.newest()) {
       return level;
     }

@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * The membership thread of a node. Publishes the node's description, logs changes of the members,
  * notices the node's own removal, and runs the {@link MemberReconciler}.
  */
-final class MembershipLoop {
+final class MembershipLoop extends PeriodicJob {
 
   private static final Logger log = LoggerFactory.getLogger(MembershipLoop.class);
 
@@ -28,17 +28,15 @@ final class MembershipLoop {
   private final Host host;
   private final Node.Parts parts;
   private final MemberReconciler reconciler;
-  private final Retries retries;
   private Configuration logged = Configuration.getDefaultInstance();
-  private volatile boolean running = true;
   private volatile boolean removed;
   private boolean hadPrimary;
 
   MembershipLoop(Node node, Host host, Node.Parts parts, BlockHolds holds) {
+    super("membership", host.clock(), INTERVAL);
     this.node = node;
     this.host = host;
     this.parts = parts;
-    this.retries = new Retries("membership", host.clock());
     UploadFence uploads = new UploadFence(host.clock(), parts.router(), holds);
     this.reconciler =
         new MemberReconciler(
@@ -58,31 +56,15 @@ final class MembershipLoop {
     host.threads().start("membership", this::run);
   }
 
-  void close() {
-    running = false;
-  }
-
   MemberReconciler reconciler() {
     return reconciler;
   }
 
-  private void run() {
-    while (running) {
-      try {
-        host.clock().sleep(INTERVAL);
-        if (running && node.isResizable()) {
-          step();
-        }
-      } catch (IOException | RuntimeException | Error e) {
-        retries.failed(e);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
-      }
+  @Override
+  protected void step() throws IOException, InterruptedException {
+    if (!node.isResizable()) {
+      return;
     }
-  }
-
-  private void step() throws IOException, InterruptedException {
     Identity self = node.founding().identity();
     boolean hasPrimary = !(parts.log().commands() instanceof Route.Nobody);
     hadPrimary |= hasPrimary;

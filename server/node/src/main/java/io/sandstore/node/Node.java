@@ -88,7 +88,7 @@ public final class Node implements Closeable {
       Housekeeping chores,
       LevelRaise level,
       Evictor evictor,
-      Merger merger,
+      ExtentRewriter rewriter,
       WriteBackSpace writeBack) {}
 
   /** What the profile made, and the state that the log drives. */
@@ -215,28 +215,31 @@ public final class Node implements Closeable {
             profile.readsEverywhere(),
             leases);
     blocks.connect(namespace, router);
-    LevelRaise level = new LevelRaise(clock(), router, namespace, build, outlook);
+    LevelRaise level = new LevelRaise(clock(), router, namespace, namespace::level, build, outlook);
     Housekeeping chores =
-        new Housekeeping(clock(), router, commands, namespace, holds, level, config);
+        new Housekeeping(
+            clock(), router, commands, new ExpiryView(namespace), holds, level, config);
     Evictor evictor =
         new Evictor(
             host,
             router,
             commands,
-            namespace,
+            new CacheView(namespace),
             blocks,
             budget,
             uses,
             config.cache(),
             !profile.survivesRestart());
-    Merger merger = new Merger(host, router, namespace, blocks, commands::coordinates);
+    ExtentRewriter rewriter =
+        new ExtentRewriter(
+            clock(), router, new ExtentView(namespace), blocks, commands::coordinates);
     WriteBackSpace writeBack =
         new WriteBackSpace(
-            host, new ClusterSpace(this, clock()), budget, namespace, leases.cacheTable());
+            host, new ClusterSpace(this, clock()), budget, namespace::bytes, leases.cacheTable());
     parts =
         Optional.of(
             new Parts(
-                commands, namespace, blocks, router, leases, chores, level, evictor, merger,
+                commands, namespace, blocks, router, leases, chores, level, evictor, rewriter,
                 writeBack));
     commands.refersTo(() -> blocks.health().complete());
     if (profile.isResizable()) {
@@ -247,7 +250,7 @@ public final class Node implements Closeable {
     blocks.start();
     host.threads().start("chores", chores::run);
     host.threads().start("evict", evictor::run);
-    host.threads().start("merge", merger::run);
+    host.threads().start("merge", rewriter::run);
     host.threads().start("watch the others", () -> peers.watch(config.name()));
     log.info("{} is listening on {}", config.name(), config.listen());
   }
@@ -483,7 +486,7 @@ public final class Node implements Closeable {
     server.close();
     if (parts.isPresent()) {
       Parts p = parts.get();
-      p.merger().close();
+      p.rewriter().close();
       p.evictor().close();
       p.chores().close();
       p.blocks().close();

@@ -66,6 +66,10 @@ final class SparseBlock {
     return ranges.getLast().end;
   }
 
+  Piece firstPiece() {
+    return ranges.getFirst().pieces.getFirst();
+  }
+
   List<Long> inodes() {
     return ranges.stream()
         .flatMap(range -> range.pieces.stream())

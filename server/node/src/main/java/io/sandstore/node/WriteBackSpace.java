@@ -1,12 +1,13 @@
 package io.sandstore.node;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.Cost;
-import io.sandstore.namespace.Namespace;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.function.LongSupplier;
 
 /**
  * Allows exclusive leases only while the disks and heaps have room for a full journal of every
@@ -27,18 +28,22 @@ final class WriteBackSpace {
   private final Host host;
   private final ClusterSpace space;
   private final Budget budget;
-  private final Namespace namespace;
+  private final LongSupplier stateBytes;
   private final CacheLeaseTable table;
 
-  /** Guarded by this. */
+  @GuardedBy("this")
   private boolean monitoring;
 
   WriteBackSpace(
-      Host host, ClusterSpace space, Budget budget, Namespace namespace, CacheLeaseTable table) {
+      Host host,
+      ClusterSpace space,
+      Budget budget,
+      LongSupplier stateBytes,
+      CacheLeaseTable table) {
     this.host = host;
     this.space = space;
     this.budget = budget;
-    this.namespace = namespace;
+    this.stateBytes = stateBytes;
     this.table = table;
   }
 
@@ -48,7 +53,7 @@ final class WriteBackSpace {
   }
 
   private boolean fits(int holders, Deadline deadline) throws InterruptedException {
-    long heapBytes = holders * HEAP_BYTES_PER_HOLDER + namespace.bytes() / HEAP_MARGIN_DIVISOR;
+    long heapBytes = holders * HEAP_BYTES_PER_HOLDER + stateBytes.getAsLong() / HEAP_MARGIN_DIVISOR;
     long diskBytes = holders * DISK_BYTES_PER_HOLDER + DISK_MARGIN_BYTES;
     if (budget.shortage(new Cost(Cost.Kind.GROWS, heapBytes, diskBytes)).isPresent()) {
       return false;

@@ -56,15 +56,15 @@ class BlockCompactorTest {
     Cluster cluster =
         RouterTest.proxy(
             Cluster.class, (_, _, arguments) -> apply(((Command) arguments[0]).toBuilder()));
-    BlockCompactor compactor =
-        new BlockCompactor(clock(), cluster, namespace, blocks(), () -> true);
+    ExtentRewriter compactor =
+        new ExtentRewriter(clock(), cluster, new ExtentView(namespace), blocks(), () -> true);
 
-    for (int second = 0; second < 200 && compactor.rewritten() < FILES; second++) {
+    for (int second = 0; second < 200 && compactor.compactedBlocks() < FILES; second++) {
       nanos += Duration.ofSeconds(1).toNanos();
-      compactor.runIfDue();
+      compactor.step();
     }
 
-    assertThat(compactor.rewritten()).isEqualTo(FILES);
+    assertThat(compactor.compactedBlocks()).isEqualTo(FILES);
     assertThat(pagesRead).isEqualTo(PAGES);
     assertThat(namespace.piecesFrom(0, 0, FILES))
         .allMatch(piece -> namespace.blockLength(piece.block()) > 100);
