@@ -30,11 +30,11 @@ public final class EtcdUsers {
   public static void restrictNodes(EtcdClient etcd, String prefix) throws IOException {
     UserAddOptions.Builder noPassword = UserAddOptions.newBuilder().setNoPassword(true);
     for (String name : List.of(ROOT, NODES)) {
-      send(
+      add(
           etcd,
           "UserAdd",
           AuthUserAddRequest.newBuilder().setName(name).setOptions(noPassword).build());
-      send(etcd, "RoleAdd", AuthRoleAddRequest.newBuilder().setName(name).build());
+      add(etcd, "RoleAdd", AuthRoleAddRequest.newBuilder().setName(name).build());
       send(
           etcd,
           "UserGrantRole",
@@ -54,13 +54,19 @@ public final class EtcdUsers {
   }
 
   private static void send(EtcdClient etcd, String method, Message request) throws IOException {
+    etcd.call(
+        EtcdClient.unary("etcdserverpb.Auth/" + method, request, AuthResponse.getDefaultInstance()),
+        request);
+  }
+
+  /**
+   * Accepts the status for an existing name. If that has another cause, granting the role fails.
+   */
+  private static void add(EtcdClient etcd, String method, Message request) throws IOException {
     try {
-      etcd.call(
-          EtcdClient.unary(
-              "etcdserverpb.Auth/" + method, request, AuthResponse.getDefaultInstance()),
-          request);
+      send(etcd, method, request);
     } catch (IOException e) {
-      if (!String.valueOf(Status.fromThrowable(e).getDescription()).endsWith("already exists")) {
+      if (Status.fromThrowable(e).getCode() != Status.Code.FAILED_PRECONDITION) {
         throw e;
       }
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.sandstore.etcd.EtcdClient;
+import io.sandstore.etcd.EtcdUsers;
 import io.sandstore.host.Subject.Role;
 import io.sandstore.host.jvm.Authority;
 import java.nio.file.Files;
@@ -53,6 +54,23 @@ class EtcdTlsTest {
         assertThatIOException().isThrownBy(() -> misled.get("/sandstore/b"));
       }
       anotherAuthoritysIsRefusedUntilItIsReplaced(etcd, own);
+    }
+  }
+
+  @Test
+  void restrictingNodesIsRepeatableAndNeedsRoot() throws Exception {
+    Authority authority = Authority.create(home, "etcd");
+    authority.naming(List.of("localhost")).issue(Role.ADMIN, "root");
+    authority.issue(Role.ADMIN, "sandstore");
+    try (Etcd etcd = new Etcd(home.resolve("data"), Optional.of(home.resolve("root")))) {
+      etcd.start();
+      try (EtcdClient root = client(etcd.endpoint(), home.resolve("root"));
+          EtcdClient node = client(etcd.endpoint(), home.resolve("sandstore"))) {
+        EtcdUsers.restrictNodes(root, "/sandstore");
+        EtcdUsers.restrictNodes(root, "/sandstore");
+        node.put("/sandstore/a", "1", 0);
+        assertThatIOException().isThrownBy(() -> EtcdUsers.restrictNodes(node, "/other"));
+      }
     }
   }
 
