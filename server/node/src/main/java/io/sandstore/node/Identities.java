@@ -1,185 +1,25 @@
 package io.sandstore.node;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Disk;
-import io.sandstore.host.DiskFile;
-import io.sandstore.host.NoRoomException;
+import io.sandstore.node.internal.membership.IdentityFile;
 import io.sandstore.replication.Profile;
 import io.sandstore.wire.Identity;
 import java.io.IOException;
-import java.io.SyncFailedException;
-import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
-import java.util.zip.CRC32C;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/**
- * Who this node is, on its own disk: magic 8, version 4, crc 4, record. A disk without it is blank,
- * and a blank disk gets an identity that nobody has ever voted or promised under.
- */
+/** Reads and resets the identity in a node's data directory. */
 public final class Identities {
-
-  private static final Logger log = LoggerFactory.getLogger(Identities.class);
-
-  static final int VERSION = 1;
-  private static final long MAGIC = 0x53414E444E4F4431L; // SANDNOD1
-  private static final String FILE = "identity";
-  private static final String TEMPORARY = FILE + ".tmp";
-  private static final int HEADER_BYTES = 16;
-  private static final int BYTES_MAX = 1 << 20;
-
-  /** The one profile that there was when identities did not say theirs. */
-  private static final String FIRST_PROFILE = "raft";
 
   private Identities() {}
 
-  /** Who a disk belongs to; empty if it has no identity. */
+  /** Returns the identity on a disk, or empty if the disk is blank. */
   public static Optional<Identity> read(Disk disk) throws IOException {
-    return disk.exists(FILE) ? Optional.of(load(disk)) : Optional.empty();
+    return IdentityFile.read(disk);
   }
 
-  static Identity loadOrCreate(Disk disk, String name, Profile profile, RandomGenerator random)
-      throws IOException {
-    disk.delete(TEMPORARY); // of one that was never taken
-    disk.forceDirectory(""); // of one that was taken, and acted by, from now on
-    if (disk.exists(FILE)) {
-      Identity identity = load(disk);
-      if (!identity.getName().equals(name)) {
-        throw new IOException(
-            "the data directory belongs to node '%s', not '%s'"
-                .formatted(identity.getName(), name));
-      }
-      String same = ofProfile(identity, profile);
-      return profile.survivesRestart()
-          ? running(disk, identity, same)
-          : renew(disk, name, same, "", random); // what the member before promised is gone
-    }
-    if (!disk.list("raft").isEmpty() || !disk.list("blocks").isEmpty()) {
-      throw new IOException(
-          "the data directory has a log or blocks but no identity file: restore"
-              + " that file, or empty the directory to start as a new node");
-    }
-    return renew(disk, name, profile.id(), "", random);
-  }
-
-  /** The profile that a disk is of, which must be this one: its data means nothing to another. */
-  private static String ofProfile(Identity identity, Profile profile) throws IOException {
-    String was = identity.getProfile();
-    if (!was.equals(profile.id()) && !(was.isEmpty() && profile.name().equals(FIRST_PROFILE))) {
-      throw new IOException(
-          ("the data directory belongs to profile %s, but this node runs profile %s:"
-                  + " restore SANDSTORE_PROFILE, or empty the directory to start again")
-              .formatted(was.isEmpty() ? FIRST_PROFILE : was, profile.id()));
-    }
-    return profile.id();
-  }
-
-  /** A rollout is an event: the first start of another release says so. */
-  private static Identity running(Disk disk, Identity before, String profile) throws IOException {
-    if (!before.getRelease().equals(Node.VERSION)) {
-      log.info(
-          "{} now runs release {}, previously {}",
-          before.getName(),
-          Node.VERSION,
-          before.getRelease().isEmpty() ? "an older release" : before.getRelease());
-    }
-    Identity now = before.toBuilder().setRelease(Node.VERSION).setProfile(profile).build();
-    if (!now.equals(before)) {
-      try {
-        save(disk, now);
-      } catch (NoRoomException e) {
-        log.info("cannot record the release; the next start will retry: {}", e.getMessage());
-      }
-    }
-    return now;
-  }
-
-  /**
-   * Makes this node a stranger under its old name.
-   *
-   * @param formerCluster whose blocks may be on the disk; empty if there are none
-   */
-  static Identity renew(
-      Disk disk, String name, String profile, String formerCluster, RandomGenerator random)
-      throws IOException {
-    long id;
-    do {
-      id = random.nextLong();
-    } while (id == 0);
-    Identity identity =
-        Identity.newBuilder()
-            .setName(name)
-            .setMemberId(id)
-            .setProfile(profile)
-            .setFormerCluster(formerCluster)
-            .setRelease(Node.VERSION)
-            .build();
-    save(disk, identity);
-    return identity;
-  }
-
-  /**
-   * Makes a stopped node join its cluster as a new member. It keeps its blocks, but not its log.
-   */
+  /** Makes a stopped node join its cluster as a new member, with its blocks but without its log. */
   public static void rejoin(Disk disk, Profile profile, RandomGenerator random) throws IOException {
-    Identity old = load(disk);
-    String same = ofProfile(old, profile);
-    if (!old.getClusterId().isEmpty()) {
-      profile.dropAside(disk);
-      renew(disk, old.getName(), same, old.getClusterId(), random);
-    }
-    profile.setAside(disk);
-  }
-
-  private static Identity load(Disk disk) throws IOException {
-    try (DiskFile file = disk.open(FILE, false)) {
-      long size = file.size();
-      if (size < HEADER_BYTES || size > BYTES_MAX) {
-        throw new IOException("the identity file is corrupt");
-      }
-      ByteBuffer bytes = ByteBuffer.allocate((int) size);
-      file.readFully(bytes, 0);
-      bytes.flip();
-      if (bytes.getLong(0) != MAGIC || bytes.getInt(12) != crc(bytes)) {
-        throw new IOException("the identity file is corrupt");
-      }
-      if (bytes.getInt(8) != VERSION) {
-        throw new IOException(
-            "the identity file has format version %d; this release reads version %d"
-                .formatted(bytes.getInt(8), VERSION));
-      }
-      return Identity.parseFrom(bytes.position(HEADER_BYTES));
-    } catch (InvalidProtocolBufferException e) {
-      throw new IOException("the identity file is corrupt", e);
-    }
-  }
-
-  static void save(Disk disk, Identity identity) throws IOException {
-    byte[] record = identity.toByteArray();
-    ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + record.length);
-    bytes.putLong(MAGIC).putInt(VERSION).putInt(0).put(record).flip();
-    bytes.putInt(12, crc(bytes));
-    disk.delete(TEMPORARY);
-    try (DiskFile file = disk.open(TEMPORARY, true)) {
-      file.write(bytes, 0);
-      file.force();
-    }
-    disk.rename(TEMPORARY, FILE);
-    try {
-      disk.forceDirectory("");
-    } catch (IOException e) {
-      SyncFailedException failed =
-          new SyncFailedException("cannot fsync the data directory: " + e.getMessage());
-      failed.initCause(e);
-      throw failed;
-    }
-  }
-
-  private static int crc(ByteBuffer bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes.slice(HEADER_BYTES, bytes.limit() - HEADER_BYTES));
-    return (int) crc.getValue();
+    IdentityFile.rejoin(disk, profile, Node.VERSION, random);
   }
 }

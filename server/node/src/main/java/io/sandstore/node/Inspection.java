@@ -1,6 +1,7 @@
 package io.sandstore.node;
 
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.request.ServingState.Parts;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Configurations;
@@ -11,10 +12,10 @@ import java.io.UncheckedIOException;
 /** What a node holds, for comparing replicas. Costs time in proportion to the state. */
 public final class Inspection {
 
-  private final Node.Parts parts;
+  private final Parts parts;
   private final long self;
 
-  Inspection(Node.Parts parts, long self) {
+  Inspection(Parts parts, long self) {
     this.parts = parts;
     this.self = self;
   }

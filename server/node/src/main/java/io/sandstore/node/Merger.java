@@ -2,6 +2,8 @@ package io.sandstore.node;
 
 import io.sandstore.host.Host;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.extent.ExtentRewriter;
+import io.sandstore.node.internal.extent.ExtentView;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
 import java.util.function.BooleanSupplier;

@@ -5,31 +5,68 @@ import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
-import io.sandstore.host.Memory;
 import io.sandstore.host.NoRoomException;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.admission.Admission;
+import io.sandstore.node.internal.admission.Budget;
+import io.sandstore.node.internal.auth.Login;
+import io.sandstore.node.internal.eviction.CacheUses;
+import io.sandstore.node.internal.eviction.CacheView;
+import io.sandstore.node.internal.eviction.Evictor;
+import io.sandstore.node.internal.extent.ExtentRewriter;
+import io.sandstore.node.internal.extent.ExtentView;
+import io.sandstore.node.internal.lease.Leases;
+import io.sandstore.node.internal.maintenance.BlockHolds;
+import io.sandstore.node.internal.maintenance.ExpiryView;
+import io.sandstore.node.internal.maintenance.Housekeeping;
+import io.sandstore.node.internal.maintenance.LevelRaise;
+import io.sandstore.node.internal.maintenance.PeriodicJob;
+import io.sandstore.node.internal.maintenance.UpgradeOutlook;
+import io.sandstore.node.internal.membership.ClusterSpace;
+import io.sandstore.node.internal.membership.Founding;
+import io.sandstore.node.internal.membership.IdentityFile;
+import io.sandstore.node.internal.membership.MemberChanges;
+import io.sandstore.node.internal.membership.MemberReconciler;
+import io.sandstore.node.internal.membership.MembershipLoop;
+import io.sandstore.node.internal.membership.RemovalProbe;
+import io.sandstore.node.internal.membership.UploadFence;
+import io.sandstore.node.internal.peer.AddressBook;
+import io.sandstore.node.internal.peer.Peers;
+import io.sandstore.node.internal.peer.QueuedTraffic;
+import io.sandstore.node.internal.peer.StatusPoll;
+import io.sandstore.node.internal.request.Doors;
+import io.sandstore.node.internal.request.FileRequests;
+import io.sandstore.node.internal.request.Handshake;
+import io.sandstore.node.internal.request.RequestDispatcher;
+import io.sandstore.node.internal.request.RequestHandler;
+import io.sandstore.node.internal.request.Router;
+import io.sandstore.node.internal.request.ServingState;
+import io.sandstore.node.internal.request.ServingState.Parts;
+import io.sandstore.node.internal.request.WriteBackSpace;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Site;
 import io.sandstore.replication.SortedStore;
+import io.sandstore.replication.Traffic;
 import io.sandstore.replication.Views;
 import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcServer;
 import io.sandstore.rpc.Token;
-import io.sandstore.wire.Configuration;
-import io.sandstore.wire.Errno;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.Identity;
 import io.sandstore.wire.Member;
+import io.sandstore.wire.NodeStatus;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,14 +76,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class Node implements Closeable {
 
-  /** The id of the one log that a node has today. */
-  static final int LOG = 0;
-
   /** Release, as told in status. */
   public static final String VERSION = "0.4.0";
-
-  static final String REMOVED =
-      "this member was removed from the cluster; restart it to join as a new member";
 
   private static final Logger log = LoggerFactory.getLogger(Node.class);
   private static final Duration HAND_OVER_LIMIT = Duration.ofSeconds(5);
@@ -68,28 +99,15 @@ public final class Node implements Closeable {
   private final QueuedTraffic traffic;
   private final Founding founding;
   private final RpcServer server;
-  private volatile Optional<Parts> parts = Optional.empty();
+  private final ServingState state = new ServingState();
   private final StatusReport status;
-  private final Doors doors;
+  private volatile List<PeriodicJob> jobs = List.of();
   private volatile TokenIssuer issuer = TokenIssuer.NOBODY;
   private volatile Optional<SortedStore> metadata = Optional.empty();
   private volatile boolean draining;
   private volatile boolean closed;
   private volatile boolean retired;
   private volatile Optional<MembershipLoop> membership = Optional.empty();
-
-  /** What there is once the node belongs to a cluster. */
-  record Parts(
-      CommandLog log,
-      Namespace namespace,
-      BlockPlane blocks,
-      Router router,
-      Leases leases,
-      Housekeeping chores,
-      LevelRaise level,
-      Evictor evictor,
-      ExtentRewriter rewriter,
-      WriteBackSpace writeBack) {}
 
   /** What the profile made, and the state that the log drives. */
   private record Planes(CommandLog log, Namespace namespace, BlockPlane blocks) {}
@@ -141,16 +159,28 @@ public final class Node implements Closeable {
       throw new IOException("cannot start profile " + profile.name() + ": " + lacks.get());
     }
     this.startedAt = host.clock().nanos();
-    this.book = new AddressBook(discovery, this::members);
+    this.book = new AddressBook(discovery, state::members);
     this.peers = new Peers(host, book, this::hello);
     this.traffic = new QueuedTraffic(host, peers);
-    Identity identity = Identities.loadOrCreate(disk, config.name(), profile, host.random());
+    Identity identity =
+        IdentityFile.loadOrCreate(disk, config.name(), profile, VERSION, host.random());
     this.founding =
         new Founding(
             host, disk, discovery, views, peers, profile, identity, build.known(), description());
-    this.status = new StatusReport(this, host, peers);
-    this.doors = new Doors(host.clock());
-    this.server = new RpcServer(host, config.listen(), new RequestHandler(this, host));
+    Doors doors = new Doors(host.clock());
+    this.status = new StatusReport(this, host, config, build, peers, founding, doors, state);
+    Handshake handshake =
+        new Handshake(host, config, discovery, book, peers, founding, state, this::login);
+    RequestDispatcher dispatcher =
+        new RequestDispatcher(
+            state, handshake, founding, traffic, doors, _ -> status.ofThis(), status::ofAll);
+    RequestHandler handler = new RequestHandler(host, this::login, handshake, dispatcher);
+    this.server = new RpcServer(host, config.listen(), handler);
+  }
+
+  private Login login(Caller caller) {
+    // The issuer may be set after a connection was accepted.
+    return new Login(clock(), () -> state.serving().router(), t -> issuer.userOf(t), caller);
   }
 
   private Member description() throws IOException {
@@ -192,9 +222,11 @@ public final class Node implements Closeable {
     awaitCluster();
     Planes planes = wire();
     founding.logBegun();
-    CommandLog commands = planes.log();
-    Namespace namespace = planes.namespace();
-    BlockPlane blocks = planes.blocks();
+    serve(planes.log(), planes.namespace(), planes.blocks());
+    log.info("{} is listening on {}", config.name(), config.listen());
+  }
+
+  private void serve(CommandLog commands, Namespace namespace, BlockPlane blocks) {
     BlockHolds holds = new BlockHolds(clock());
     CacheUses uses = new CacheUses(clock());
     Leases leases = new Leases(host, commands, namespace, LEASES_FROM);
@@ -233,17 +265,33 @@ public final class Node implements Closeable {
     ExtentRewriter rewriter =
         new ExtentRewriter(
             clock(), router, new ExtentView(namespace), blocks, commands::coordinates);
+    StatusPoll<List<NodeStatus>> all = deadline -> StatusReport.responses(status.ofAll(deadline));
+    MemberChanges members =
+        new MemberChanges(config, discovery, views, peers, commands, namespace, blocks, all);
+    long id = founding.identity().getMemberId();
+    // Each user has its own cache, so that polling for write-back does not make statfs stale.
+    Supplier<ClusterSpace> space =
+        () -> new ClusterSpace(host, id, namespace, blocks, status::ofOthers, members::isResizable);
     WriteBackSpace writeBack =
-        new WriteBackSpace(
-            host, new ClusterSpace(this, clock()), budget, namespace::bytes, leases.cacheTable());
-    parts =
-        Optional.of(
-            new Parts(
-                commands, namespace, blocks, router, leases, chores, level, evictor, rewriter,
-                writeBack));
+        new WriteBackSpace(host, space.get(), budget, namespace::bytes, leases.cacheTable());
+    FileRequests files =
+        new FileRequests(
+            clock(), config.squash(), router, namespace, blocks, evictor, writeBack, space.get());
+    jobs = List.of(rewriter, evictor, chores);
+    state.publish(
+        new Parts(
+            commands, namespace, blocks, router, leases, files, members, level, evictor, rewriter));
     commands.refersTo(() -> blocks.health().complete());
     if (profile.isResizable()) {
-      membership = Optional.of(new MembershipLoop(this, host, serving(), holds));
+      UploadFence uploads = new UploadFence(clock(), router, holds);
+      Duration outAfter = discovery.settings().outAfter();
+      MemberReconciler reconciler =
+          new MemberReconciler(
+              clock(), commands, namespace, blocks, status::ofOthers, uploads, outAfter);
+      membership =
+          Optional.of(
+              new MembershipLoop(
+                  host, founding, peers, commands, namespace, members, reconciler, this::retire));
       membership.get().start();
     }
     commands.start();
@@ -252,7 +300,6 @@ public final class Node implements Closeable {
     host.threads().start("evict", evictor::run);
     host.threads().start("merge", rewriter::run);
     host.threads().start("watch the others", () -> peers.watch(config.name()));
-    log.info("{} is listening on {}", config.name(), config.listen());
   }
 
   private void dropIdentity() throws IOException {
@@ -261,7 +308,7 @@ public final class Node implements Closeable {
   }
 
   /** Stops serving after this member's removal. The next start joins under a new identity. */
-  void retire() throws IOException {
+  private void retire() throws IOException {
     retired = true;
     close();
     try {
@@ -276,30 +323,8 @@ public final class Node implements Closeable {
     return retired;
   }
 
-  /** Returns true if both the profile and the feature level allow nodes to come and go. */
-  boolean isResizable() {
-    return profile.isResizable()
-        && parts.filter(p -> p.namespace().level().includes(FeatureLevel.RELEASE_0_3)).isPresent();
-  }
-
-  /** Returns the newest members in this node's log, committed or not. */
-  Configuration members() {
-    return parts.map(p -> p.log().standing().members()).orElse(Configuration.getDefaultInstance());
-  }
-
   Optional<MembershipLoop> membership() {
     return membership;
-  }
-
-  /** Returns true if this node would bootstrap a new cluster by itself after losing its disk. */
-  boolean bootstrapsAlone() {
-    return discovery.expected() == 1
-        && discovery.addresses().containsKey(config.name())
-        && views.lacks().isPresent();
-  }
-
-  AddressBook book() {
-    return book;
   }
 
   private Planes wire() throws IOException, InterruptedException {
@@ -328,8 +353,8 @@ public final class Node implements Closeable {
   }
 
   private Planes construct() throws IOException {
-    Site site =
-        new Site(host, disk, founding.identity(), config.settings(), traffic.of(LOG), views);
+    Traffic link = traffic.of(QueuedTraffic.LOG);
+    Site site = new Site(host, disk, founding.identity(), config.settings(), link, views);
     BlockPlane blocks = profile.blocks(site);
     Optional<Executor> other =
         host.threads().runAtOnce()
@@ -345,46 +370,13 @@ public final class Node implements Closeable {
     return new Planes(profile.log(site, namespace), namespace, blocks);
   }
 
-  Memory memory() {
-    return host.memory();
-  }
-
-  Clock clock() {
+  private Clock clock() {
     return host.clock();
-  }
-
-  Profile profile() {
-    return profile;
-  }
-
-  NodeConfig config() {
-    return config;
-  }
-
-  Build build() {
-    return build;
-  }
-
-  Founding founding() {
-    return founding;
-  }
-
-  Optional<Parts> parts() {
-    return parts;
   }
 
   /** Takes its tokens, too; before {@link #start}. */
   public void believe(TokenIssuer other) {
     issuer = other;
-  }
-
-  TokenIssuer issuer() {
-    return issuer;
-  }
-
-  Parts serving() throws PosixException {
-    return parts.orElseThrow(
-        () -> new PosixException(Errno.EAGAIN, "this node is not in a cluster yet"));
   }
 
   /**
@@ -394,12 +386,14 @@ public final class Node implements Closeable {
    * @throws PosixException EACCES if it is nobody's; EAGAIN while this node is in no cluster
    */
   public Caller userOf(Token token) throws PosixException {
-    return new Login(this, new Caller.Guest(token.text(), true)).asKnownHere(token).caller();
+    Login login = login(new Caller.Guest(token.text(), true));
+    return login.asKnownHere(token, state.serving().namespace()::ask).caller();
   }
 
   /** A look inside for tests and tools; empty while the node is in no cluster. */
   public Optional<Inspection> inspect() {
-    return parts
+    return state
+        .parts()
         .filter(_ -> !retired)
         .map(p -> new Inspection(p, founding.identity().getMemberId()));
   }
@@ -408,27 +402,9 @@ public final class Node implements Closeable {
     return Duration.ofNanos(clock().nanos() - startedAt);
   }
 
-  Peers peers() {
-    return peers;
-  }
-
-  /** A message of a log came from a node. */
-  void heard(String from) {
-    traffic.heard(from);
-  }
-
-  Discovery discovery() {
-    return discovery;
-  }
-
   /** What this node says of itself and knows of the others. */
   public StatusReport status() {
     return status;
-  }
-
-  /** Mounts and gateways that spoke to this node lately. */
-  Doors doors() {
-    return doors;
   }
 
   /** Why no client would be let in at the moment; empty if one would. */
@@ -461,10 +437,10 @@ public final class Node implements Closeable {
   }
 
   private void handOver() throws InterruptedException {
-    if (parts.isEmpty()) {
+    if (state.parts().isEmpty()) {
       return;
     }
-    CommandLog commands = parts.get().log();
+    CommandLog commands = state.parts().get().log();
     boolean alone = commands.standing().members().getMembersCount() == 1;
     try {
       if (commands.coordinates() && !alone) {
@@ -484,11 +460,9 @@ public final class Node implements Closeable {
     closed = true;
     membership.ifPresent(MembershipLoop::close);
     server.close();
-    if (parts.isPresent()) {
-      Parts p = parts.get();
-      p.rewriter().close();
-      p.evictor().close();
-      p.chores().close();
+    if (state.parts().isPresent()) {
+      Parts p = state.parts().get();
+      jobs.forEach(PeriodicJob::close);
       p.blocks().close();
       p.log().close();
     }

@@ -1,10 +1,19 @@
 package io.sandstore.node;
 
+import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.membership.DrainCheck;
+import io.sandstore.node.internal.membership.Founding;
+import io.sandstore.node.internal.membership.MembershipLoop;
+import io.sandstore.node.internal.membership.VoterRules;
+import io.sandstore.node.internal.peer.Peers;
+import io.sandstore.node.internal.request.Doors;
+import io.sandstore.node.internal.request.ServingState;
+import io.sandstore.node.internal.request.ServingState.Parts;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockUsage;
@@ -34,30 +43,48 @@ public final class StatusReport {
 
   private final Node node;
   private final Host host;
+  private final NodeConfig config;
+  private final Build build;
   private final Peers peers;
+  private final Founding founding;
+  private final Doors doors;
+  private final ServingState state;
 
-  StatusReport(Node node, Host host, Peers peers) {
+  StatusReport(
+      Node node,
+      Host host,
+      NodeConfig config,
+      Build build,
+      Peers peers,
+      Founding founding,
+      Doors doors,
+      ServingState state) {
     this.node = node;
     this.host = host;
+    this.config = config;
+    this.build = build;
     this.peers = peers;
+    this.founding = founding;
+    this.doors = doors;
+    this.state = state;
   }
 
   /** This node. */
   public NodeStatus ofThis() throws IOException {
-    Identity identity = node.founding().identity();
+    Identity identity = founding.identity();
     NodeStatus.Builder status =
         NodeStatus.newBuilder()
             .setName(identity.getName())
             .setMemberId(identity.getMemberId())
             .setClusterId(identity.getClusterId())
-            .setProfile(node.profile().name())
+            .setProfile(config.profile().name())
             .setVersion(Node.VERSION)
             .setPid(host.threads().processId())
             .setUptimeMs(node.uptime().toMillis())
-            .setKnownLevel(node.build().known().number())
+            .setKnownLevel(build.known().number())
             .setRole("JOINING")
             .setWarning(host.network().warning())
-            .addAllDoors(node.doors().now());
+            .addAllDoors(doors.now());
     Telemetry.Rates rates = host.telemetry().rates();
     status
         .setOperationsPerSecond(rates.operationsPerSecond())
@@ -67,14 +94,13 @@ public final class StatusReport {
       status.addEventsBuilder().setTimeMs(event.timeMs()).setText(event.text());
     }
     if (node.isRetired()) {
-      return status.setRole("REMOVED").addNotReady(Node.REMOVED).build();
+      return status.setRole("REMOVED").addNotReady(MembershipLoop.REMOVED).build();
     }
-    if (node.parts().isEmpty()) {
-      String why =
-          identity.getClusterId().isEmpty() ? node.founding().waiting() : "reading the log";
+    if (state.parts().isEmpty()) {
+      String why = identity.getClusterId().isEmpty() ? founding.waiting() : "reading the log";
       return status.addNotReady("not in a cluster yet: " + why).build();
     }
-    Node.Parts parts = node.parts().get();
+    Parts parts = state.parts().get();
     BlockPlane.Capacity capacity = parts.blocks().capacity();
     BlockPlane.Health health = parts.blocks().health();
     List<String> notReady = notReady(parts, health);
@@ -101,11 +127,11 @@ public final class StatusReport {
         .build();
   }
 
-  private void describeMembers(Node.Parts parts, NodeStatus.Builder status) {
+  private void describeMembers(Parts parts, NodeStatus.Builder status) {
     Configuration members = parts.namespace().configuration();
     BlockCensus census = parts.namespace().census();
     status
-        .setVotersWanted(node.isResizable() ? VoterRules.wanted(members) : 0)
+        .setVotersWanted(state.isResizable() ? VoterRules.wanted(members) : 0)
         .setBytesToMove(parts.blocks().bytesToMove());
     for (Member member : members.getMembersList()) {
       BlockUsage held = census.heldBy(member);
@@ -129,7 +155,7 @@ public final class StatusReport {
         .toList();
   }
 
-  private List<String> notReady(Node.Parts parts, BlockPlane.Health health) {
+  private List<String> notReady(Parts parts, BlockPlane.Health health) {
     List<String> reasons = new ArrayList<>();
     if (node.draining()) {
       reasons.add("stopping");
@@ -152,7 +178,7 @@ public final class StatusReport {
   /** Every node; those that do not answer in time have no status. */
   ClusterStatus ofAll(Deadline deadline) throws IOException, InterruptedException {
     Map<String, String> addresses = new TreeMap<>(peers.addresses());
-    addresses.putIfAbsent(node.config().name(), node.founding().description().getAddress());
+    addresses.putIfAbsent(config.name(), founding.description().getAddress());
     Deadline limit = host.clock().deadline(deadline.leftAtMost(ASK_LIMIT));
     Map<String, CompletableFuture<NodeStatus>> answers = new LinkedHashMap<>();
     for (String name : addresses.keySet()) {
@@ -168,8 +194,8 @@ public final class StatusReport {
         // Absent is the answer.
       }
     }
-    if (node.isResizable() && !node.isRetired()) {
-      Namespace namespace = node.serving().namespace();
+    if (state.isResizable() && !node.isRetired()) {
+      Namespace namespace = state.serving().namespace();
       all.setUnavailableBlocks(
           new DrainCheck(responses(all.build()), namespace.census())
               .unavailableBlocks(namespace.configuration()));
@@ -181,7 +207,7 @@ public final class StatusReport {
   List<NodeStatus> ofOthers(Deadline limit) throws IOException, InterruptedException {
     List<CompletableFuture<NodeStatus>> answers = new ArrayList<>();
     for (String name : peers.addresses().keySet()) {
-      if (!name.equals(node.config().name()) && !isSuspect(name)) {
+      if (!name.equals(config.name()) && !isSuspect(name)) {
         answers.add(ask(name, limit));
       }
     }
@@ -205,7 +231,7 @@ public final class StatusReport {
   }
 
   private CompletableFuture<NodeStatus> ask(String name, Deadline limit) throws IOException {
-    if (name.equals(node.config().name())) {
+    if (name.equals(config.name())) {
       return CompletableFuture.completedFuture(ofThis());
     }
     CompletableFuture<NodeStatus> answer = new CompletableFuture<>();

@@ -44,7 +44,7 @@ class FormatLevelsTest {
   private static final Set<String> INITIAL_VERSIONS =
       Set.of(
           "TcpLink 1",
-          "Identities 1",
+          "IdentityFile 1",
           "LogStore 1",
           "SnapshotStore 2",
           "FileBlockStore 1",

@@ -46,7 +46,7 @@ class PlantedBugsTest {
     STALE_LOCAL_READ(
         edit(
             "node",
-            "node/Router",
+            "node/internal/request/Router",
             "return route(leased ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);",
             "return Header.newBuilder().setAnswer(namespace.ask(ask));")),
     NO_BLOCK_CHECKSUM(
@@ -76,7 +76,11 @@ class PlantedBugsTest {
     BLOCK_IN_FLIGHT_COLLECTED(
         edit("blocks", "block/GarbageCollector", "if (block < floor) {", "if (floor > 0) {")),
     SECOND_CLUSTER_FOUNDED(
-        edit("node", "node/Founding", "    return lost.isEmpty();", "    return true;")),
+        edit(
+            "node",
+            "node/internal/membership/Founding",
+            "    return lost.isEmpty();",
+            "    return true;")),
     SLOW_WRITER_FORGOTTEN(
         edit(
             "client",
@@ -85,7 +89,7 @@ class PlantedBugsTest {
             "if (closing.getAsBoolean()) {"),
         edit(
             "node",
-            "node/Housekeeping",
+            "node/internal/maintenance/Housekeeping",
             "Math.min(oldest.nextBlock(), holds.lowest())",
             "oldest.nextBlock()")),
     APPLYING_NEEDS_ROOM(
@@ -104,10 +108,14 @@ class PlantedBugsTest {
     MERGE_PROPOSED_BELOW_ITS_LEVEL(
         edit(
             "node",
-            "node/Merger",
-            "coordinates.getAsBoolean() && namespace.level().includes(FeatureLevel.MERGE)",
-            "coordinates.getAsBoolean()"),
-        edit("node", "node/Router", "if (tooEarly.isPresent()) {", "if (log == null) {")),
+            "node/internal/extent/ExtentRewriter",
+            "active.getAsBoolean() && extents.supports(FeatureLevel.MERGE)",
+            "active.getAsBoolean()"),
+        edit(
+            "node",
+            "node/internal/request/Router",
+            "if (tooEarly.isPresent()) {",
+            "if (log == null) {")),
     UNKNOWN_COMMAND_REFUSED_HERE_ONLY(
         edit("node", "namespace/Namespace", "    commands.requireKnown(index, batch);\n", ""),
         edit(
@@ -168,18 +176,24 @@ class PlantedBugsTest {
             "if (number(middle).at.compareTo(position) > 0) {",
             "if (number(middle).at.compareTo(position) >= 0) {")),
     A_LEASE_OF_WHAT_IS_BEING_CHANGED(
-        "read", Guests.KEEPING, edit("node", "node/LeaseTable", "if (changes || full", "if (full")),
+        "read",
+        Guests.KEEPING,
+        edit("node", "node/internal/lease/LeaseTable", "if (changes || full", "if (full")),
     A_CHANGING_INODE_IS_LEASED_WITH_ITS_DIRECTORY(
         Guests.CACHING,
-        edit("node", "node/CacheLeaseTable", "return !changing.containsKey(inode) && ", "return ")),
+        edit(
+            "node",
+            "node/internal/lease/CacheLeaseTable",
+            "return !changing.containsKey(inode) && ",
+            "return ")),
     QUERY_DOES_NOT_RECALL_AN_EXCLUSIVE_LEASE(
         Guests.WRITING_BACK,
-        edit("node", "node/Router", "    leases.recallFor(ask, deadline);\n", "")),
+        edit("node", "node/internal/request/Router", "    leases.recallFor(ask, deadline);\n", "")),
     COMMAND_DOES_NOT_RECALL_AN_EXCLUSIVE_LEASE(
         Guests.WRITING_BACK,
         edit(
             "node",
-            "node/CacheLeaseTable",
+            "node/internal/lease/CacheLeaseTable",
             "return recall(directories, from, at);",
             "return Optional.empty();")),
     STEP_IGNORES_ITS_EXPECTED_INODE(
@@ -215,7 +229,7 @@ class PlantedBugsTest {
         Guests.KEEPING,
         edit(
             "node",
-            "node/Leases",
+            "node/internal/lease/Leases",
             "entry -> files.add(entry.getAttributes().getInode())",
             "entry -> {}"));
 

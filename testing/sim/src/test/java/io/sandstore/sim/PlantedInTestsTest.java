@@ -37,33 +37,45 @@ class PlantedInTestsTest {
             "// unreferenced")),
     A_MEMBER_IS_REMOVED_WITH_ITS_BLOCKS(
         "sim.MembershipTest#leavingNodesThatDieWithLastCopiesStayMembers",
-        edit("node", "node/MemberReconciler", "if (blocksHeld > 0) {", "if (blocksHeld < 0) {")),
+        edit(
+            "node",
+            "node/internal/membership/MemberReconciler",
+            "if (blocksHeld > 0) {",
+            "if (blocksHeld < 0) {")),
     A_DRAINED_MEMBER_IS_REMOVED_UNASKED(
         "sim.MembershipTest#drainedPrimaryHandsOverAndUndrainRefillsIt",
         edit(
             "node",
-            "node/MemberReconciler",
+            "node/internal/membership/MemberReconciler",
             "return member.getLeaving()",
             "return member.getDraining()")),
     A_REMOVAL_IGNORES_UPLOADS(
         "sim.MembershipTest#removalWaitsForUploadsThatAreNotCommitted",
-        edit("node", "node/UploadFence", "fence.reported.passed()", "true")),
+        edit("node", "node/internal/membership/UploadFence", "fence.reported.passed()", "true")),
     A_REMOVAL_IGNORES_UNAPPLIED_WRITES(
         "raft.RaftMemberControlTest",
         edit("raft", "raft/RaftMemberControl", "if (needsIdleLog) {", "if (index < 0) {")),
     A_DRAIN_IGNORES_LAST_COPIES(
         "sim.MembershipTest#bareScaleDownIsReportedAndItsLastCopiesCannotBeRemoved",
-        edit("node", "node/DrainCheck", "if (lastCopies > 0) {", "if (lastCopies < 0) {")),
-    A_DEMOTION_LOSES_THE_QUORUM(
-        "node.MembershipRulesTest",
         edit(
             "node",
-            "node/VoterRules",
+            "node/internal/membership/DrainCheck",
+            "if (lastCopies > 0) {",
+            "if (lastCopies < 0) {")),
+    A_DEMOTION_LOSES_THE_QUORUM(
+        "node.internal.membership.MembershipRulesTest",
+        edit(
+            "node",
+            "node/internal/membership/VoterRules",
             "return current > (voters.size() - 1) / 2;",
             "return true;")),
     A_SLOT_IN_USE_IS_REUSED(
-        "node.MembershipRulesTest",
-        edit("node", "node/JoinRules", "long taken = slotsInUse |", "long taken =")),
+        "node.internal.membership.MembershipRulesTest",
+        edit(
+            "node",
+            "node/internal/membership/JoinRules",
+            "long taken = slotsInUse |",
+            "long taken =")),
     A_VOTER_BEING_DEMOTED_DOES_NOT_CAMPAIGN(
         "raft.ScriptsTest",
         edit("raft", "raft/RaftCore", " && !membership.isBeingDemoted(self, commit)", "")),
@@ -76,10 +88,14 @@ class PlantedInTestsTest {
             "member.getLearner()")),
     AN_ABSENT_STORAGE_MEMBER_LIMITS_THE_HEAP(
         "sim.MembershipTest#absentStorageNodesDoNotHoldBackCommitsCompactionOrAdmission",
-        edit("node", "node/Peers", "!book.isStorage(peer.getKey())", "true")),
+        edit("node", "node/internal/peer/Peers", "!book.isStorage(peer.getKey())", "true")),
     A_HANDSHAKE_ADDRESS_IS_IGNORED(
         "sim.MembershipTest#outdatedNodeFollowsAPrimaryThatJoinedLater",
-        edit("node", "node/Handshake", "node.book().announce(name, hello.getAddress());", "")),
+        edit(
+            "node",
+            "node/internal/request/Handshake",
+            "book.announce(name, hello.getAddress());",
+            "")),
     A_SNAPSHOT_IS_WRITABLE(
         "namespace.TreeModelTest",
         edit("node", "namespace/internal/table/Inode", "if (has(READ_ONLY)) {", "if (id < 0) {")),
@@ -113,10 +129,11 @@ class PlantedInTestsTest {
             "// unchecked")),
     A_CLONE_MISSES_PENDING_WRITE_BACK(
         "sim.WorkspaceTest",
-        edit("node", "node/Leases", "namespace.consultedTrees(command)", "Set.of()")),
+        edit(
+            "node", "node/internal/lease/Leases", "namespace.consultedTrees(command)", "Set.of()")),
     A_RESTORE_DOES_NOT_FENCE_ITS_TREE(
         "sim.WorkspaceTest#changeInsideATreeWaitsForARestoreThatIsRecallingLeases",
-        edit("node", "node/Leases", "touched.wholeDirectories()", "Set.of()")),
+        edit("node", "node/internal/lease/Leases", "touched.wholeDirectories()", "Set.of()")),
 
     A_REFUSED_BATCH_CREATES_ITS_OTHER_FILES(
         "sim.BatchWriteTest",
@@ -170,14 +187,14 @@ class PlantedInTestsTest {
         "sim.CacheTest",
         edit(
             "node",
-            "node/Evictor",
+            "node/internal/eviction/Evictor",
             "Comparator.comparingLong(Candidate::idleMs).reversed()",
             "Comparator.comparingLong(Candidate::idleMs)")),
     NOBODY_TELLS_THE_NEXT_PRIMARY_WHAT_WAS_USED(
         "sim.CacheTest",
         edit(
             "node",
-            "node/Evictor",
+            "node/internal/eviction/Evictor",
             "if (use.getReadCount() + use.getOpenCount() == 0) {",
             "if (use.getReadCount() + use.getOpenCount() >= 0) {")),
     WHAT_CHANGED_SINCE_IT_WAS_CHOSEN_IS_EVICTED(
@@ -262,7 +279,7 @@ class PlantedInTestsTest {
         "sim.FeatureLevelTest",
         edit(
             "node",
-            "node/LevelRaise",
+            "node/internal/maintenance/LevelRaise",
             "int common = Collections.min(levels.values());",
             "int common = Collections.max(levels.values());")),
     A_STREAM_OF_A_SNAPSHOT_BEFORE_THE_LAST_ONE_ENDED(
@@ -413,7 +430,11 @@ class PlantedInTestsTest {
             "if (now.isHeldAgainst(wanted)) {")),
     SMALL_PIECES_ARE_NEVER_MERGED(
         "sim.MergeTest",
-        edit("node", "node/MergePlan", "if (window.size() < FEW) {", "if (window.size() > 0) {")),
+        edit(
+            "node",
+            "node/internal/extent/MergePlan",
+            "if (window.size() < FEW) {",
+            "if (window.size() > 0) {")),
     COMPACTION_MOVES_OTHER_BYTES_OF_THE_BLOCK(
         "namespace.CompactTest",
         edit(
@@ -432,7 +453,7 @@ class PlantedInTestsTest {
         "sim.ProfilesTest",
         edit(
             "node",
-            "node/Identities",
+            "node/internal/membership/IdentityFile",
             "return profile.survivesRestart()",
             "return profile != null")),
     A_SEARCH_FOR_GARBAGE_TAKES_MINUTES(
@@ -446,12 +467,16 @@ class PlantedInTestsTest {
         "sim.LeasesTest",
         edit(
             "node",
-            "node/LeaseTable",
+            "node/internal/lease/LeaseTable",
             "change.awaited.merge(one.keeper, callBack(one.keeper, one.about), Math::max);",
             "callBack(one.keeper, one.about);")),
     A_COMMAND_DOES_NOT_WAIT_FOR_CACHES(
         "sim.InodeCacheTest",
-        edit("node", "node/Leases", "      awaitCaches(begun.cached, deadline);\n", "")),
+        edit(
+            "node",
+            "node/internal/lease/Leases",
+            "      awaitCaches(begun.cached, deadline);\n",
+            "")),
     A_HEAD_HANDS_OVER_BEFORE_ITS_LEASES_END(
         "sim.InodeCacheTest",
         edit("chain", "chain/HeadPromises", "if (until > now) {", "if (clock == null) {")),

@@ -1,0 +1,98 @@
+package io.sandstore.node.internal.admission;
+
+import io.sandstore.host.Memory;
+import io.sandstore.namespace.Cost;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.peer.Peers;
+import io.sandstore.replication.BlockPlane;
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * Decides whether more state fits into the smallest heap of the cluster and onto this node's disk.
+ * Thread-safe.
+ *
+ * <p>Commands that grow the state stop at the limit of {@link Memory}. Above it are two reserves of
+ * a thirtieth each: one for commands that adjust, and one for the sessions and outcomes of commands
+ * that free. Both kinds may also use the disk's reserve.
+ */
+public final class Budget {
+
+  private static final int RESERVE_DIVISOR = 30;
+
+  private final String self;
+  private final Memory memory;
+  private final Peers peers;
+  private final Namespace namespace;
+  private final BlockPlane blocks;
+
+  public Budget(String self, Memory memory, Peers peers, Namespace namespace, BlockPlane blocks) {
+    this.self = self;
+    this.memory = memory;
+    this.peers = peers;
+    this.namespace = namespace;
+    this.blocks = blocks;
+  }
+
+  /** Returns the reason why a cost does not fit on top of the applied state, or empty. */
+  public Optional<String> shortage(Cost cost) {
+    long total = usedBytes() + cost.heapBytes();
+    return switch (cost.kind()) {
+      case GROWS -> heapShortage(total).or(() -> diskShortage(cost.diskBytes()));
+      case ADJUSTS -> heapShortage(withoutReserves(total, 1));
+      // The second term keeps removal possible when the state is far above the limit, as after a
+      // restart with a smaller heap. With metadata on disk, removal itself takes heap for a while.
+      case FREES ->
+          namespace.isOnDisk()
+              ? heapShortage(withoutReserves(total, 2))
+              : heapShortage(
+                  Math.min(
+                      withoutReserves(total, 2),
+                      RESERVE_DIVISOR * (namespace.sessionBytes() + cost.heapBytes())));
+    };
+  }
+
+  /**
+   * With metadata on disk, the block index is what fills the heap. It counts only up to the limit,
+   * so that deletes stay possible.
+   */
+  private long usedBytes() {
+    long index = namespace.isOnDisk() ? blocks.indexBytes() : 0;
+    return namespace.bytes() + Math.min(index, memory.stateBytesMax());
+  }
+
+  /** Returns the size of the state at which growth stops, which the smallest heap decides. */
+  public long heapLimit() {
+    long fits = 0;
+    for (long step = 1L << 50; step > 0; step /= 2) {
+      fits += heapShortage(fits + step).isEmpty() ? step : 0;
+    }
+    return fits;
+  }
+
+  /** Returns the limit that holds {@code bytes} together with this many reserves. */
+  private static long withoutReserves(long bytes, int reserves) {
+    return bytes - bytes * reserves / (RESERVE_DIVISOR + reserves);
+  }
+
+  private Optional<String> heapShortage(long bytes) {
+    Optional<String> node =
+        memory.hasRoom(bytes)
+            ? peers.tooSmallFor(bytes, withoutReserves(usedBytes(), 2))
+            : Optional.of(self);
+    return node.map(
+        name -> "not enough memory on " + name + ": delete files or give the nodes a larger heap");
+  }
+
+  private Optional<String> diskShortage(long bytes) {
+    try {
+      String lacking = blocks.lacks(bytes);
+      return lacking.isEmpty()
+          ? Optional.empty()
+          : Optional.of("the disk of " + self + ": " + lacking);
+    } catch (IOException e) {
+      return Optional.of(
+          "cannot read the free space on the disk of " + self + ": " + e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,160 @@
+package io.sandstore.node.internal.extent;
+
+import io.sandstore.host.Clock;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.internal.maintenance.PeriodicJob;
+import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.Cluster;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.Reply;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Compact;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.WriteBlockReply;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Copies extents into new blocks on the primary, as {@link MergePlanner} and {@link
+ * CompactionPlanner} choose. The planners take turns on one thread, so they never copy the same
+ * bytes concurrently, and one new block is in memory at a time.
+ *
+ * <p>It keeps no durable state. The new block is durable before a command is proposed, and the
+ * command moves only extents that still refer to the copied bytes, so concurrent writes, retries
+ * and a change of primary can waste a copy but cannot change a file.
+ */
+public final class ExtentRewriter extends PeriodicJob {
+
+  private static final Duration CALL_LIMIT = Duration.ofSeconds(20);
+
+  /** A failed merge may leave a block as garbage for minutes, so it must not repeat quickly. */
+  private static final Duration AFTER_FAILURE = Duration.ofSeconds(10);
+
+  /** Shorter delays add up, so that small extents do not cost a wake-up each. */
+  private static final Duration DELAY_MIN = Duration.ofMillis(10);
+
+  private final Cluster cluster;
+  private final ExtentView extents;
+  private final BlockPlane blocks;
+  private final BooleanSupplier active;
+  private final MergePlanner merges;
+  private final CompactionPlanner compactions;
+  private final AtomicLong merged = new AtomicLong();
+  private final AtomicLong compacted = new AtomicLong();
+  private Duration delay = Duration.ZERO;
+
+  public ExtentRewriter(
+      Clock clock,
+      Cluster cluster,
+      ExtentView extents,
+      BlockPlane blocks,
+      BooleanSupplier primary) {
+    super("rewriting extents", clock, Duration.ofSeconds(1));
+    this.cluster = cluster;
+    this.extents = extents;
+    this.blocks = blocks;
+    this.active = () -> isRunning() && primary.getAsBoolean();
+    this.merges = new MergePlanner(extents, this::rewrite, active);
+    this.compactions =
+        new CompactionPlanner(clock, extents, this::rewrite, active, this::logFailure);
+  }
+
+  /** Returns the number of extents that this node has merged since it started. Thread-safe. */
+  public long mergedExtents() {
+    return merged.get();
+  }
+
+  /** Returns the number of partly dead blocks that it has rewritten. Thread-safe. */
+  public long compactedBlocks() {
+    return compacted.get();
+  }
+
+  @Override
+  protected void step() throws InterruptedException {
+    try {
+      if (active.getAsBoolean() && extents.supports(FeatureLevel.RELEASE_0_3)) {
+        compactions.step();
+      }
+      if (active.getAsBoolean() && extents.supports(FeatureLevel.MERGE)) {
+        merges.step();
+      }
+    } catch (IOException | RuntimeException | Error e) {
+      logFailure(e);
+      clock.sleep(AFTER_FAILURE);
+    }
+  }
+
+  /** Copies, stores and commits one block. Gives up when this node stops being the primary. */
+  Rewrite.Result rewrite(Rewrite plan) throws IOException, InterruptedException {
+    boolean merge = plan.kind() == Rewrite.Kind.MERGE;
+    ByteBuffer data = ByteBuffer.allocate(plan.bytesMax());
+    List<Compact.Move> moves = new ArrayList<>();
+    int copied = 0;
+    int unreadable = 0;
+    for (int i = 0; i < plan.sources().size(); i++) {
+      if (!active.getAsBoolean()) {
+        return new Rewrite.Result(0, unreadable);
+      }
+      try {
+        if (merge || extents.isReferenced(plan.sources().get(i).id())) {
+          moves.addAll(copy(plan, i, data));
+          copied++;
+        }
+      } catch (IOException e) {
+        if (merge) {
+          throw e;
+        }
+        logFailure(e);
+        unreadable++;
+      }
+    }
+    if (copied > 0) {
+      commit(plan, data.flip(), moves);
+      (merge ? merged : compacted).addAndGet(copied);
+    }
+    return new Rewrite.Result(copied, unreadable);
+  }
+
+  /**
+   * Reads a source at the plan's rate, which verifies its checksums, and appends its live bytes.
+   */
+  private List<Compact.Move> copy(Rewrite plan, int index, ByteBuffer data)
+      throws IOException, InterruptedException {
+    SparseBlock source = plan.sources().get(index);
+    int hole = plan.holeBefore(index);
+    int length = source.end() - source.start();
+    delay = delay.plusNanos(1_000_000_000L * (hole + length) / plan.kind().bytesPerSecond);
+    if (delay.compareTo(DELAY_MIN) >= 0) {
+      clock.sleep(delay);
+      delay = Duration.ZERO;
+    }
+    ReadBlock.Builder request =
+        ReadBlock.newBuilder().setBlock(source.id()).setOffset(source.start()).setLength(length);
+    try (Reply bytes = blocks.read(request.build(), clock.deadline(CALL_LIMIT))) {
+      return source.appendTo(data.position(data.position() + hole), bytes.payload());
+    }
+  }
+
+  private void commit(Rewrite plan, ByteBuffer data, List<Compact.Move> moves)
+      throws IOException, InterruptedException {
+    int length = data.remaining();
+    WriteBlockReply stored =
+        switch (plan.kind()) {
+          case MERGE -> blocks.write(data, Optional.empty(), clock.deadline(CALL_LIMIT));
+          case COMPACT -> blocks.writeCompacted(data, clock.deadline(CALL_LIMIT));
+        };
+    for (Command command : plan.commands(moves, stored, length)) {
+      Outcome outcome = cluster.mutate(command, clock.deadline(CALL_LIMIT));
+      if (outcome.hasFault()) {
+        throw PosixException.of(outcome.getFault());
+      }
+    }
+  }
+}

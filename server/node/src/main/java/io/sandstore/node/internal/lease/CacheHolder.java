@@ -1,0 +1,156 @@
+package io.sandstore.node.internal.lease;
+
+import io.sandstore.wire.CacheUpdate;
+import io.sandstore.wire.Invalidation;
+import java.util.ArrayDeque;
+import java.util.LinkedHashSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The primary's record of one epoch of a client's cache: its leases, and the invalidations that it
+ * has not acknowledged. {@link CacheLeaseTable} guards it.
+ */
+final class CacheHolder {
+
+  /** A client with more unacknowledged invalidations than this loses its leases. */
+  static final int QUEUE_BYTES_MAX = 512 << 10;
+
+  record Id(long client, long epoch) {}
+
+  /**
+   * What a command waits for.
+   *
+   * @param until when the leases end that the client had before this invalidation
+   */
+  record Wait(CompletableFuture<Boolean> acknowledged, long until) {}
+
+  private record Queued(Invalidation invalidation, Wait waiter) {}
+
+  final Id id;
+
+  /** A user or reader, who gets neither subtrees nor the names that others change. */
+  final boolean confined;
+
+  final Set<Long> directories = new LinkedHashSet<>();
+  final Set<Long> subtrees = new LinkedHashSet<>();
+
+  /** The newest tenure of exclusive leases that the client has named. */
+  long tenure;
+
+  private final long grant;
+  private final ArrayDeque<Queued> queue = new ArrayDeque<>();
+  private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
+  private CompletableFuture<Boolean> news = new CompletableFuture<>();
+  private int queuedBytes;
+  private long number;
+  private long until;
+  private long lastRenewal;
+  private boolean revoked;
+
+  CacheHolder(Id id, boolean confined, long grant, long until) {
+    this.id = id;
+    this.confined = confined;
+    this.grant = grant;
+    this.until = until;
+  }
+
+  boolean isExpired(long at) {
+    return until - at <= 0;
+  }
+
+  long remaining(long at) {
+    return until - at;
+  }
+
+  /** Completes when another client's command waits for this one, or the leases end. */
+  CompletableFuture<Boolean> news() {
+    return news;
+  }
+
+  /** Stops all responses and renewals. The leases end when they expire or the client says so. */
+  Wait revoke() {
+    revoked = true;
+    news.complete(true);
+    return new Wait(ended, until);
+  }
+
+  Wait invalidate(Invalidation.Builder builder) {
+    Invalidation invalidation = builder.setNumber(++number).build();
+    if (revoked || queuedBytes + invalidation.getSerializedSize() > QUEUE_BYTES_MAX) {
+      return revoke();
+    }
+    Wait wait = new Wait(new CompletableFuture<>(), until);
+    queue.addLast(new Queued(invalidation, wait));
+    queuedBytes += invalidation.getSerializedSize();
+    if (!invalidation.getOwn()) {
+      news.complete(true);
+    }
+    return wait;
+  }
+
+  void acknowledge(long upTo) {
+    while (!queue.isEmpty() && queue.getFirst().invalidation.getNumber() <= upTo) {
+      Queued first = queue.removeFirst();
+      queuedBytes -= first.invalidation.getSerializedSize();
+      first.waiter.acknowledged.complete(true);
+    }
+    if (news.isDone() && !revoked && queue.stream().allMatch(q -> q.invalidation.getOwn())) {
+      news = new CompletableFuture<>();
+    }
+  }
+
+  /**
+   * Returns false for a duplicate. Otherwise takes a number, by which the client recognizes the
+   * states that were granted before it released their directory.
+   */
+  boolean beginRelease(long renewal) {
+    if (renewal <= lastRenewal) {
+      return false;
+    }
+    lastRenewal = renewal;
+    number++;
+    return true;
+  }
+
+  /**
+   * Extends the leases. Waiting commands are not delayed, because every response that carries the
+   * new time also carries their invalidations.
+   */
+  void extend(long newUntil, long at) {
+    if (!queue.isEmpty() && queue.getFirst().waiter.until - at <= 0) {
+      revoke(); // It renews without acknowledging, and would delay every command.
+    } else if (!revoked && newUntil - until > 0) {
+      until = newUntil;
+    }
+  }
+
+  void end() {
+    revoke();
+    acknowledge(Long.MAX_VALUE);
+    ended.complete(true);
+  }
+
+  /**
+   * @param since the lease's length counts from here; not before the request arrived
+   */
+  Optional<CacheUpdate.Builder> update(long received, long since) {
+    if (revoked) {
+      return Optional.empty();
+    }
+    CacheUpdate.Builder update =
+        CacheUpdate.newBuilder()
+            .setGrant(grant)
+            .setValidUs(Math.toIntExact(Math.max(0, (until - since) / 1000)))
+            .setNumber(number);
+    // From the end, because the client has received most of the queue.
+    for (Queued queued : queue.reversed()) {
+      if (queued.invalidation.getNumber() <= received) {
+        break;
+      }
+      update.addInvalidations(queued.invalidation);
+    }
+    return Optional.of(update);
+  }
+}

@@ -1,0 +1,196 @@
+package io.sandstore.node.internal.lease;
+
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.namespace.CacheStates;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.namespace.Touched;
+import io.sandstore.wire.Access;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.CacheRenewal;
+import io.sandstore.wire.CacheRequest;
+import io.sandstore.wire.CacheUpdate;
+import io.sandstore.wire.Compound;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.ExclusiveLease;
+import io.sandstore.wire.FileType;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.KeepLeasesReply;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Mutate;
+import io.sandstore.wire.Outcome;
+import java.time.Duration;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+
+/**
+ * Serves clients that cache under directory leases: adds leased states and pending invalidations to
+ * the responses of their queries and commands, and renews their leases. Thread-safe.
+ */
+public final class CacheLeases {
+
+  /** The longest delay of a renewal's response. */
+  private static final Duration POLL = Duration.ofMillis(250);
+
+  private static final int WRITE_AND_SEARCH = 3;
+
+  private final Clock clock;
+  private final Namespace namespace;
+  private final Leases leases;
+  private final CacheLeaseTable table;
+  private final boolean answersAllQueries;
+
+  /**
+   * @param answersAllQueries false if other nodes answer queries too, which cannot recall a lease
+   */
+  public CacheLeases(Clock clock, Namespace namespace, Leases leases, boolean answersAllQueries) {
+    this.answersAllQueries = answersAllQueries;
+    this.clock = clock;
+    this.namespace = namespace;
+    this.leases = leases;
+    this.table = leases.cacheTable();
+  }
+
+  /** Runs a query, and leases the inodes and names that it is about. */
+  public Header.Builder answer(Ask ask, Supplier<Answer> query) {
+    Optional<CacheLeaseTable.Ticket> ticket = ticket();
+    Answer answer = query.get();
+    Set<Long> inodes = new LinkedHashSet<>();
+    Set<Touched.Name> names = new LinkedHashSet<>();
+    Location location = ask.getQuery().getLookup().getLocation();
+    boolean resolved = !answer.hasFault() || answer.getFault().getErrno() == Errno.ENOENT;
+    if (resolved && isOneName(location)) {
+      inodes.add(location.getBase());
+      names.add(new Touched.Name(location.getBase(), location.getPath()));
+    }
+    inodes.add(answer.getAttributes().getInode());
+    inodes.add(ask.getQuery().getGetXattr().getInode());
+    inodes.add(ask.getQuery().getListXattrs().getInode());
+    for (DirectoryEntry entry : answer.getEntriesList()) {
+      // A subdirectory would need its own lease. Links are 0 if the caller may not search.
+      if (entry.getAttributes().getType() != FileType.DIRECTORY
+          && entry.getAttributes().getLinks() > 0) {
+        inodes.add(entry.getAttributes().getInode());
+      }
+    }
+    Optional<Credentials> caller =
+        Optional.of(ask.getCredentials()).filter(_ -> ask.hasCredentials());
+    Optional<CacheUpdate.Builder> update = grant(ask.getCache(), caller, ticket, inodes, names);
+    boolean mayOwn = !answer.hasFault() && update.filter(u -> u.getInodesCount() > 0).isPresent();
+    Optional<Credentials> writer =
+        ask.getCache().getExclusive() && mayOwn ? own(ask) : Optional.empty();
+    if (writer.isPresent()) {
+      // Again, to include the invalidation of any command that began before the exclusive lease.
+      update = grant(ask.getCache(), caller, ticket(), inodes, names);
+      ExclusiveLease.Builder lease =
+          ExclusiveLease.newBuilder().setWriter(writer.get()).setNowMs(clock.millis());
+      update.ifPresent(granted -> granted.setExclusive(lease));
+    }
+    return with(Header.newBuilder().setAnswer(answer), update);
+  }
+
+  /** Grants an exclusive lease if possible, and returns the identity that applies to the caller. */
+  private Optional<Credentials> own(Ask ask) {
+    Access access = ask.getQuery().getAccess();
+    boolean possible =
+        answersAllQueries
+            && acceptsCompounds()
+            && ask.hasCredentials()
+            && access.getMask() == WRITE_AND_SEARCH;
+    return namespace
+        .identity(ask.getCredentials())
+        .filter(ids -> possible && leases.own(ask.getCache(), access.getInode(), ids.getUid()));
+  }
+
+  private boolean acceptsCompounds() {
+    return namespace.level().includes(FeatureLevel.RELEASE_0_3);
+  }
+
+  private static boolean isOneName(Location location) {
+    return location.getBase() != 0
+        && !location.getPath().isEmpty()
+        && location.getPath().indexOf('/') < 0;
+  }
+
+  /** Returns the response to a command, with the new states of what it touched. */
+  public Header.Builder outcome(Mutate mutate, Outcome outcome, Touched touched) {
+    Set<Long> inodes = new LinkedHashSet<>(touched.inodes());
+    inodes.add(outcome.getAttributes().getInode());
+    List<Touched.Name> names =
+        touched.changed().stream().filter(name -> !name.name().equals("..")).toList();
+    Optional<Credentials> caller =
+        Optional.of(mutate.getCredentials()).filter(_ -> mutate.hasCredentials());
+    Optional<CacheUpdate.Builder> update =
+        grant(mutate.getCache(), caller, ticket(), inodes, new LinkedHashSet<>(names));
+    List<Long> created =
+        mutate.getCommand().getCompound().getStepsList().stream()
+            .limit(outcome.getValue())
+            .filter(Compound.Step::hasMkdir)
+            .map(Compound.Step::getInode)
+            .toList();
+    if (answersAllQueries && !created.isEmpty()) {
+      table.ownCreated(mutate.getCache(), created, clock.nanos());
+    }
+    return with(Header.newBuilder().setOutcome(outcome), update);
+  }
+
+  private Optional<CacheLeaseTable.Ticket> ticket() {
+    OptionalLong until = leases.grantableUntil();
+    return until.isPresent() ? Optional.of(table.ticket(until.getAsLong())) : Optional.empty();
+  }
+
+  private Optional<CacheUpdate.Builder> grant(
+      CacheRequest request,
+      Optional<Credentials> caller,
+      Optional<CacheLeaseTable.Ticket> ticket,
+      Set<Long> inodes,
+      Set<Touched.Name> names) {
+    inodes.remove(0L);
+    if (ticket.isEmpty()) {
+      return table.update(request, clock.nanos());
+    }
+    CacheStates states = namespace.cacheStates(caller, inodes, names);
+    boolean confined = caller.filter(credentials -> !credentials.getUser().isEmpty()).isPresent();
+    return table.grant(request, confined, states, ticket.get(), clock.nanos());
+  }
+
+  /** Returns when the client has an invalidation to apply, or after at most {@link #POLL}. */
+  public Header.Builder renew(CacheRenewal renewal, Deadline deadline) throws InterruptedException {
+    long came = clock.nanos();
+    CompletableFuture<Boolean> news = table.receive(renewal, came);
+    extend(renewal.getRequest());
+    // The client must hear from this renewal and from the next one before its leases end.
+    long delay = Math.min(POLL.toNanos(), table.remaining(renewal.getRequest(), came) / 3);
+    try {
+      clock.await(news, deadline.leftAtMost(Duration.ofNanos(delay)));
+    } catch (TimeoutException e) {
+      // The response only extends the leases.
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e); // This future never fails.
+    }
+    extend(renewal.getRequest());
+    return with(
+        Header.newBuilder().setKeepLeasesReply(KeepLeasesReply.getDefaultInstance()),
+        table.renewed(renewal.getRequest(), came, clock.nanos()));
+  }
+
+  private void extend(CacheRequest request) {
+    leases.renewableUntil().ifPresent(until -> table.extend(request, until, clock.nanos()));
+  }
+
+  private Header.Builder with(Header.Builder response, Optional<CacheUpdate.Builder> update) {
+    update.ifPresent(present -> response.setCacheUpdate(present.setCompounds(acceptsCompounds())));
+    return response;
+  }
+}

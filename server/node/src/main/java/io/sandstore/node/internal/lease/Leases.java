@@ -1,0 +1,708 @@
+package io.sandstore.node.internal.lease;
+
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Host;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.namespace.Touched;
+import io.sandstore.namespace.TreeCommands;
+import io.sandstore.replication.CommandLog;
+import io.sandstore.replication.Route;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.AllocateBlocks;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Ask;
+import io.sandstore.wire.Attributes;
+import io.sandstore.wire.CacheRequest;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileType;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.KeepLeases;
+import io.sandstore.wire.KeepLeasesReply;
+import io.sandstore.wire.Lease;
+import io.sandstore.wire.LetGo;
+import io.sandstore.wire.Mutate;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.SetAttributes;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.LongPredicate;
+
+/**
+ * Lets clients keep what they were answered about files, and calls it back before that changes: a
+ * command that touches a leased file is proposed when nobody relies on the file any more. Only the
+ * member that orders commands gives leases, none beyond what its log promises ({@link
+ * CommandLog#promise}), so that another one never has to know of them.
+ *
+ * <p>What a command touches is found out before it is proposed, and holds only if nothing is
+ * applied in between that was not looked at, or was when the state was another one. So there are
+ * periods: one begins when leases are wanted after nobody did, or with another epoch of the log. In
+ * a new one no command is looked at, and no lease given, before all have ended that began earlier.
+ */
+public final class Leases {
+
+  /** Longest time that the answer to {@link #keep} is held back: clients ask again in time. */
+  private static final Duration HELD = Duration.ofMillis(250);
+
+  /** Without leases for so long, commands are not looked at any more. */
+  private static final Duration IDLE = Duration.ofSeconds(5);
+
+  private static final Duration SETTLE_LIMIT = Duration.ofSeconds(2);
+
+  /** After which somebody who waits looks again, though he was told nothing. */
+  private static final Duration PAUSE = Duration.ofMillis(10);
+
+  /** Longer, because each attempt of a tree command walks the tree. */
+  private static final Duration TREE_PAUSE = Duration.ofMillis(250);
+
+  /** With more file leases than this, no exclusive lease is granted. */
+  private static final int FILE_LEASES_CHECKED = 16_384;
+
+  private final Host host;
+  private final Clock clock;
+  private final CommandLog log;
+  private final Namespace namespace;
+  private final FeatureLevel firstLevel;
+  private final CacheLeaseTable cacheTable;
+
+  /** Commands are looked at. */
+  private volatile boolean watching;
+
+  /** Commands under way that are not. */
+  private final AtomicInteger unseen = new AtomicInteger();
+
+  private final AtomicBoolean settling = new AtomicBoolean();
+  private final ReentrantLock lock = new ReentrantLock();
+
+  // Guarded by the lock.
+  private final LeaseTable table = new LeaseTable();
+  private long wantedAt;
+  private long epoch;
+
+  /** Counts periods. */
+  private long period;
+
+  /** Changes under way of this period, and of those before. */
+  private int current;
+
+  private int early;
+
+  /** Commands of which it is not known whether they will still be applied, and how many are. */
+  private long lost;
+
+  private long settled;
+
+  /**
+   * The directories of the tree command that is waiting or in flight. No other command that uses
+   * their names begins, so what it touches stays known, and a busy tree cannot starve it.
+   */
+  private Set<Long> fence = Set.of();
+
+  /** A quota is being set, so no exclusive lease is granted. */
+  private boolean settingQuota;
+
+  /**
+   * The {@link #redefinedTrees} of the commands in flight. No exclusive lease is granted in them.
+   */
+  private final List<Long> redefining = new ArrayList<>();
+
+  private boolean awaited;
+  private CompletableFuture<Boolean> moved = new CompletableFuture<>();
+
+  /**
+   * @param firstLevel the feature level from which on clients may keep something
+   */
+  public Leases(Host host, CommandLog log, Namespace namespace, FeatureLevel firstLevel) {
+    this.host = host;
+    this.clock = host.clock();
+    this.log = log;
+    this.namespace = namespace;
+    this.firstLevel = firstLevel;
+    this.cacheTable = new CacheLeaseTable(namespace::scopes, () -> host.random().nextLong());
+  }
+
+  public CacheLeaseTable cacheTable() {
+    return cacheTable;
+  }
+
+  /** A command under way, and when it was looked at. */
+  private record Begun(
+      LeaseTable.Change change, CacheLeaseTable.Change cached, long period, List<Long> redefined) {}
+
+  // --- Changes ---
+
+  /**
+   * Proposes a command, once nobody keeps anything that it may change.
+   *
+   * @param from the request that it came with
+   * @throws PosixException EAGAIN if somebody did up to the deadline, and as {@link
+   *     CommandLog#propose}
+   */
+  public Outcome propose(Command command, Mutate from, Deadline deadline)
+      throws IOException, InterruptedException {
+    return propose(command, from, deadline, _ -> {});
+  }
+
+  /**
+   * @param touched receives what the command may change, if any client can hold a lease
+   */
+  public Outcome propose(Command command, Mutate from, Deadline deadline, Consumer<Touched> touched)
+      throws IOException, InterruptedException {
+    if (!watching) {
+      unseen.incrementAndGet();
+      if (!watching) { // who gives leases looks the other way round
+        return proposeUnseen(command, deadline);
+      }
+      unseen.decrementAndGet();
+    }
+    try {
+      return proposeSeen(command, from, deadline, touched);
+    } finally {
+      if (TreeCommands.includes(command)) {
+        liftFence();
+      }
+    }
+  }
+
+  private void liftFence() {
+    lock.lock();
+    try {
+      settingQuota = false;
+      fence = Set.of();
+      move();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private Outcome proposeSeen(
+      Command command, Mutate from, Deadline deadline, Consumer<Touched> touched)
+      throws IOException, InterruptedException {
+    Begun begun = begin(command, from, deadline);
+    boolean over = true;
+    try {
+      touched.accept(begun.change.touched);
+      awaitLeases(begun.change, deadline);
+      awaitCaches(begun.cached, deadline);
+      over = false; // from here on it may be in the log
+      Outcome outcome = log.propose(command, deadline);
+      over = true;
+      if (begun.cached.moves() && (command.hasRename() || command.hasExchange())) {
+        cacheTable.recallWhere(namespace::isUnderQuota, clock.nanos());
+      }
+      return outcome;
+    } catch (PosixException e) {
+      over = true; // it was not taken
+      throw e;
+    } finally {
+      end(begun, over);
+    }
+  }
+
+  private Outcome proposeUnseen(Command command, Deadline deadline)
+      throws IOException, InterruptedException {
+    boolean over = false;
+    try {
+      Outcome outcome = log.propose(command, deadline);
+      over = true;
+      return outcome;
+    } catch (PosixException e) {
+      over = true;
+      throw e;
+    } finally {
+      if (over && !watching) {
+        unseen.decrementAndGet();
+      } else {
+        endUnseen(over);
+      }
+    }
+  }
+
+  private void endUnseen(boolean over) {
+    lock.lock();
+    try {
+      lost += over ? 0 : 1;
+      unseen.decrementAndGet(); // after that, so that no lease is given in between
+      move();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private Begun begin(Command command, Mutate from, Deadline deadline)
+      throws IOException, InterruptedException {
+    boolean onTree = TreeCommands.includes(command);
+    boolean caughtUp = false;
+    while (true) {
+      boolean guessed = false;
+      CompletableFuture<Boolean> next;
+      lock.lock();
+      try {
+        long at = clock.nanos();
+        if (from.hasLetGo()) {
+          LetGo own = from.getLetGo();
+          table.letGo(own.getKeeper(), own.getGrant(), own.getFile(), own.getNumber(), at);
+        }
+        Optional<CacheHolder.Wait> recalled = Optional.empty();
+        if (isClear() && !(onTree && table.anyChangeIn(fence))) {
+          Touched touched = namespace.touched(command);
+          // A user's command touches everything only if it names a directory that does not exist
+          // yet.
+          guessed =
+              touched.everything()
+                  && !command.getCredentials().getUser().isEmpty()
+                  && !command.hasSetAccount()
+                  && !command.hasCopyTree();
+          recalled = guessed ? Optional.empty() : recallFor(command, touched, from.getCache(), at);
+          if (onTree) { // A recalled client must be able to commit its changes.
+            fence = recalled.isPresent() ? Set.of() : touched.wholeDirectories();
+            settingQuota = command.hasSetQuota();
+          }
+          boolean fenced =
+              onTree
+                  ? table.anyChangeIn(fence)
+                  : LeaseTable.anyIn(fence, touched.looked(), touched.changed());
+          Optional<LeaseTable.Change> change =
+              guessed || recalled.isPresent() || fenced
+                  ? Optional.empty()
+                  : table.begin(touched, at);
+          if (change.isPresent()) {
+            watching =
+                at - wantedAt < IDLE.toNanos() || table.anyLive(at) || cacheTable.anyLive(at);
+            current++;
+            CacheLeaseTable.Change cached =
+                cacheTable.begin(
+                    change.get().touched, permissionsChangedBy(command), from.getCache(), at);
+            List<Long> redefined = redefinedTrees(command, touched);
+            redefining.addAll(redefined);
+            return new Begun(change.get(), cached, period, redefined);
+          }
+        }
+        next = recalled.map(CacheHolder.Wait::acknowledged).orElseGet(this::next);
+      } finally {
+        lock.unlock();
+      }
+      if (!(log.commands() instanceof Route.Here)) {
+        throw new PosixException(Errno.NOT_PRIMARY, "this node does not accept commands");
+      }
+      if (!guessed) {
+        await(next, deadline, onTree ? TREE_PAUSE : PAUSE);
+      } else if (caughtUp) {
+        throw new PosixException(Errno.ESTALE, "no such directory");
+      } else {
+        log.readBarrier(deadline); // Another node may have applied its creation first.
+        caughtUp = true;
+      }
+    }
+  }
+
+  /** Recalls other clients' exclusive leases on what a command changes or reads. */
+  private Optional<CacheHolder.Wait> recallFor(
+      Command command, Touched touched, CacheRequest from, long at) {
+    boolean invisible = command.hasMerge() || command.hasCompact();
+    if (invisible || !cacheTable.hasOtherOwners(from)) {
+      return Optional.empty();
+    }
+    Set<Long> trees = new HashSet<>(namespace.consultedTrees(command));
+    trees.addAll(redefinedTrees(command, touched));
+    return cacheTable.recall(
+        touched, cacheTable.withOwnedIn(trees, namespace.consulted(command)), from, at);
+  }
+
+  /** Returns the directories below which a command may change the quotas or the access rights. */
+  private List<Long> redefinedTrees(Command command, Touched touched) {
+    if (command.hasRename() || command.hasExchange()) {
+      return touched.changed().stream()
+          .filter(name -> name.name().equals(".."))
+          .map(Touched.Name::directory)
+          .toList();
+    }
+    if (!changesPermissions(command.getSetAttributes())) {
+      return List.of();
+    }
+    return touched.inodes().stream()
+        .filter(inode -> namespace.scopes(inode, 1).contains(inode))
+        .filter(permissionsChangedBy(command)::test)
+        .toList();
+  }
+
+  /** A user's attempt on the directory of another fails, and must not end the leases on it. */
+  private LongPredicate permissionsChangedBy(Command command) {
+    boolean changes = changesPermissions(command);
+    if (!changes || !command.getCredentials().getItself()) {
+      return _ -> changes;
+    }
+    Optional<Integer> uid = namespace.identity(command.getCredentials()).map(Credentials::getUid);
+    return directory -> uid.equals(Optional.of(namespace.attributesOf(directory).getUid()));
+  }
+
+  private static boolean changesPermissions(Command command) {
+    return changesPermissions(command.getSetAttributes())
+        || command.hasRestoreSnapshot()
+        || command.hasPromoteClone()
+        || (command.hasCompound()
+            && command.getCompound().getStepsList().stream()
+                .anyMatch(step -> changesPermissions(step.getSetAttributes())));
+  }
+
+  private static boolean changesPermissions(SetAttributes op) {
+    return op.hasMode() || op.hasUid() || op.hasGid();
+  }
+
+  /** True if the state is such that what a command touches can be told. The caller has the lock. */
+  private boolean isClear() {
+    CommandLog.Standing standing = log.standing();
+    if (standing.epoch() != epoch) {
+      epoch = standing.epoch();
+      beginPeriod();
+    }
+    if (lost != settled) {
+      settleSoon();
+    }
+    return standing.serves() && lost == settled && early == 0 && unseen.get() == 0;
+  }
+
+  private void beginPeriod() {
+    period++;
+    early += current;
+    current = 0;
+  }
+
+  private void awaitLeases(LeaseTable.Change change, Deadline deadline)
+      throws IOException, InterruptedException {
+    while (true) {
+      CompletableFuture<Boolean> next;
+      Duration left;
+      lock.lock();
+      try {
+        long at = clock.nanos();
+        Optional<Long> until = table.waitsUntil(change, at);
+        if (until.isEmpty()) {
+          return;
+        }
+        left = Duration.ofNanos(until.get() - at);
+        next = next();
+      } finally {
+        lock.unlock();
+      }
+      await(next, deadline, left);
+    }
+  }
+
+  private void awaitCaches(CacheLeaseTable.Change change, Deadline deadline)
+      throws IOException, InterruptedException {
+    for (CacheHolder.Wait wait : change.waits()) {
+      while (!wait.acknowledged().isDone() && wait.until() - clock.nanos() > 0) {
+        await(wait.acknowledged(), deadline, Duration.ofNanos(wait.until() - clock.nanos()));
+      }
+    }
+  }
+
+  private void end(Begun begun, boolean over) {
+    lock.lock();
+    try {
+      lost += over ? 0 : 1;
+      table.end(begun.change);
+      cacheTable.end(begun.cached);
+      begun.redefined.forEach(redefining::remove);
+      if (begun.period == period) {
+        current--;
+      } else {
+        early--;
+      }
+      if (begun.change.touched.everything()) {
+        beginPeriod(); // those under way were looked at when names led elsewhere, perhaps
+      }
+      move();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Completed when a change has ended or a lease was returned. The caller has the lock. */
+  private CompletableFuture<Boolean> next() {
+    awaited = true;
+    return moved;
+  }
+
+  private void move() {
+    if (awaited) {
+      awaited = false;
+      CompletableFuture<Boolean> before = moved;
+      moved = new CompletableFuture<>();
+      before.complete(true);
+    }
+  }
+
+  private void await(CompletableFuture<Boolean> next, Deadline deadline, Duration limit)
+      throws IOException, InterruptedException {
+    if (deadline.passed()) {
+      throw new PosixException(
+          Errno.EAGAIN, "timed out recalling the leases that clients hold on this data");
+    }
+    try {
+      clock.await(next, deadline.leftAtMost(limit));
+    } catch (TimeoutException e) {
+      // Whoever waits looks again.
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e); // nobody fails it
+    }
+  }
+
+  /**
+   * Finds out what became of commands whose outcome got lost: the log keeps their order, so that
+   * they were applied, or never will be, when one is that was proposed later.
+   */
+  private void settleSoon() {
+    if (settling.compareAndSet(false, true)) {
+      long upTo = lost;
+      host.threads().start("settle", () -> settle(upTo));
+    }
+  }
+
+  private void settle(long upTo) {
+    try {
+      AllocateBlocks any = AllocateBlocks.newBuilder().setCount(1).build();
+      log.propose(
+          Command.newBuilder().setAllocateBlocks(any).build(), clock.deadline(SETTLE_LIMIT));
+      lock.lock();
+      try {
+        settled = upTo;
+        move();
+      } finally {
+        lock.unlock();
+      }
+    } catch (IOException e) {
+      // Whoever needs it has it tried again.
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      settling.set(false);
+    }
+  }
+
+  // --- Leases ---
+
+  /**
+   * Returns until when a directory lease may be granted, or empty if none may be. From now on every
+   * command passes through the {@link #cacheTable}.
+   */
+  OptionalLong grantableUntil() {
+    if (!namespace.level().includes(firstLevel)) {
+      return OptionalLong.empty();
+    }
+    OptionalLong until = log.promise();
+    return until.isPresent() && watch().isPresent() ? until : OptionalLong.empty();
+  }
+
+  /** Grants an exclusive lease on a directory in which no other client has cached anything. */
+  boolean own(CacheRequest request, long directory, int uid) {
+    lock.lock();
+    try {
+      long at = clock.nanos();
+      return !settingQuota
+          && (redefining.isEmpty()
+              || Collections.disjoint(redefining, namespace.scopes(directory, Integer.MAX_VALUE)))
+          && namespace.allowsWriteBack(directory, uid)
+          && !table.mayHaveLeased(
+              file -> namespace.scopes(file, 1).equals(List.of(directory)), FILE_LEASES_CHECKED, at)
+          && cacheTable.own(request, directory, at);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Waits until other clients have committed the local changes on which a query depends. */
+  public void recallFor(Ask ask, Deadline deadline) throws IOException, InterruptedException {
+    while (cacheTable.hasOtherOwners(ask.getCache())) {
+      Optional<CacheHolder.Wait> wait =
+          cacheTable.recall(
+              cacheTable.withOwnedIn(namespace.consultedTrees(ask), namespace.consulted(ask)),
+              ask.getCache(),
+              clock.nanos());
+      if (wait.isEmpty()) {
+        return;
+      }
+      long left = Math.max(0, wait.get().until() - clock.nanos());
+      await(wait.get().acknowledged(), deadline, Duration.ofNanos(left));
+    }
+  }
+
+  /** Returns until when existing directory leases may be extended. */
+  OptionalLong renewableUntil() {
+    OptionalLong until = log.promise();
+    lock.lock();
+    try {
+      wantedAt = clock.nanos();
+      return until;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Answers a question, under a lease if one is asked for and can be given. */
+  public Answer answer(Ask ask) {
+    if (ask.getKeeper() == 0 || !namespace.level().includes(firstLevel)) {
+      return namespace.ask(ask);
+    }
+    long came = clock.nanos();
+    OptionalLong until = log.promise();
+    OptionalLong since = until.isPresent() ? watch() : OptionalLong.empty();
+    Answer answer = namespace.ask(ask);
+    Set<Long> files = since.isEmpty() ? Set.of() : restsOn(ask.getQuery(), answer);
+    if (files.isEmpty()) {
+      return answer;
+    }
+    long about = answer.getAttributes().getInode();
+    Optional<LeaseTable.Granted> granted =
+        grant(ask.getKeeper(), about, files, since.getAsLong(), until.getAsLong());
+    if (granted.isEmpty()) {
+      return answer;
+    }
+    Lease lease =
+        Lease.newBuilder()
+            .setGrant(granted.get().grant())
+            .setNumber(granted.get().number())
+            .setShared(granted.get().shared())
+            .setValidUs(micros(until.getAsLong() - came))
+            .build();
+    return answer.toBuilder().setLease(lease).build();
+  }
+
+  /**
+   * What must not change while an answer is kept; nothing if it cannot be. A file without a name is
+   * removed without a word.
+   */
+  private static Set<Long> restsOn(Query query, Answer answer) {
+    Attributes file = answer.getAttributes();
+    if (answer.hasFault() || answer.getMore() || file.getLinks() == 0) {
+      return Set.of();
+    }
+    return switch (query.getOpCase()) {
+      case LOOKUP, LAYOUT ->
+          file.getType() == FileType.REGULAR ? Set.of(file.getInode()) : Set.of();
+      case READ_DIRECTORY ->
+          query.getReadDirectory().getAfter().isEmpty() ? listed(answer) : Set.of();
+      default -> Set.of();
+    };
+  }
+
+  /** A directory, and of what it tells the attributes. */
+  private static Set<Long> listed(Answer answer) {
+    Set<Long> files = new HashSet<>();
+    files.add(answer.getAttributes().getInode());
+    answer.getEntriesList().forEach(entry -> files.add(entry.getAttributes().getInode()));
+    return files;
+  }
+
+  /**
+   * Has commands looked at from now on, for longer than what was promised before.
+   *
+   * @return how many changes have ended; empty if something may change that was not looked at
+   */
+  private OptionalLong watch() {
+    lock.lock();
+    try {
+      wantedAt = clock.nanos();
+      if (!watching) {
+        watching = true;
+        beginPeriod();
+      }
+      if (!isClear()) {
+        return OptionalLong.empty();
+      }
+      return OptionalLong.of(table.ended());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private Optional<LeaseTable.Granted> grant(
+      long keeper, long about, Set<Long> files, long since, long until) {
+    long fresh = host.random().nextLong() | 1;
+    lock.lock();
+    try {
+      if (cacheTable.isOwned(files)) {
+        return Optional.empty();
+      }
+      return table.grant(keeper, about, files, since, until, fresh, clock.nanos());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private static int micros(long nanos) {
+    return Math.toIntExact(Math.max(0, nanos / 1000));
+  }
+
+  /** Goes on with a client's leases; returns when there is something to call back, or soon. */
+  public Header.Builder keep(KeepLeases ask, Deadline deadline) throws InterruptedException {
+    long came = clock.nanos();
+    Duration wanted = Duration.ofMillis(Integer.toUnsignedLong(ask.getWaitMs()));
+    Duration held = wanted.compareTo(HELD) < 0 ? wanted : HELD;
+    Deadline limit = clock.deadline(deadline.leftAtMost(held));
+    takeBack(ask, came);
+    while (true) {
+      LeaseTable.Told told = renew(ask);
+      if (told.call().isDone() || limit.passed()) {
+        return Header.newBuilder()
+            .setKeepLeasesReply(
+                KeepLeasesReply.newBuilder()
+                    .setGrant(told.grant())
+                    .setValidUs(micros(told.until() - came))
+                    .addAllCalledBack(told.files())
+                    .setNumber(told.number()));
+      }
+      try {
+        clock.await(told.call(), limit.left());
+      } catch (TimeoutException e) {
+        // Then there is more time for what it has.
+      } catch (ExecutionException e) {
+        throw new IllegalStateException(e); // nobody fails it
+      }
+    }
+  }
+
+  private void takeBack(KeepLeases ask, long at) {
+    lock.lock();
+    try {
+      table.returned(ask.getKeeper(), ask.getGrant(), ask.getReturned(), at);
+      if (ask.getDone()) {
+        table.end(ask.getKeeper(), ask.getGrant());
+      }
+      move();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private LeaseTable.Told renew(KeepLeases ask) {
+    OptionalLong until = log.promise();
+    lock.lock();
+    try {
+      long at = clock.nanos();
+      wantedAt = at;
+      return table.renew(ask.getKeeper(), ask.getGrant(), until.orElse(Long.MIN_VALUE), at);
+    } finally {
+      lock.unlock();
+    }
+  }
+}

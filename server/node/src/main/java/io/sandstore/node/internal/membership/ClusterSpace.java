@@ -1,0 +1,175 @@
+package io.sandstore.node.internal.membership;
+
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Host;
+import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.peer.StatusPoll;
+import io.sandstore.replication.BlockCensus;
+import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.Configurations;
+import io.sandstore.wire.Configuration;
+import io.sandstore.wire.FileSystemStats;
+import io.sandstore.wire.Member;
+import io.sandstore.wire.NodeStatus;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import java.util.function.ToLongFunction;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+
+/**
+ * Computes how much file data the cluster can store with all its replicas. With up to three members
+ * or a fixed membership, the node with the least space sets the limit. A larger cluster can fill
+ * all its active nodes. Nodes that share a file system divide it. Nodes that do not respond are
+ * left out. Thread-safe.
+ */
+public final class ClusterSpace {
+
+  /** How long the other nodes' figures are cached. */
+  private static final Duration CACHED = Duration.ofSeconds(1);
+
+  private static final Duration ASK_LIMIT = Duration.ofSeconds(1);
+
+  /** The metadata of a file with a short name and one block. */
+  private static final int SMALL_FILE_HEAP_BYTES = 400;
+
+  /** With metadata on disk, only its entry in the block index is on the heap. */
+  private static final int INDEX_ENTRY_BYTES = 9;
+
+  private record Space(long member, String diskId, long totalBytes, long availableBytes) {}
+
+  private final Host host;
+  private final long memberId;
+  private final Namespace namespace;
+  private final BlockPlane blocks;
+  private final StatusPoll<List<NodeStatus>> otherNodes;
+  private final BooleanSupplier resizable;
+  private final ReentrantLock lock = new ReentrantLock();
+  private List<NodeStatus> others = List.of();
+  private Deadline expires;
+
+  public ClusterSpace(
+      Host host,
+      long memberId,
+      Namespace namespace,
+      BlockPlane blocks,
+      StatusPoll<List<NodeStatus>> otherNodes,
+      BooleanSupplier resizable) {
+    this.host = host;
+    this.memberId = memberId;
+    this.namespace = namespace;
+    this.blocks = blocks;
+    this.otherNodes = otherNodes;
+    this.resizable = resizable;
+    this.expires = host.clock().deadline(Duration.ZERO);
+  }
+
+  /** Sets the capacity and the available bytes. */
+  public void describe(FileSystemStats.Builder stats, Deadline deadline)
+      throws IOException, InterruptedException {
+    BlockPlane.Capacity own = blocks.capacity();
+    List<Space> spaces = new ArrayList<>();
+    spaces.add(new Space(memberId, blocks.diskId(), own.totalBytes(), own.availableBytes()));
+    boolean degraded = !blocks.degraded().isEmpty();
+    for (NodeStatus other : others(deadline)) {
+      degraded |= !other.getDegraded().isEmpty();
+      // An older release does not report its reserve: assume that it is the same as here.
+      long available =
+          other.hasDiskAvailableBytes()
+              ? other.getDiskAvailableBytes()
+              : Math.max(0, other.getDiskFreeBytes() - (own.freeBytes() - own.availableBytes()));
+      if (other.getDiskTotalBytes() > 0) { // 0 while it joins
+        spaces.add(
+            new Space(
+                other.getMemberId(), other.getDiskId(), other.getDiskTotalBytes(), available));
+      }
+    }
+    int members = Math.max(1, namespace.configuration().getMembersCount());
+    int replicas = blocks.replicas(members);
+    if (resizable.getAsBoolean() && members > DrainRules.ACTIVE_MIN) {
+      describeLarge(stats, spaces, replicas);
+    } else {
+      stats.setCapacityBytes(smallestShare(spaces, Space::totalBytes) * members / replicas);
+      // What a degraded node has left is not even enough for the existing data.
+      long share = degraded ? 0 : smallestShare(spaces, Space::availableBytes);
+      stats.setAvailableBytes(share * members / replicas);
+    }
+    long heapBytes = host.memory().stateBytesMax() - namespace.bytes();
+    long files =
+        namespace.isOnDisk()
+            ? (heapBytes - blocks.indexBytes()) / INDEX_ENTRY_BYTES
+            : heapBytes / SMALL_FILE_HEAP_BYTES;
+    stats.setAvailableFiles(Math.max(0, files));
+  }
+
+  private void describeLarge(FileSystemStats.Builder stats, List<Space> spaces, int replicas) {
+    Configuration members = namespace.configuration();
+    List<Space> active =
+        spaces.stream()
+            .filter(
+                space ->
+                    Configurations.byId(members, space.member)
+                        .filter(Configurations::isActive)
+                        .isPresent())
+            .toList();
+    BlockCensus census = namespace.census();
+    long arriving =
+        members.getMembersList().stream()
+            .filter(Member::getDraining)
+            .mapToLong(member -> census.heldBy(member).bytes())
+            .sum();
+    stats.setCapacityBytes(storable(shares(active, Space::totalBytes), replicas));
+    stats.setAvailableBytes(
+        Math.max(
+            0, storable(shares(active, Space::availableBytes), replicas) - arriving / replicas));
+  }
+
+  /**
+   * Returns the data that fits with each replica on another node. The k largest nodes hold at most
+   * k replicas of it, so the others must have space for the rest.
+   */
+  static long storable(LongStream bytesPerNode, int replicas) {
+    long[] shares = bytesPerNode.sorted().toArray();
+    int copies = Math.min(replicas, shares.length);
+    return (long)
+        IntStream.range(0, copies)
+            .mapToDouble(
+                k ->
+                    Arrays.stream(shares, 0, shares.length - k).asDoubleStream().sum()
+                        / (copies - k))
+            .min()
+            .orElse(0);
+  }
+
+  private static long smallestShare(List<Space> spaces, ToLongFunction<Space> bytes) {
+    return shares(spaces, bytes).min().orElseThrow();
+  }
+
+  private static LongStream shares(List<Space> spaces, ToLongFunction<Space> bytes) {
+    return spaces.stream().mapToLong(space -> bytes.applyAsLong(space) / sharers(space, spaces));
+  }
+
+  private static long sharers(Space space, List<Space> spaces) {
+    return space.diskId.isEmpty()
+        ? 1
+        : spaces.stream().filter(other -> other.diskId.equals(space.diskId)).count();
+  }
+
+  private List<NodeStatus> others(Deadline deadline) throws IOException, InterruptedException {
+    lock.lockInterruptibly(); // held across the calls: those who wait need the same responses
+    try {
+      if (expires.passed()) {
+        others = otherNodes.get(host.clock().deadline(deadline.leftAtMost(ASK_LIMIT)));
+        expires = host.clock().deadline(CACHED);
+      }
+      return others;
+    } finally {
+      lock.unlock();
+    }
+  }
+}

@@ -1,0 +1,153 @@
+package io.sandstore.node.internal.request;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.host.Deadline;
+import io.sandstore.node.internal.auth.Login.Principal;
+import io.sandstore.node.internal.membership.DrainRules;
+import io.sandstore.node.internal.membership.Founding;
+import io.sandstore.node.internal.membership.MemberChanges;
+import io.sandstore.node.internal.peer.QueuedTraffic;
+import io.sandstore.node.internal.peer.StatusPoll;
+import io.sandstore.rpc.Payloads;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.Reply;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Done;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.NodeStatus;
+import io.sandstore.wire.Outcome;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+
+/** Routes each authorized request to the code that executes it. Thread-safe. */
+public record RequestDispatcher(
+    ServingState node,
+    Handshake handshake,
+    Founding founding,
+    QueuedTraffic traffic,
+    Doors doors,
+    StatusPoll<NodeStatus> thisNode,
+    StatusPoll<ClusterStatus> allNodes) {
+
+  /** Delays a poll for a lock and returns true, or returns false for any other request. */
+  boolean awaitLock(Header request, Deadline deadline) throws PosixException, InterruptedException {
+    return request.hasAsk() && files().awaitLock(request.getAsk(), deadline);
+  }
+
+  /** Passes another node's message to the log, if this node has one yet. */
+  void receive(String from, ByteString message) {
+    traffic.heard(from);
+    node.parts().ifPresent(parts -> parts.log().receive(from, message));
+  }
+
+  /** Executes a request that {@code Permissions} has allowed for this principal. */
+  Reply dispatch(Principal principal, Header request, ByteBuffer payload, Deadline deadline)
+      throws IOException, InterruptedException {
+    return switch (request.getBodyCase()) {
+      case MUTATE -> files().mutate(principal, request.getMutate(), deadline);
+      case ASK -> files().query(principal, request.getAsk(), deadline);
+      case WRITE_BLOCK -> files().writeBlock(principal, request, payload, deadline);
+      case READ_BLOCK -> files().readBlock(principal, request.getReadBlock(), deadline);
+      case READ_RANGES -> files().readRanges(principal, request.getReadRanges(), deadline);
+      case STATUS_REQUEST ->
+          Reply.of(
+              request.getStatusRequest().getAll()
+                  ? Header.newBuilder().setClusterStatus(allNodes.get(deadline))
+                  : Header.newBuilder().setNodeStatus(thisNode.get(deadline)));
+      case BLOCK_CALL ->
+          Reply.of(
+              Header.newBuilder()
+                  .setBlockCall(
+                      node.serving()
+                          .blocks()
+                          .handle(request.getBlockCall(), payload, Payloads.sums(request))));
+      case LOG_CALL ->
+          Reply.of(
+              Header.newBuilder()
+                  .setLogCall(node.serving().log().handle(request.getLogCall(), payload)));
+      case PROBE -> probe(request.getProbe().getMemberId());
+      case ADOPT -> {
+        founding.adopt(request.getAdopt());
+        yield done();
+      }
+      case JOIN -> {
+        MemberChanges.requireOwnName(principal.caller(), request.getJoin());
+        node.serving().members().join(request.getJoin(), deadline);
+        yield done();
+      }
+      case STEP_ASIDE -> {
+        node.serving().members().transferPrimary(request.getStepAside().getTo(), deadline);
+        yield done();
+      }
+      case BEGIN_ANEW -> {
+        founding.beginAnew();
+        yield done();
+      }
+      case FINALIZE_UPGRADE -> {
+        int level = node.serving().level().raiseNow(deadline);
+        yield Reply.of(Header.newBuilder().setOutcome(Outcome.newBuilder().setValue(level)));
+      }
+      case CHANGE_MEMBERS -> {
+        node.serving().members().changeMembers(request.getChangeMembers(), deadline);
+        yield done();
+      }
+      case CACHE_USE -> {
+        node.serving().evictor().uses().heard(request.getCacheUse());
+        yield done();
+      }
+      case MAKE_ROOM -> {
+        node.serving().evictor().makeRoom(Duration.ofMillis(request.getMakeRoom().getAttemptMs()));
+        yield done();
+      }
+      case KEEP_LEASES ->
+          Reply.of(
+              request.getKeepLeases().hasCache()
+                  ? node.serving().router().renew(request.getKeepLeases().getCache(), deadline)
+                  : node.serving().leases().keep(request.getKeepLeases(), deadline));
+      case PING ->
+          request.getPing().getListNodes()
+              ? Reply.of(Header.newBuilder().setHelloReply(handshake.nodes()))
+              : done();
+      case DOOR -> {
+        doors.heard(request.getDoor());
+        yield done();
+      }
+      case FAULT,
+          HELLO,
+          HELLO_REPLY,
+          OUTCOME,
+          ANSWER,
+          WRITE_BLOCK_REPLY,
+          READ_BLOCK_REPLY,
+          READ_RANGES_REPLY,
+          NODE_STATUS,
+          CLUSTER_STATUS,
+          DONE,
+          LOG_CAST,
+          PROBE_REPLY,
+          KEEP_LEASES_REPLY,
+          BODY_NOT_SET ->
+          throw new IllegalStateException("not a request: " + request.getBodyCase());
+    };
+  }
+
+  private FileRequests files() throws PosixException {
+    return node.serving().files();
+  }
+
+  /** Reports this node's bootstrap state, and whether the probing member was removed. */
+  private Reply probe(long member) {
+    boolean removed =
+        member != 0
+            && node.parts()
+                .filter(parts -> DrainRules.wasRemoved(parts.namespace().configuration(), member))
+                .isPresent();
+    return Reply.of(
+        Header.newBuilder().setProbeReply(founding.probe().toBuilder().setRemoved(removed)));
+  }
+
+  private static Reply done() {
+    return Reply.of(Header.newBuilder().setDone(Done.getDefaultInstance()));
+  }
+}
