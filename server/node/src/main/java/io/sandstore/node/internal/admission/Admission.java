@@ -3,7 +3,8 @@ package io.sandstore.node.internal.admission;
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.Cost;
 import io.sandstore.namespace.Namespace;
-import io.sandstore.namespace.TreeCommands;
+import io.sandstore.namespace.internal.command.Operation;
+import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.AllocateBlocks;
@@ -62,16 +63,16 @@ public final class Admission {
     }
     awaitEarlierPrimaries(deadline);
     long affected = namespace.affectedBytes(command);
-    boolean copies = command.hasCopyTree() || TreeCommands.hasHeapLimit(command);
+    Operation<?> op = Operations.of(command);
+    boolean copies = op.heapLimit().isPresent();
     if (affected > 0) {
-      Cost least = copies ? cost(withLimit(command, 1), 0) : own;
+      Cost least = copies ? cost(op.withHeapLimit(1), 0) : own;
       Optional<String> shortage = budget.shortage(least.plusHeap(affected));
       if (shortage.isPresent()
           && budget.shortage(least).isEmpty()
           && !namespace.hasAnswered(command)) {
-        // EXDEV makes programs such as mv move the files one by one.
         return tooLarge(
-            command.hasRename() ? Errno.EXDEV : Errno.ENOSPC,
+            op.errnoIfTooLarge(),
             "changing this much at once needs %d bytes of heap, so do it in smaller parts; %s"
                 .formatted(affected, shortage.get()));
       }
@@ -133,8 +134,7 @@ public final class Admission {
       throws IOException, InterruptedException {
     Optional<String> shortage = budget.shortage(cost);
     if (shortage.isPresent()) {
-      return new PosixException(
-          command.hasLockFile() ? Errno.ENOLCK : Errno.ENOSPC, shortage.get());
+      return new PosixException(Operations.of(command).errnoIfFull(), shortage.get());
     }
     if (reservations.hasUnknown()) {
       resolveUnknown(deadline);
@@ -167,12 +167,12 @@ public final class Admission {
     if (shortage.isEmpty()) {
       return proposeReserved(command, cost(command, affected), deadline, proposer);
     }
+    Operation<?> op = Operations.of(command);
     long fits = 1;
-    long tooLarge =
-        command.hasCopyTree() ? command.getCopyTree().getBytesMax() : command.getHeapBytesMax();
+    long tooLarge = op.heapLimit().orElseThrow();
     while (tooLarge - fits > 1) {
       long middle = (fits + tooLarge) / 2;
-      Optional<String> missing = budget.shortage(cost(withLimit(command, middle), affected));
+      Optional<String> missing = budget.shortage(cost(op.withHeapLimit(middle), affected));
       if (missing.isEmpty()) {
         fits = middle;
       } else {
@@ -181,7 +181,7 @@ public final class Admission {
       }
     }
     long limit = fits - fits / SPARED_DIVISOR;
-    Command limited = withLimit(command, limit);
+    Command limited = op.withHeapLimit(limit);
     Outcome outcome = proposeReserved(limited, cost(limited, affected), deadline, proposer);
     if (outcome.getFault().getErrno() != Errno.E2BIG) {
       return outcome;
@@ -190,14 +190,5 @@ public final class Admission {
         Errno.ENOSPC,
         "the tree copy needs more than the %d bytes available for it; %s"
             .formatted(limit, shortage.get()));
-  }
-
-  private static Command withLimit(Command command, long bytes) {
-    if (!command.hasCopyTree()) {
-      return command.toBuilder().setHeapBytesMax(bytes).build();
-    }
-    return command.toBuilder()
-        .setCopyTree(command.getCopyTree().toBuilder().setBytesMax(bytes))
-        .build();
   }
 }

@@ -2,7 +2,8 @@ package io.sandstore.node.internal.admission;
 
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.Namespace;
-import io.sandstore.namespace.TreeCommands;
+import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
@@ -30,7 +31,7 @@ public final class TreeCommandQueue {
   /** Passes any other command straight to the proposer. */
   public Outcome propose(Command command, Deadline deadline, Admission.Proposer proposer)
       throws IOException, InterruptedException {
-    if (!TreeCommands.includes(command)) {
+    if (!Operations.of(command).has(Trait.ON_TREE)) {
       return proposer.propose(command);
     }
     turn.lockInterruptibly(); // Each holder is bounded by its own deadline.

@@ -5,6 +5,8 @@ import com.google.protobuf.Message;
 import io.sandstore.host.Subject.Role;
 import io.sandstore.namespace.CommandCheck;
 import io.sandstore.namespace.Steps;
+import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.rpc.Caller;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Answer;
@@ -202,19 +204,7 @@ public final class AuditLog {
   private static boolean isChange(Header request) {
     return switch (request.getBodyCase()) {
       case STEP_ASIDE, BEGIN_ANEW, FINALIZE_UPGRADE, CHANGE_MEMBERS -> true;
-      case MUTATE ->
-          switch (request.getMutate().getCommand().getOpCase()) {
-            case OPEN_SESSION,
-                KEEP_SESSION,
-                CLOSE_SESSION,
-                RETAIN_ORPHANS,
-                RESERVE_INODES,
-                COMPOUND,
-                LOCK_FILE,
-                CANCEL_LOCK ->
-                false;
-            default -> true;
-          };
+      case MUTATE -> !Operations.of(request.getMutate().getCommand()).has(Trait.UNAUDITED);
       default -> false;
     };
   }

@@ -1,20 +1,18 @@
 package io.sandstore.node.internal.auth;
 
 import io.sandstore.host.Subject.Role;
-import io.sandstore.namespace.CommandCheck;
+import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.node.internal.peer.QueuedTraffic;
 import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
-import io.sandstore.wire.LockFile;
 import io.sandstore.wire.Query;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Who may ask what: the one place that says so. A request that is new here does not compile. */
+/** Maps requests to the roles that may send them. Each command defines its own roles. */
 public final class Permissions {
 
   private static final Set<Role> EVERYBODY = EnumSet.complementOf(EnumSet.of(Role.GUEST));
@@ -67,7 +65,9 @@ public final class Permissions {
       case READ_BLOCK -> request.getReadBlock().getLocal() ? NODES : WHO_READS;
       case READ_RANGES, KEEP_LEASES, DOOR -> WHO_READS;
       case MUTATE ->
-          request.getMutate().getForwarded() ? NODES : may(request.getMutate().getCommand());
+          request.getMutate().getForwarded()
+              ? NODES
+              : Operations.of(request.getMutate().getCommand()).roles();
       case WRITE_BLOCK -> WHO_WRITES;
       case STEP_ASIDE -> WHO_OPERATES;
       case BEGIN_ANEW, FINALIZE_UPGRADE -> ADMINS;
@@ -97,29 +97,5 @@ public final class Permissions {
       return query.getGetAccounts().getSecrets() ? NODES : WHO_GOVERNS;
     }
     return WHO_READS;
-  }
-
-  private static Set<Role> may(Command command) {
-    if (CommandCheck.isOfNodes(command)) {
-      return NODES;
-    }
-    if (command.hasSetAccount() || command.hasCopyTree() || command.hasSetQuota()) {
-      return WHO_GOVERNS;
-    }
-    boolean ofReaders =
-        switch (command.getOpCase()) {
-          case OPEN_SESSION, KEEP_SESSION, CLOSE_SESSION, CANCEL_LOCK -> true;
-          case LOCK_FILE -> keepsNoReaderOut(command.getLockFile());
-          case RETAIN_ORPHANS -> command.getRetainOrphans().getLowestBlock() == 0;
-          default -> false;
-        };
-    return ofReaders ? WHO_READS : WHO_WRITES;
-  }
-
-  private static boolean keepsNoReaderOut(LockFile op) {
-    return switch (op.getHow()) {
-      case TRY, WAIT -> op.getShared();
-      case UNLOCK, RELEASE, UNRECOGNIZED -> true;
-    };
   }
 }

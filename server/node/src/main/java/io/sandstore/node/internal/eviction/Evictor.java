@@ -9,6 +9,7 @@ import io.sandstore.namespace.CommandCheck;
 import io.sandstore.namespace.internal.CacheSpace.Fill;
 import io.sandstore.namespace.internal.CacheSpace.Kind;
 import io.sandstore.namespace.internal.CacheSpace.Resource;
+import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.node.internal.admission.Budget;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
 import io.sandstore.replication.BlockPlane;
@@ -326,10 +327,10 @@ public final class Evictor extends PeriodicJob {
   private void evictForQuotas(MutateOrBuilder request, Deadline deadline)
       throws IOException, InterruptedException {
     List<Fill> scarce = scarceQuotas(request);
+    long spared = Operations.of(request.getCommand()).resizedInode();
     waiter = Optional.of(deadline);
     try {
-      if (!scarce.isEmpty()
-          && round(pressure.excess(scarce), Cause.QUOTA, resized(request.getCommand())) == 0) {
+      if (!scarce.isEmpty() && round(pressure.excess(scarce), Cause.QUOTA, spared) == 0) {
         scarce.stream().map(Search::new).forEach(exhausted::add);
       }
     } finally {
@@ -344,16 +345,6 @@ public final class Evictor extends PeriodicJob {
         : fills.stream()
             .filter(fill -> pressure.isScarce(fill) && !exhausted.contains(new Search(fill)))
             .toList();
-  }
-
-  /** Returns the open file that a command may extend, or 0. */
-  private static long resized(Command command) {
-    return switch (command.getOpCase()) {
-      case WRITE -> command.getWrite().getInode();
-      case ALLOCATE -> command.getAllocate().getInode();
-      case SET_ATTRIBUTES -> command.getSetAttributes().getInode();
-      default -> 0;
-    };
   }
 
   private void evictPeriodically() throws IOException, InterruptedException {

@@ -6,7 +6,8 @@ import io.sandstore.host.Host;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
-import io.sandstore.namespace.TreeCommands;
+import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Route;
 import io.sandstore.rpc.PosixException;
@@ -27,7 +28,6 @@ import io.sandstore.wire.LetGo;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
-import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -176,7 +176,7 @@ public final class Leases {
     try {
       return proposeSeen(command, from, deadline, touched);
     } finally {
-      if (TreeCommands.includes(command)) {
+      if (Operations.of(command).has(Trait.ON_TREE)) {
         liftFence();
       }
     }
@@ -205,7 +205,7 @@ public final class Leases {
       over = false; // from here on it may be in the log
       Outcome outcome = log.propose(command, deadline);
       over = true;
-      if (begun.cached.moves() && (command.hasRename() || command.hasExchange())) {
+      if (begun.cached.moves() && Operations.of(command).has(Trait.MOVES_NAMES)) {
         cacheTable.recallWhere(namespace::isUnderQuota, clock.nanos());
       }
       return outcome;
@@ -249,7 +249,7 @@ public final class Leases {
 
   private Begun begin(Command command, Mutate from, Deadline deadline)
       throws IOException, InterruptedException {
-    boolean onTree = TreeCommands.includes(command);
+    boolean onTree = Operations.of(command).has(Trait.ON_TREE);
     boolean caughtUp = false;
     while (true) {
       boolean guessed = false;
@@ -269,12 +269,11 @@ public final class Leases {
           guessed =
               touched.everything()
                   && !command.getCredentials().getUser().isEmpty()
-                  && !command.hasSetAccount()
-                  && !command.hasCopyTree();
+                  && !Operations.of(command).has(Trait.GLOBAL);
           recalled = guessed ? Optional.empty() : recallFor(command, touched, from.getCache(), at);
           if (onTree) { // A recalled client must be able to commit its changes.
             fence = recalled.isPresent() ? Set.of() : touched.wholeDirectories();
-            settingQuota = command.hasSetQuota();
+            settingQuota = Operations.of(command).has(Trait.SETS_QUOTA);
           }
           boolean fenced =
               onTree
@@ -317,7 +316,7 @@ public final class Leases {
   /** Recalls other clients' exclusive leases on what a command changes or reads. */
   private Optional<CacheHolder.Wait> recallFor(
       Command command, Touched touched, CacheRequest from, long at) {
-    boolean invisible = command.hasMerge() || command.hasCompact();
+    boolean invisible = Operations.of(command).has(Trait.INVISIBLE);
     if (invisible || !cacheTable.hasOtherOwners(from)) {
       return Optional.empty();
     }
@@ -329,13 +328,13 @@ public final class Leases {
 
   /** Returns the directories below which a command may change the quotas or the access rights. */
   private List<Long> redefinedTrees(Command command, Touched touched) {
-    if (command.hasRename() || command.hasExchange()) {
+    if (Operations.of(command).has(Trait.MOVES_NAMES)) {
       return touched.changed().stream()
           .filter(name -> name.name().equals(".."))
           .map(Touched.Name::directory)
           .toList();
     }
-    if (!changesPermissions(command.getSetAttributes())) {
+    if (!Operations.of(command).setsModeOrOwner()) {
       return List.of();
     }
     return touched.inodes().stream()
@@ -346,25 +345,12 @@ public final class Leases {
 
   /** A user's attempt on the directory of another fails, and must not end the leases on it. */
   private LongPredicate permissionsChangedBy(Command command) {
-    boolean changes = changesPermissions(command);
+    boolean changes = Operations.of(command).changesPermissions();
     if (!changes || !command.getCredentials().getItself()) {
       return _ -> changes;
     }
     Optional<Integer> uid = namespace.identity(command.getCredentials()).map(Credentials::getUid);
     return directory -> uid.equals(Optional.of(namespace.attributesOf(directory).getUid()));
-  }
-
-  private static boolean changesPermissions(Command command) {
-    return changesPermissions(command.getSetAttributes())
-        || command.hasRestoreSnapshot()
-        || command.hasPromoteClone()
-        || (command.hasCompound()
-            && command.getCompound().getStepsList().stream()
-                .anyMatch(step -> changesPermissions(step.getSetAttributes())));
-  }
-
-  private static boolean changesPermissions(SetAttributes op) {
-    return op.hasMode() || op.hasUid() || op.hasGid();
   }
 
   /** True if the state is such that what a command touches can be told. The caller has the lock. */

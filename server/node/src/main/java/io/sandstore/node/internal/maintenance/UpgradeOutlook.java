@@ -1,7 +1,7 @@
 package io.sandstore.node.internal.maintenance;
 
 import io.sandstore.host.Clock;
-import io.sandstore.wire.Errno;
+import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.wire.Fault;
 import java.time.Duration;
 import java.util.Optional;
@@ -50,14 +50,16 @@ public final class UpgradeOutlook {
 
   /** Adds the forecast to a fault that says that the feature level is too low. */
   public Fault explain(Fault fault) {
-    if (fault.getErrno() != Errno.EPROTO || !fault.getMessage().contains("at feature level")) {
+    if (!Reason.LEVEL_TOO_LOW.is(fault)) {
       return fault;
     }
     String rule =
         "the feature level rises %d min after the last node was upgraded%s"
             .formatted(minutes(grace.toNanos()), FINALIZE);
-    String problem = fault.getMessage().replace(": upgrade all nodes", "");
-    return fault.toBuilder().setMessage(problem + "; " + forecast().orElse(rule)).build();
+    String message =
+        "the cluster is at feature level %s, but this operation needs level %s; %s"
+            .formatted(fault.getArguments(0), fault.getArguments(1), forecast().orElse(rule));
+    return Fault.newBuilder().setErrno(fault.getErrno()).setMessage(message).build();
   }
 
   private static long minutes(long nanos) {

@@ -6,7 +6,9 @@ import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
-import io.sandstore.namespace.TreeCommands;
+import io.sandstore.namespace.internal.command.Operation;
+import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.node.internal.admission.Admission;
 import io.sandstore.node.internal.admission.TreeCommandQueue;
 import io.sandstore.node.internal.eviction.CacheUses;
@@ -28,14 +30,11 @@ import io.sandstore.wire.Ask;
 import io.sandstore.wire.CacheRenewal;
 import io.sandstore.wire.CacheUse;
 import io.sandstore.wire.Command;
-import io.sandstore.wire.Compact;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.KeepLeases;
-import io.sandstore.wire.Merge;
 import io.sandstore.wire.Mutate;
-import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.RetainOrphans;
@@ -274,7 +273,7 @@ public final class Router implements Cluster {
         ? caches.outcome(
             mutate,
             outcome,
-            outcome.hasFault() || TreeCommands.includes(command)
+            outcome.hasFault() || Operations.of(command).has(Trait.ON_TREE)
                 ? Touched.NOTHING
                 : Objects.requireNonNull(touched.get()))
         : Header.newBuilder().setOutcome(outcome);
@@ -283,30 +282,10 @@ public final class Router implements Cluster {
   /** With its new blocks on all members that must have them by now. */
   private Command toppedUp(Command command, Deadline deadline)
       throws IOException, InterruptedException {
-    boolean hasBlocks =
-        command.getWrite().getExtentsCount() > 0
-            || command.hasMerge()
-            || command.hasCompact()
-            || command.getCompound().hasBlock();
-    if (!hasBlocks || namespace.hasAnswered(command)) {
-      return command;
-    }
-    Command.Builder now = command.toBuilder();
-    if (command.hasMerge()) {
-      Merge.Builder op = now.getMergeBuilder();
-      op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
-    } else if (command.hasCompact()) {
-      Compact.Builder op = now.getCompactBuilder();
-      op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
-    } else if (command.hasCompound()) {
-      NewExtent.Builder op = now.getCompoundBuilder().getBlockBuilder();
-      op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
-    } else {
-      for (NewExtent.Builder op : now.getWriteBuilder().getExtentsBuilderList()) {
-        op.setWhere(blocks.topUp(op.getBlock(), op.getLength(), op.getWhere(), deadline));
-      }
-    }
-    return now.build();
+    Operation<?> op = Operations.of(command);
+    return op.hasNewBlocks() && !namespace.hasAnswered(command)
+        ? op.withReplicas((block, length, where) -> blocks.topUp(block, length, where, deadline))
+        : command;
   }
 
   private void requirePrimary() throws PosixException {
