@@ -27,6 +27,9 @@ import javassist.bytecode.ByteArray;
 /** Lists, with japicmp, the changes between two sets of jars that can break a program. */
 final class ApiDiff {
 
+  /** Internal packages are not API, but release 0.3.0 had this class before that rule. */
+  private static final String RELEASED_INTERNAL = "io.sandstore.client.internal.Uninterrupted";
+
   private final SortedSet<String> breaks = new TreeSet<>();
 
   private ApiDiff() {}
@@ -132,6 +135,7 @@ final class ApiDiff {
   private static boolean isVisible(CtClass type) throws NotFoundException {
     int modifiers = type.getModifiers();
     return (Modifier.isPublic(modifiers) || Modifier.isProtected(modifiers))
+        && (!type.getName().contains(".internal.") || type.getName().startsWith(RELEASED_INTERNAL))
         && (type.getDeclaringClass() == null || isVisible(type.getDeclaringClass()));
   }
 

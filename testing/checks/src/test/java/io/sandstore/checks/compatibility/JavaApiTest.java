@@ -95,6 +95,15 @@ class JavaApiTest {
   }
 
   @Test
+  void classesOfInternalPackagesAreNotApi() throws Exception {
+    String internal = "package a.internal.b; public class Api { %s }";
+    assertThat(
+            ApiDiff.breaks(
+                compile(internal.formatted("public int x;")), compile(internal.formatted(""))))
+        .isEmpty();
+  }
+
+  @Test
   void aTreeWithoutTheHistoryIsReportedWithTheRemedy() throws Exception {
     assertThatIOException()
         .isThrownBy(() -> Release.V0_2_0.export(work, work))
