@@ -147,7 +147,7 @@ class AttributeTableTest {
     for (boolean ofDirectories : List.of(true, false)) {
       directories = ofDirectories;
       for (String operation :
-          List.of("put", "put --resume", "sync", "Backup restore --overwrite")) {
+          List.of("put", "put --resume", "sync", "cp -p", "Backup restore --overwrite")) {
         prepare();
         PrintStream before = System.err;
         ByteArrayOutputStream warnings = new ByteArrayOutputStream();

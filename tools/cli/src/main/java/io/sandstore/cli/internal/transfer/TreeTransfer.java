@@ -661,8 +661,10 @@ public final class TreeTransfer {
           bar.file();
         });
     for (Item directory : plan.directories.reversed()) {
-      if (keep || created.contains(directory.path)) {
+      if (created.contains(directory.path)) {
         client.setattr(join(target, directory.path), copied(directory));
+      } else if (keep) {
+        Replacement.update(client, join(target, directory.path), copied(directory));
       }
     }
   }
