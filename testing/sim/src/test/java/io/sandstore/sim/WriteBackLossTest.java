@@ -378,6 +378,23 @@ class WriteBackLossTest extends WriteBackFixture {
   }
 
   @Test
+  void rejectedMoveToAnotherDirectoryDropsLaterWrites() throws Exception {
+    run(
+        () -> {
+          mount.mkdir("private", 0700);
+          mount.create("private/file", 0644, "old");
+          mount.create("file", 0644, "public");
+          sync();
+          mount.rename("file", "private/file", false);
+          mount.write("private/file", -1, " secret");
+          overtake(() -> overwrite("/d/private/file", "newer"));
+
+          assertFails(this::sync, Errno.EIO);
+          assertThat(text("/d/file")).isEqualTo("public");
+        });
+  }
+
+  @Test
   void lateChangesDoNotOverwriteNewerOnes() throws Exception {
     run(
         () -> {

@@ -41,10 +41,11 @@ record LocalChange(
     return step.hasCreate() || step.hasMkdir() || step.hasSymlink() || step.hasWrite();
   }
 
-  /** Returns true if this change sets the subject's mode, owner or group. */
+  /** Returns true if this change sets the subject's mode, owner, group or directory. */
   boolean changesAccess() {
     SetAttributes op = step.getSetAttributes();
-    return op.hasMode() || op.hasUid() || op.hasGid();
+    boolean moves = step.getRename().getFrom().getBase() != step.getRename().getTo().getBase();
+    return op.hasMode() || op.hasUid() || op.hasGid() || moves;
   }
 
   /** Returns the file that this change unlinks or replaces, or 0. */
