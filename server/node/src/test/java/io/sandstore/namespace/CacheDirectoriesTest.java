@@ -85,6 +85,15 @@ class CacheDirectoriesTest {
     assertIgnored(eviction());
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"mode: 0700", "gid: 50 mode: 0750"})
+  void directoryThatRestrictsAccessMoreThanItsParentStays(String restricted) {
+    trees.ok(set("/cache/a", "mode: 0750"), set(PATH, restricted));
+    assertIgnored(eviction());
+    trees.ok(set("/cache/a", restricted));
+    assertThat(trees.apply(eviction()).getValue()).isOne();
+  }
+
   @Test
   void bucketsOfAGatewayStay() {
     trees.ok(xattr("/cache/a", "user.sandstore.buckets", ""));

@@ -327,6 +327,18 @@ class TreeAttributesTest {
   }
 
   @Test
+  void nonOwnerCannotRestoreIntoADirectoryThatHasBecomeMoreOpen() {
+    trees.ok(
+        put("/t/other/f", "secret"),
+        set("/t/other/f", "uid: 7 gid: 7"),
+        set("/t/other", "gid: 7 mode: 0770"),
+        snapshot("/t/other", "s"),
+        unlink("/t/other/f"),
+        set("/t/other", "mode: 0775"));
+    trees.fails(Errno.EPERM, as(7, restore("/t/other", "s")));
+  }
+
+  @Test
   void forcedPromotionsKeepOnlyTheCallersLatestSnapshots() {
     String source = "/t/other";
     trees.ok(

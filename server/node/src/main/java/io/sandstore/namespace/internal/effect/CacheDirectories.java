@@ -48,10 +48,16 @@ public final class CacheDirectories {
         && rules.inDirectory(directory.id()).evictable()
         && rules.inDirectory(directory.parent()).evictable()
         && (new ObjectRules(state).isImplicit(directory) || isPlain(directory))
+        && !restrictsAccess(directory)
         && !isBucket(directory)
         && state.locks.files.get(directory.id()) == null
         && !bindings.isBound(directory)
         && !referenced().contains(directory.id());
+  }
+
+  /** A writer would create the directory again with default permissions. */
+  private boolean restrictsAccess(Inode directory) {
+    return Access.hidesMore(directory, state.tree.inode(directory.parent()));
   }
 
   private boolean isBucket(Inode directory) {

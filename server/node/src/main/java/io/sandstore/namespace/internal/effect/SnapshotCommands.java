@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.effect;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
@@ -147,8 +148,11 @@ public final class SnapshotCommands {
             CopyRules.ofRestore(state.level, state.caller),
             heapBytesMax,
             tree.nextInode);
-    if (state.level.includes(FeatureLevel.RELEASE_0_4) && state.caller.owns(directory)) {
-      sync.planTop(tree.inode(snapshot.getRoot()), directory);
+    Inode top = tree.inode(snapshot.getRoot());
+    // A non-owner restores the contents alone, unless that would expose them.
+    if (state.level.includes(FeatureLevel.RELEASE_0_4)
+        && (state.caller.owns(directory) || Access.hidesMore(top, directory))) {
+      sync.planTop(top, directory);
     }
     sync.planOnto(snapshot, directory);
     sync.demand.require();

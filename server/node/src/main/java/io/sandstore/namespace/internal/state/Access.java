@@ -285,4 +285,12 @@ public interface Access {
       return draft.ofOwner(mode, uid, gid);
     }
   }
+
+  /** Returns true if a directory keeps out a reader that another directory may let in. */
+  static boolean hidesMore(Inode directory, Inode other) {
+    int denied = ~directory.mode() & 055;
+    boolean sameOwners =
+        (other.uid() == directory.uid() || other.uid() == 0) && other.gid() == directory.gid();
+    return (sameOwners ? denied & other.mode() : denied) != 0;
+  }
 }
