@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.WholeFiles;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
@@ -22,6 +23,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -174,6 +176,24 @@ class CachePressureTest {
           }
           cluster.sleep(Duration.ofSeconds(60));
           assertThat(exists("/q/cache/growing")).isFalse();
+        });
+  }
+
+  @Test
+  void fileStagedOutsideAQuotaEvictsWhenItIsPublished() {
+    withCache(
+        "",
+        () -> {
+          new Quotas(cluster.client).setForDirectory("/q", 100_000, 0);
+          for (int i = 0; i < 4; i++) {
+            try (SandFile file = cluster.client.createUnnamed("/", 0644)) {
+              file.write(ByteBuffer.allocate(28_000));
+              new WholeFiles(cluster.client)
+                  .publish(file, "/q/cache/" + i, Map.of(), WholeFiles.ANYTHING);
+            }
+          }
+          assertThat(exists("/q/cache/0")).isFalse();
+          assertThat(exists("/q/cache/3")).isTrue();
         });
   }
 

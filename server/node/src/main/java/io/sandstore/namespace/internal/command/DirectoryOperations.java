@@ -344,6 +344,8 @@ final class DirectoryOperations {
     void forecast(QuotaForecast quotas, long sharedBytes) {
       if (op.getInode() == 0) {
         quotas.named(op.getTo(), sharedBytes + inlineBytes());
+      } else {
+        quotas.moved(op.getInode(), op.getTo());
       }
     }
   }

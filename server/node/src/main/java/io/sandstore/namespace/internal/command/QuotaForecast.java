@@ -47,6 +47,14 @@ public final class QuotaForecast {
     added(place.directory(), Math.max(0, bytes - replaced), place.inode().isEmpty() ? 1 : 0);
   }
 
+  /** Adds an open file that gets a name, unless it already counts toward that project. */
+  void moved(long inode, Location to) {
+    Inode file = tree.open(inode);
+    if (tree.resolve(to, false, caller).directory().project() != file.project()) {
+      named(to, file.size());
+    }
+  }
+
   void unnamed(Location directory) {
     added(tree.find(directory, true, caller), 0, 1);
   }
