@@ -17,6 +17,9 @@ final class JvmMemory implements Memory {
    */
   private static final double STATE_SHARE = 0.7;
 
+  /** The program, its connections and the requests in flight need this much of any heap. */
+  private static final long WORKING_BYTES = 28L << 20;
+
   private static final int PAGE_BYTES = 4096;
 
   private final long stateBytesMax;
@@ -26,7 +29,8 @@ final class JvmMemory implements Memory {
   }
 
   JvmMemory(long heapBytes) {
-    this.stateBytesMax = (long) (STATE_SHARE * heapBytes);
+    this.stateBytesMax =
+        Math.clamp(heapBytes - WORKING_BYTES, heapBytes / 4, (long) (STATE_SHARE * heapBytes));
   }
 
   @Override

@@ -11,9 +11,14 @@ class JvmMemoryTest {
    */
   @Test
   void theStateIsRefusedByItsOwnSizeAndNotByGarbage() {
-    JvmMemory memory = new JvmMemory(1000);
-    assertThat(memory.hasRoom(699)).isTrue();
-    assertThat(memory.hasRoom(700)).isFalse();
-    assertThat(memory.hasRoom(699)).isTrue();
+    JvmMemory memory = new JvmMemory(1_000_000_000);
+    assertThat(memory.hasRoom(699_999_999)).isTrue();
+    assertThat(memory.hasRoom(700_000_000)).isFalse();
+    assertThat(memory.hasRoom(699_999_999)).isTrue();
+  }
+
+  @Test
+  void smallHeapKeepsAFixedAmountForRequests() {
+    assertThat(new JvmMemory(64L << 20).stateBytesMax()).isEqualTo(36L << 20);
   }
 }

@@ -17,8 +17,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** More names than the nodes' heaps can hold: refused, and nobody dies of it. */
 @Tag("long")
@@ -49,9 +50,13 @@ class MemoryFullTest {
     }
   }
 
-  @Test
-  void aFullHeapRefusesMoreFilesAndServesOn(@TempDir Path directory) throws Exception {
-    try (TestCluster cluster = new TestCluster(directory, Map.of("SANDSTORE_SNAPSHOT_MB", "64"));
+  @ParameterizedTest
+  @ValueSource(strings = {"64MiB", "364MiB"})
+  void aFullHeapRefusesMoreFilesAndServesOn(String heap, @TempDir Path directory) throws Exception {
+    TestCluster.certify(directory);
+    try (TestCluster cluster =
+            new TestCluster(
+                directory, Map.of("SANDSTORE_SNAPSHOT_MB", "64", "SANDSTORE_HEAP", heap));
         SandstoreClient client = cluster.client()) {
       client.mkdir("/links", 0755);
       AtomicInteger next = new AtomicInteger();
