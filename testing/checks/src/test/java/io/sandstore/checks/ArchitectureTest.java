@@ -473,7 +473,7 @@ class ArchitectureTest {
             "io.sandstore.namespace..",
             "io.sandstore.replication..")
         .and()
-        .haveNameNotMatching("io\\.sandstore\\.node\\.(QueuedTraffic.*|Router)")
+        .haveNameNotMatching("io\\.sandstore\\.node\\..*\\.(QueuedTraffic.*|Router)")
         .should()
         .callMethod(Header.Builder.class, "build")
         .orShould()
@@ -481,7 +481,7 @@ class ArchitectureTest {
         .check(all);
     noClasses()
         .that()
-        .haveFullyQualifiedName("io.sandstore.node.Router")
+        .haveFullyQualifiedName("io.sandstore.node.internal.request.Router")
         .should()
         .callMethod(Header.Builder.class, "build")
         .check(all);
