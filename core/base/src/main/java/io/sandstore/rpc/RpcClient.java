@@ -583,6 +583,9 @@ public final class RpcClient implements Closeable {
       try (link) {
         greet();
         ready.complete(this);
+        if (closed.isDone()) {
+          throw new IOException("closed"); // close() skips a connection that is not ready.
+        }
         keepAlive();
         Frame frame;
         while ((frame = link.receive()) != null) {
