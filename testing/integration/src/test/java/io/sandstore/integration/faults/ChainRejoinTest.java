@@ -6,6 +6,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.integration.TestCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -15,6 +16,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 @Tag("etcd")
 class ChainRejoinTest {
+
+  private static final String NODE = "io.sandstore.node.Node";
+  private static final String POOL = "io.sandstore.host.BufferPool";
 
   @TempDir Path directory;
 
@@ -26,7 +30,7 @@ class ChainRejoinTest {
         SandstoreClient client = cluster.client()) {
       String node = cluster.nodes.names().getLast();
       long pid = cluster.nodes.process(node).orElseThrow().pid();
-      long pools = liveInstances(pid, "io.sandstore.host.BufferPool");
+      long pools = instances(histogram(pid), POOL);
       assertThat(pools).isPositive();
       byte[] content = TestCluster.content(1, 5 << 20);
       TestCluster.write(client, "/file", content);
@@ -40,23 +44,29 @@ class ChainRejoinTest {
 
       assertThat(TestCluster.read(client, "/file")).isEqualTo(content);
       // Less than the keep-alive interval: the new node needs the memory to fetch its blocks.
-      for (int i = 0; i < 20 && liveInstances(pid, "io.sandstore.node.Node") > 1; i++) {
-        Thread.sleep(1000);
+      // A histogram can pause the node until it is removed again, so each follows a quiet period.
+      List<String> histogram = List.of();
+      for (int i = 0; i < 3 && instances(histogram, NODE) != 1; i++) {
+        Thread.sleep(12_000);
+        histogram = histogram(pid);
       }
-      assertThat(liveInstances(pid, "io.sandstore.node.Node")).isOne();
-      assertThat(liveInstances(pid, "io.sandstore.host.BufferPool")).isEqualTo(pools);
+      assertThat(instances(histogram, NODE)).isOne();
+      assertThat(instances(histogram, POOL)).isEqualTo(pools);
     }
   }
 
-  private static long liveInstances(long pid, String type) throws Exception {
+  private static List<String> histogram(long pid) throws Exception {
     String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
     Process process = new ProcessBuilder(jcmd, "" + pid, "GC.class_histogram").start();
-    try (var histogram = process.inputReader()) {
-      return histogram
-          .lines()
-          .filter(line -> line.endsWith(" " + type))
-          .mapToLong(line -> Long.parseLong(line.strip().split(" +", -1)[1]))
-          .sum();
+    try (var output = process.inputReader()) {
+      return output.lines().toList();
     }
+  }
+
+  private static long instances(List<String> histogram, String type) {
+    return histogram.stream()
+        .filter(line -> line.endsWith(" " + type))
+        .mapToLong(line -> Long.parseLong(line.strip().split(" +", -1)[1]))
+        .sum();
   }
 }
