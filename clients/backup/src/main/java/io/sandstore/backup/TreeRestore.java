@@ -4,7 +4,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.ClusterFeatures;
 import io.sandstore.wire.BackupEntry;
 import io.sandstore.wire.DirectoryEntry;
 import java.io.IOException;
@@ -146,8 +145,7 @@ final class TreeRestore {
 
   private void batchOrRestore(List<BackupEntry> names, FileData data, RestoreBatches batches)
       throws IOException {
-    NewFile small =
-        ClusterFeatures.hasBatches(client) ? readForBatch(names.getFirst(), data) : null;
+    NewFile small = client.supportsBatches() ? readForBatch(names.getFirst(), data) : null;
     if (small == null) {
       restoreInode(names, data, null);
     } else {

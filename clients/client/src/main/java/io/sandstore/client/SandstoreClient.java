@@ -518,6 +518,14 @@ public final class SandstoreClient implements Closeable {
     return cluster.clusterId();
   }
 
+  /**
+   * Returns true if the cluster accepts batch writes, which need feature level 10. May miss a rise
+   * of the level within the last 10 seconds.
+   */
+  public boolean supportsBatches() throws IOException {
+    return level.includes(ClusterLevel.RELEASE_0_3);
+  }
+
   /** Sends a request that does no work, to measure the cost of the network and the framing. */
   public void ping() throws IOException {
     cluster.call(Header.newBuilder().setPing(Ping.getDefaultInstance()));

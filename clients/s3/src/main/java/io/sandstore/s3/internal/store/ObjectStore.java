@@ -6,7 +6,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Condition;
 import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.client.internal.ClusterFeatures;
 import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -246,7 +245,7 @@ public final class ObjectStore {
   public StoredObject put(
       String bucket, String key, byte[] bytes, Attributes attributes, Conditions conditions)
       throws IOException {
-    if (bytes.length <= GroupCommit.PLAIN_BYTES_MAX || ClusterFeatures.hasBatches(client)) {
+    if (bytes.length <= GroupCommit.PLAIN_BYTES_MAX || client.supportsBatches()) {
       return publish(
           bucket,
           key,

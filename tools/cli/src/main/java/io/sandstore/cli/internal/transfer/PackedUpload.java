@@ -10,7 +10,6 @@ import io.sandstore.client.BatchWriter;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
-import io.sandstore.client.internal.ClusterFeatures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -91,7 +90,7 @@ final class PackedUpload {
   }
 
   private void uploadGroup(List<Item> group) throws IOException {
-    if (!ClusterFeatures.hasBatches(client)) {
+    if (!client.supportsBatches()) {
       return;
     }
     BatchWriter batch = new BatchWriter(client);
