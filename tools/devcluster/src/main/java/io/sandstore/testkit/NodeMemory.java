@@ -14,7 +14,7 @@ public final class NodeMemory {
   public static final String BLOCKS = "SANDSTORE_MEMORY_MB";
   public static final String BUFFERS = "SANDSTORE_BUFFERS";
 
-  /** Twice the young generation. */
+  /** A node needs a third of this for itself. */
   private static final long HEAP_MIN_MB = 64;
 
   private static final long MAX_MB = (1 << 20) - 1;
@@ -37,7 +37,12 @@ public final class NodeMemory {
     List<String> options = new ArrayList<>();
     String heap = settings.getOrDefault(HEAP, "");
     if (!heap.isBlank()) {
-      options.add("-Xmx" + heapMebibytes(HEAP, heap) + "m");
+      long mebibytes = heapMebibytes(HEAP, heap);
+      options.add("-Xmx" + mebibytes + "m");
+      if (mebibytes < 256) {
+        // The state must fit into the old generation, or every collection is a full one.
+        options.add("-Xmn" + mebibytes / 8 + "m");
+      }
       if (isHeapOverridden()) {
         throw new IllegalArgumentException(
             "-Xmx in _JAVA_OPTIONS would override the heap size " + heap + ": remove one of them");

@@ -18,7 +18,7 @@ final class JvmMemory implements Memory {
   private static final double STATE_SHARE = 0.7;
 
   /** The program, its connections and the requests in flight need this much of any heap. */
-  private static final long WORKING_BYTES = 28L << 20;
+  private static final long WORKING_BYTES = 22L << 20;
 
   private static final int PAGE_BYTES = 4096;
 

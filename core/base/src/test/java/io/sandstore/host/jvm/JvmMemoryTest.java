@@ -19,6 +19,6 @@ class JvmMemoryTest {
 
   @Test
   void smallHeapKeepsAFixedAmountForRequests() {
-    assertThat(new JvmMemory(64L << 20).stateBytesMax()).isEqualTo(36L << 20);
+    assertThat(new JvmMemory(64L << 20).stateBytesMax()).isEqualTo(42L << 20);
   }
 }
