@@ -18,8 +18,10 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
@@ -113,6 +115,20 @@ class MountCacheTest {
   }
 
   // --- Coherence ---
+
+  /** Linux cannot move its cached entry of the directory while the rename holds its lock. */
+  @Test
+  void directoryThatAnotherClientMovedCanBeRenamedAtTheLatestAfterALookup() throws Exception {
+    shell(here, "mkdir -p a/x b c; echo data >a/x/f");
+    shell(there, "mv a/x b/x");
+    try {
+      Files.move(here.resolve("b/x"), here.resolve("c/x"), StandardCopyOption.ATOMIC_MOVE);
+    } catch (FileSystemException e) {
+      assertThat(e).hasMessageContaining("Stale file handle");
+      shell(here, "test -d b/x; mv b/x c/x");
+    }
+    assertThat(shell(there, "find . -type f")).isEqualTo("./c/x/f");
+  }
 
   @ParameterizedTest
   @ValueSource(strings = {"two users", "root on a private mount", "write-back", "write-back alone"})
