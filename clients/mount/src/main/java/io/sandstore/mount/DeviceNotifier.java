@@ -2,9 +2,12 @@ package io.sandstore.mount;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -15,11 +18,17 @@ final class DeviceNotifier implements KernelNotifier {
   /** No drop depends on another, so further ones can queue: at most one for each open file. */
   private static final int THREADS = 16;
 
+  /**
+   * Each has a thread of its own, so that none delays a drop of pages. Further ones are skipped.
+   */
+  private static final int ENTRY_DROPS_MAX = 64;
+
   private static final int MESSAGE_BYTES = Fuse.OUT_HEADER_BYTES + 24;
   private static final long NO_PAGES = -1;
 
   private final FuseKernel kernel;
   private final int fd;
+  private final Semaphore entryDrops = new Semaphore(ENTRY_DROPS_MAX);
   private final ThreadPoolExecutor platformThreads =
       new ThreadPoolExecutor(
           THREADS,
@@ -54,6 +63,29 @@ final class DeviceNotifier implements KernelNotifier {
     }
   }
 
+  @Override
+  public CompletableFuture<Void> dropEntry(long parent, String name) {
+    if (!entryDrops.tryAcquire()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return CompletableFuture.runAsync(
+            () -> invalidateEntry(parent, name.getBytes(StandardCharsets.UTF_8)),
+            Thread.ofPlatform().name("drop entry").daemon()::start)
+        .whenComplete((_, _) -> entryDrops.release());
+  }
+
+  private void invalidateEntry(long parent, byte[] name) {
+    int bytes = Fuse.OUT_HEADER_BYTES + 16 + name.length + 1;
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment message = arena.allocate(bytes, 8);
+      header(message, bytes, Fuse.NOTIFY_INVAL_ENTRY, parent)
+          .putInt(name.length)
+          .putInt(0)
+          .put(name);
+      kernel.write(fd, message, bytes);
+    }
+  }
+
   /** Invalidates the attributes, and the pages from an offset to the end. */
   private boolean invalidate(long node, long offset) {
     try (Arena arena = Arena.ofConfined()) {
@@ -77,15 +109,12 @@ final class DeviceNotifier implements KernelNotifier {
   private static MemorySegment message(
       Arena arena, int code, long node, long offset, int payloadBytes) {
     MemorySegment message = arena.allocate(MESSAGE_BYTES, 8);
-    message
-        .asByteBuffer()
-        .order(ByteOrder.nativeOrder())
-        .putInt(MESSAGE_BYTES + payloadBytes)
-        .putInt(code)
-        .putLong(0)
-        .putLong(node)
-        .putLong(offset)
-        .putInt(payloadBytes);
+    header(message, MESSAGE_BYTES + payloadBytes, code, node).putLong(offset).putInt(payloadBytes);
     return message;
+  }
+
+  private static ByteBuffer header(MemorySegment message, int bytes, int code, long node) {
+    ByteBuffer out = message.asByteBuffer().order(ByteOrder.nativeOrder());
+    return out.putInt(bytes).putInt(code).putLong(0).putLong(node);
   }
 }

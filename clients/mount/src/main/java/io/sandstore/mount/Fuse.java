@@ -71,6 +71,7 @@ final class Fuse {
   static final int NOTIFY_RESEND = 7;
 
   static final int NOTIFY_INVAL_INODE = 2;
+  static final int NOTIFY_INVAL_ENTRY = 3;
   static final int NOTIFY_STORE = 4;
 
   // Flags of INIT.

@@ -1,9 +1,10 @@
 package io.sandstore.mount;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 
 /**
- * Tells the kernel to drop what it has cached of an inode. After either call the kernel also
+ * Tells the kernel to drop what it has cached of an inode. With attributes or pages it also
  * discards the inode's attributes in every response that is in flight. Thread-safe.
  */
 interface KernelNotifier {
@@ -24,4 +25,11 @@ interface KernelNotifier {
    * @param minimumSize evaluated after the pages are dropped; 0 leaves the size as it is
    */
   void dropPages(long node, LongSupplier minimumSize);
+
+  /**
+   * Starts to drop a directory entry and the unused entries below it.
+   *
+   * @return completes only after the requests for which the kernel has locked the parent
+   */
+  CompletableFuture<Void> dropEntry(long parent, String name);
 }

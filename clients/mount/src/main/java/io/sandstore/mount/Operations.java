@@ -9,6 +9,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.mount.DirectoryEntries.Entry;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
@@ -60,6 +61,7 @@ final class Operations implements FuseSession.Handler {
   private final KernelCache kernel;
   private final InodeCache inodes;
   private final RemovedDirectories removed = new RemovedDirectories();
+  private final DirectoryEntries entries;
   private final Durability durability;
   private final FileOperations files;
   private final Map<Long, OpenDirectory> directories = new ConcurrentHashMap<>();
@@ -86,6 +88,7 @@ final class Operations implements FuseSession.Handler {
     this.callers = new Callers(client);
     this.kernel = new KernelCache(client, ids, notifier);
     this.inodes = kernel.inodes();
+    this.entries = new DirectoryEntries(ids, notifier, inodes.clock());
     this.durability = new Durability(client, writeBackMemory);
     this.files = new FileOperations(client, callers, ids, kernel, durability, cachesWriters);
   }
@@ -128,7 +131,7 @@ final class Operations implements FuseSession.Handler {
       case Fuse.READLINK -> Replies.text(callers.of(request).inode(request.node()).readlink());
       case Fuse.SYMLINK -> inDirectory(request, Operations::symlink);
       case Fuse.MKNOD -> inDirectory(request, this::makeNode);
-      case Fuse.MKDIR -> inDirectory(request, Operations::mkdir);
+      case Fuse.MKDIR -> inDirectory(request, this::mkdir);
       case Fuse.LINK -> inDirectory(request, this::link);
       case Fuse.UNLINK -> remove(request, false);
       case Fuse.RMDIR -> remove(request, true);
@@ -188,9 +191,15 @@ final class Operations implements FuseSession.Handler {
 
   private ByteBuffer lookup(FuseRequest request) throws IOException {
     String name = request.nextName();
+    Entry entry = new Entry(request.node(), name);
     try {
       InodeCache.Inode found = inodes.lookup(callers.of(request), request.node(), name);
       long inode = found.stat().inode();
+      if (found.stat().isDirectory()) {
+        entries.found(entry, inode, request.pid());
+      } else {
+        entries.remove(entry);
+      }
       // Includes what programs here have written and not flushed.
       found = files.settle(inode) ? inodes.stat(inode) : found;
       found = kernel.pages().lookupExtends(found.stat()) ? stat(inode) : found;
@@ -199,6 +208,7 @@ final class Operations implements FuseSession.Handler {
           attributes(found.stat(), found.holeBytes()),
           kernel.nameTimeout(request.node(), name, found.stat()));
     } catch (PosixException e) {
+      entries.remove(entry);
       throw withoutDirectory(e);
     }
   }
@@ -208,9 +218,12 @@ final class Operations implements FuseSession.Handler {
     return directory.symlink(request.nextName(), name);
   }
 
-  private static FileStat mkdir(FuseRequest request, SandDirectory directory) throws IOException {
+  private FileStat mkdir(FuseRequest request, SandDirectory directory) throws IOException {
     int mode = request.nextInt();
-    return directory.mkdir(request.skip(4).nextName(), mode & 07777);
+    String name = request.skip(4).nextName();
+    FileStat created = directory.mkdir(name, mode & 07777);
+    entries.found(new Entry(request.node(), name), created.inode(), request.pid());
+    return created;
   }
 
   private FileStat makeNode(FuseRequest request, SandDirectory directory) throws IOException {
@@ -277,6 +290,10 @@ final class Operations implements FuseSession.Handler {
         default ->
             throw new KernelException(KernelException.EINVAL, "unsupported rename flags " + flags);
       }
+      entries.renamed(
+          new Entry(request.node(), name),
+          new Entry(toDirectory, newName),
+          flags == Fuse.RENAME_EXCHANGE);
       return Replies.NOTHING;
     } catch (PosixException e) {
       throw withoutDirectory(e);

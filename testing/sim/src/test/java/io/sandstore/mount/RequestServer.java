@@ -4,6 +4,7 @@ import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 
 /** What serves a mount, for a test that is its kernel. */
@@ -25,6 +26,11 @@ public final class RequestServer {
 
     @Override
     public void dropPages(long node, LongSupplier minimumSize) {}
+
+    @Override
+    public CompletableFuture<Void> dropEntry(long parent, String name) {
+      return CompletableFuture.completedFuture(null);
+    }
   }
 
   private final Operations operations;

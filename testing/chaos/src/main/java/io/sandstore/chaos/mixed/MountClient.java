@@ -201,19 +201,6 @@ final class MountClient implements Client.InPlace {
 
   @Override
   public void rename(String from, String to) throws Exception {
-    try {
-      move(from, to);
-    } catch (PosixException e) {
-      // Linux needs a lookup before it can rename a directory that another client has moved.
-      if (e.errno() != Errno.ESTALE || !call(() -> Files.isDirectory(local(from)))) {
-        throw e;
-      }
-      call(() -> Files.exists(local(to)));
-      move(from, to);
-    }
-  }
-
-  private void move(String from, String to) throws Exception {
     call(() -> Files.move(local(from), local(to), StandardCopyOption.ATOMIC_MOVE));
   }
 

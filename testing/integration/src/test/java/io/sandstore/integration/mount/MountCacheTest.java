@@ -18,7 +18,6 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -116,18 +115,43 @@ class MountCacheTest {
 
   // --- Coherence ---
 
-  /** Linux cannot move its cached entry of the directory while the rename holds its lock. */
+  /** Unlike mv, this looks nothing up before it calls rename. */
+  private void rename(String from, String to) throws IOException {
+    Files.move(here.resolve(from), here.resolve(to), StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"c/x", "a/x", "b/z", "c/empty"})
+  void movedDirectoryCanBeRenamed(String target) throws Exception {
+    shell(here, "mkdir -p x/sub a/empty b c; echo data >x/sub/f");
+    rename("x", "a/x");
+    shell(there, "mv a/x b; mv a/empty c");
+    rename("b/x", target);
+    assertThat(shell(there, "find . -type f")).isEqualTo("./" + target + "/sub/f");
+  }
+
+  /** 256 callers are four times as many as the mount drops entries for at once. */
   @Test
-  void directoryThatAnotherClientMovedCanBeRenamedAtTheLatestAfterALookup() throws Exception {
-    shell(here, "mkdir -p a/x b c; echo data >a/x/f");
-    shell(there, "mv a/x b/x");
-    try {
-      Files.move(here.resolve("b/x"), here.resolve("c/x"), StandardCopyOption.ATOMIC_MOVE);
-    } catch (FileSystemException e) {
-      assertThat(e).hasMessageContaining("Stale file handle");
-      shell(here, "test -d b/x; mv b/x c/x");
-    }
-    assertThat(shell(there, "find . -type f")).isEqualTo("./c/x/f");
+  void movedDirectoriesCanBeLookedUpAtOnce() throws Exception {
+    shell(here, "mkdir a b; cd a; mkdir $(seq 256)");
+    shell(there, "mv a/* b");
+    assertThat(shell(here, "for i in $(seq 256); do ls -d b/$i & done | wc -l")).isEqualTo("256");
+  }
+
+  @Test
+  void movedDirectoryCanBeLookedUpWhileItsOldParentIsBusy() throws Exception {
+    shell(here, "mkdir a b; cd a; mkdir $(seq 20)");
+    shell(there, "mv a/* b");
+    String script = "touch $(seq -f a/f%g 300) & ls -d $(seq -f b/%g 20) | wc -l; wait";
+    assertThat(shell(here, script)).isEqualTo("20");
+  }
+
+  @Test
+  void movedDirectoryStaysTheWorkingDirectory() throws Exception {
+    String script =
+        "mkdir -p a/x b; cd a/x; mv %s/a/x %<s/b; touch %s/b/x/f; ls; /bin/pwd -P"
+            .formatted(there, here);
+    assertThat(shell(here, script)).isEqualTo("f\n" + here.resolve("b/x").toRealPath());
   }
 
   @ParameterizedTest
