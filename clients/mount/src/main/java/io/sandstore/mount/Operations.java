@@ -208,7 +208,9 @@ final class Operations implements FuseSession.Handler {
           attributes(found.stat(), found.holeBytes()),
           kernel.nameTimeout(request.node(), name, found.stat()));
     } catch (PosixException e) {
-      entries.remove(entry);
+      if (e.errno() == Errno.ENOENT) {
+        entries.remove(entry);
+      }
       throw withoutDirectory(e);
     }
   }
