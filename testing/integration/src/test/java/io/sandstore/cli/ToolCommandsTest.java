@@ -709,6 +709,23 @@ class ToolCommandsTest {
   }
 
   @Test
+  void mismatchReturnsTheOffsetOfTheFirstDifference() throws Exception {
+    byte[] bytes = TestCluster.content(8, 1_500_000);
+    TestCluster.write(client, "/file", bytes);
+    TreeTransfer copy = new TreeTransfer(client, 1);
+    Path file = Files.write(local.resolve("file"), bytes);
+    assertThat(copy.mismatch(file, "/file", bytes.length)).isEqualTo(-1);
+    for (int length : new int[] {7, bytes.length + 1}) {
+      Files.write(file, Arrays.copyOf(bytes, length));
+      assertThat(copy.mismatch(file, "/file", bytes.length))
+          .isEqualTo(Math.min(length, bytes.length));
+    }
+    bytes[1_200_000]++;
+    Files.write(file, bytes);
+    assertThat(copy.mismatch(file, "/file", bytes.length)).isEqualTo(1_200_000);
+  }
+
+  @Test
   void aFileThatIsWrittenInPlaceKeepsItsIdentity() throws Exception {
     Path file = Files.writeString(local.resolve("file"), "new");
     write("/file", "old, and longer");

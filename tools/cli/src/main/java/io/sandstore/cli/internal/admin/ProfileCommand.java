@@ -36,13 +36,11 @@ public final class ProfileCommand {
   void list(@Option(names = "--json", description = JSON) boolean json) throws IOException {
     List<Map<String, Object>> all = new ArrayList<>();
     for (String name : Profile.names()) {
-      Map<String, Object> entry;
       try {
-        entry = json(Profile.named(name));
+        all.add(json(Profile.named(name)));
       } catch (IllegalArgumentException e) {
-        entry = new LinkedHashMap<>(Map.of("name", name, "refused", describe(e)));
+        all.add(Map.of("name", name, "refused", describe(e)));
       }
-      all.add(entry);
     }
     if (json) {
       Output.json(all);
@@ -152,11 +150,8 @@ public final class ProfileCommand {
     Profile b = Profile.named(second);
     List<Difference> differences = differences(a, b);
     if (json) {
-      Map<String, Object> both = new LinkedHashMap<>();
-      both.put("a", a.name());
-      both.put("b", b.name());
-      both.put("differences", differences);
-      Output.json(both);
+      record Comparison(String a, String b, List<Difference> differences) {}
+      Output.json(new Comparison(a.name(), b.name(), differences));
       return;
     }
     int width = Math.max(12, Math.max(a.name().length(), b.name().length()) + 2);

@@ -154,8 +154,9 @@ public final class StatusCommand extends FileCommand {
         .filter(warning -> !warning.isEmpty())
         .distinct()
         .forEach(warning -> System.out.println("warning: " + warning));
-    MemberTable.lines(new MemberView(all)).forEach(System.out::println);
-    printLevels(all);
+    MemberView view = new MemberView(all);
+    MemberTable.lines(view).forEach(System.out::println);
+    printLevels(view.responding());
     printGeneration(all);
     printDoors(all);
     printLoad(all);
@@ -173,12 +174,7 @@ public final class StatusCommand extends FileCommand {
   }
 
   /** The cluster's, and what each node knows while they differ. */
-  private static void printLevels(ClusterStatus all) {
-    List<NodeStatus> nodes =
-        all.getNodesList().stream()
-            .filter(ClusterStatus.Entry::hasStatus)
-            .map(ClusterStatus.Entry::getStatus)
-            .toList();
+  private static void printLevels(List<NodeStatus> nodes) {
     int level = nodes.stream().mapToInt(NodeStatus::getFeatureLevel).max().orElse(0);
     boolean same = nodes.stream().allMatch(s -> s.getKnownLevel() == level);
     String known =

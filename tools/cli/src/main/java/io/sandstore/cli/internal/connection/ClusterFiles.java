@@ -9,6 +9,7 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Optional;
 
 /** Operations on paths and files in a cluster that several commands need. */
@@ -19,7 +20,24 @@ public final class ClusterFiles {
     int read(ByteBuffer into, long offset) throws IOException;
   }
 
+  public interface Call {
+    void run() throws IOException;
+  }
+
   private ClusterFiles() {}
+
+  /** Runs a call. Returns false if it fails with an expected error, and throws any other. */
+  public static boolean attempt(Call call, Errno... expected) throws IOException {
+    try {
+      call.run();
+      return true;
+    } catch (PosixException e) {
+      if (List.of(expected).contains(e.errno())) {
+        return false;
+      }
+      throw e;
+    }
+  }
 
   public static String join(String directory, String name) {
     if (name.isEmpty()) {
@@ -57,13 +75,7 @@ public final class ClusterFiles {
   }
 
   public static void unlinkIfExists(SandstoreClient client, String path) throws IOException {
-    try {
-      client.unlink(path);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-    }
+    attempt(() -> client.unlink(path), Errno.ENOENT);
   }
 
   public static SandFile openToRead(SandstoreClient client, String path) throws IOException {

@@ -34,9 +34,13 @@ public record Location(List<String> seeds, String path) {
     if (authority == null || authority.isEmpty()) {
       return new Location(List.of(), normalize(url.group(2)));
     }
-    List<String> seeds =
-        checked(
-            authority, "a URL", "sand://HOST:PORT/path, or sand:/path for the cluster of --target");
+    List<String> seeds = Addresses.split(authority);
+    for (String address : seeds.isEmpty() ? List.of(authority) : seeds) {
+      if (!Addresses.isWellFormed(address)) {
+        throw invalid(
+            address, "a URL", "sand://HOST:PORT/path, or sand:/path for the cluster of --target");
+      }
+    }
     return new Location(seeds, normalize(decode(url.group(2))));
   }
 
@@ -97,16 +101,6 @@ public record Location(List<String> seeds, String path) {
       throw invalid(text, source, "HOST:PORT");
     }
     return text;
-  }
-
-  private static List<String> checked(String list, String source, String expected) {
-    List<String> addresses = Addresses.split(list);
-    for (String address : addresses.isEmpty() ? List.of(list) : addresses) {
-      if (!Addresses.isWellFormed(address)) {
-        throw invalid(address, source, expected);
-      }
-    }
-    return addresses;
   }
 
   private static IllegalArgumentException invalid(String address, String source, String expected) {

@@ -84,17 +84,8 @@ public final class Patterns {
   }
 
   private static boolean exists(SandstoreClient client, String path) throws IOException {
-    try {
-      client.lstat(path);
-      return true;
-    } catch (PosixException e) {
-      if (e.errno() == Errno.ENOENT
-          || e.errno() == Errno.ENOTDIR
-          || e.errno() == Errno.ENAMETOOLONG) {
-        return false;
-      }
-      throw e;
-    }
+    return ClusterFiles.attempt(
+        () -> client.lstat(path), Errno.ENOENT, Errno.ENOTDIR, Errno.ENAMETOOLONG);
   }
 
   /** True if a pattern such as {@code /*} fits whatever is in the root, without naming any. */

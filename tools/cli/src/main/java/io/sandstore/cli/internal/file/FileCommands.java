@@ -18,7 +18,6 @@ import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
@@ -145,13 +144,10 @@ public final class FileCommands {
       byte[] bytes = new byte[1 << 20];
       for (String path : Patterns.expand(client, paths)) {
         try (SandFile file = ClusterFiles.openToRead(client, path)) {
-          int count;
-          while ((count = file.read(ByteBuffer.wrap(bytes))) >= 0) {
-            System.out.write(bytes, 0, count);
-            if (System.out.checkError()) {
-              return; // whose exit code that is: Main
-            }
-          }
+          ReadCommands.print(file, bytes, ReadCommands.ALL, ReadCommands.ALL);
+        }
+        if (System.out.checkError()) {
+          return; // whose exit code that is: Main
         }
       }
     }

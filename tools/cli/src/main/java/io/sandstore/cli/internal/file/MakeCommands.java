@@ -81,10 +81,6 @@ public final class MakeCommands {
           && !(noDereference && client.lstat(path).isSymlink())) {
         path = ClusterFiles.join(path, ClusterFiles.name(absolute(symbolic ? "/" + to : to)));
       }
-      make(client, path);
-    }
-
-    private void make(SandstoreClient client, String path) throws IOException {
       if (!force) {
         name(client, path);
         return;
@@ -249,22 +245,16 @@ public final class MakeCommands {
         throw new IllegalArgumentException(
             "invalid template " + template + ": the file name must contain XXX");
       }
+      var exclusive = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
       for (int i = 0; i < TRIES; i++) {
         String path = place.group(1) + letters(place.group(2).length()) + place.group(3);
-        try {
-          if (directory) {
-            client.mkdir(path, 0700);
-          } else {
-            client
-                .open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL), 0600)
-                .close();
-          }
+        ClusterFiles.Call create =
+            directory
+                ? () -> client.mkdir(path, 0700)
+                : () -> client.open(path, exclusive, 0600).close();
+        if (ClusterFiles.attempt(create, Errno.EEXIST)) {
           System.out.println(Escapes.value(path));
           return;
-        } catch (PosixException e) {
-          if (e.errno() != Errno.EEXIST) {
-            throw e;
-          }
         }
       }
       throw new PosixException(

@@ -23,8 +23,32 @@ public final class ReadCommands {
 
   private static final int PIECE_BYTES = 64 << 10;
   private static final long STANDARD_LINES = 10;
+  static final long ALL = Long.MAX_VALUE;
 
   private ReadCommands() {}
+
+  /**
+   * Prints a file from its position until its end, either limit, or an error of standard output.
+   */
+  static void print(SandFile file, byte[] buffer, long bytesMax, long linesMax) throws IOException {
+    long bytes = 0;
+    long lines = 0;
+    while (bytes < bytesMax && lines < linesMax && !System.out.checkError()) {
+      int count =
+          file.read(ByteBuffer.wrap(buffer, 0, (int) Math.min(buffer.length, bytesMax - bytes)));
+      if (count < 0) {
+        return;
+      }
+      int end = linesMax == ALL ? count : 0;
+      while (end < count && lines < linesMax) {
+        if (buffer[end++] == '\n') {
+          lines++;
+        }
+      }
+      System.out.write(buffer, 0, end);
+      bytes += end;
+    }
+  }
 
   /** What both have. */
   abstract static class Part extends FileCommand {
@@ -43,10 +67,11 @@ public final class ReadCommands {
         description = "number of bytes, instead of lines")
     @Nullable String bytesOption;
 
-    /** Set by {@link #check}; the one that does not apply is -1. */
-    long lines = -1;
+    /** Set by {@link #check}; the one that does not apply is {@link #ALL}. */
+    long lines = ALL;
 
-    long bytes = -1;
+    long bytes = ALL;
+    final byte[] piece = new byte[PIECE_BYTES];
 
     void check() {
       if (linesOption != null && bytesOption != null) {
@@ -63,51 +88,31 @@ public final class ReadCommands {
       return units.parse(option, text, 0, Long.MAX_VALUE);
     }
 
-    static void title(List<String> all, String path) {
-      if (all.size() > 1) {
-        System.out.printf("==> %s <==%n", Escapes.value(path));
+    abstract void show(SandFile file) throws IOException;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException, InterruptedException {
+      check();
+      showAll(client, Patterns.expand(client, paths));
+    }
+
+    void showAll(SandstoreClient client, List<String> all)
+        throws IOException, InterruptedException {
+      for (String path : all) {
+        if (all.size() > 1) {
+          System.out.printf("==> %s <==%n", Escapes.value(path));
+        }
+        try (SandFile file = ClusterFiles.openToRead(client, path)) {
+          show(file);
+        }
       }
     }
   }
 
   public static final class Head extends Part {
     @Override
-    protected void run(SandstoreClient client) throws IOException {
-      check();
-      List<String> all = Patterns.expand(client, paths);
-      for (String path : all) {
-        title(all, path);
-        try (SandFile file = ClusterFiles.openToRead(client, path)) {
-          show(file);
-        }
-      }
-    }
-
-    private void show(SandFile file) throws IOException {
-      byte[] piece = new byte[PIECE_BYTES];
-      long linesLeft = lines;
-      long bytesLeft = bytes;
-      while (lines >= 0 ? linesLeft > 0 : bytesLeft > 0) {
-        int most = lines >= 0 ? piece.length : (int) Math.min(piece.length, bytesLeft);
-        int count = file.read(ByteBuffer.wrap(piece, 0, most));
-        if (count < 0) {
-          return;
-        }
-        int end = 0;
-        if (lines < 0) {
-          end = count;
-          bytesLeft -= count;
-        }
-        while (lines >= 0 && end < count && linesLeft > 0) {
-          if (piece[end++] == '\n') {
-            linesLeft--;
-          }
-        }
-        System.out.write(piece, 0, end);
-        if (System.out.checkError()) {
-          return;
-        }
-      }
+    void show(SandFile file) throws IOException {
+      print(file, piece, bytes, lines);
     }
   }
 
@@ -143,22 +148,13 @@ public final class ReadCommands {
     }
 
     @Override
-    protected void run(SandstoreClient client) throws IOException, InterruptedException {
-      check();
-      List<String> all = Patterns.expand(client, paths);
+    void showAll(SandstoreClient client, List<String> all)
+        throws IOException, InterruptedException {
       if (follow && (all.size() != 1 || intervalMs < 1)) {
         throw new IllegalArgumentException(
             "-f needs exactly one file and an --interval of at least 1 ms");
       }
-      for (String path : all) {
-        title(all, path);
-        try (SandFile file = ClusterFiles.openToRead(client, path)) {
-          FileStat stat = file.stat();
-          inode = stat.inode();
-          shown = begin(file, stat.size());
-          show(file);
-        }
-      }
+      super.showAll(client, all);
       while (follow && !System.out.checkError()) {
         Thread.sleep(Duration.ofMillis(intervalMs));
         more(client, all.getFirst());
@@ -176,30 +172,32 @@ public final class ReadCommands {
       }
       if (stat.size() > shown) {
         try (SandFile file = ClusterFiles.openToRead(client, path)) {
-          show(file);
+          printFrom(file, shown);
         }
       }
     }
 
-    private void show(SandFile file) throws IOException {
-      byte[] piece = new byte[PIECE_BYTES];
-      int count;
-      while ((count = file.read(ByteBuffer.wrap(piece), shown)) >= 0 && !System.out.checkError()) {
-        System.out.write(piece, 0, count);
-        shown += count;
-      }
-      System.out.flush();
+    @Override
+    void show(SandFile file) throws IOException {
+      FileStat stat = file.stat();
+      inode = stat.inode();
+      printFrom(file, begin(file, stat.size()));
+    }
+
+    private void printFrom(SandFile file, long offset) throws IOException {
+      file.seek(offset);
+      print(file, piece, ALL, ALL);
+      shown = file.position();
     }
 
     /** Where what is to be shown begins. */
     private long begin(SandFile file, long size) throws IOException {
-      if (lines < 0) {
+      if (lines == ALL) {
         return Math.max(0, size - bytes);
       }
       if (lines == 0) {
         return size;
       }
-      byte[] piece = new byte[PIECE_BYTES];
       long ends = 0;
       for (long end = size; end > 0; ) {
         int length = (int) Math.min(piece.length, end);

@@ -120,10 +120,17 @@ public final class DemoCommand implements Callable<Integer> {
       TreeTransfer copy = new TreeTransfer(client, 8);
       Plan plan = TreeTransfer.plan(tree);
       say("Copy %s: %d files, %s".formatted(tree, plan.files().size(), Text.bytes(plan.bytes())));
-      measuredPut(copy, plan, "/first", "into the cluster");
+      try (ProgressBar bar = bar("put", plan)) {
+        copy.put(plan, tree, "/first", bar);
+        rate("into the cluster, durable on three nodes", plan, bar);
+      }
       Path out = work.resolve("out");
-      measuredGet(copy, "/first", out);
-      if (!matches("", item -> sameLocally(item, out))) {
+      Plan stored = copy.plan("/first");
+      try (ProgressBar bar = bar("get", stored)) {
+        copy.get(stored, "/first", out, bar);
+        rate("out of the cluster", stored, bar);
+      }
+      if (!matches("", item -> difference(item, out))) {
         return false;
       }
       say("Metadata: create, stat and remove 500 files");
@@ -144,22 +151,12 @@ public final class DemoCommand implements Callable<Integer> {
     return true;
   }
 
-  private void measuredPut(TreeTransfer copy, Plan plan, String target, String what)
-      throws Exception {
-    try (ProgressBar bar =
-        new ProgressBar(System.out, "put").of(plan.bytes(), plan.files().size())) {
-      copy.put(plan, tree, target, bar);
-      row(what + ", durable on three nodes", "%.0f MB/s", plan.bytes() / 1e6 / bar.seconds());
-    }
+  private static ProgressBar bar(String title, Plan plan) {
+    return new ProgressBar(System.out, title).of(plan.bytes(), plan.files().size());
   }
 
-  private void measuredGet(TreeTransfer copy, String source, Path out) throws Exception {
-    Plan plan = copy.plan(source);
-    try (ProgressBar bar =
-        new ProgressBar(System.out, "get").of(plan.bytes(), plan.files().size())) {
-      copy.get(plan, source, out, bar);
-      row("out of the cluster", "%.0f MB/s", plan.bytes() / 1e6 / bar.seconds());
-    }
+  private void rate(String what, Plan plan, ProgressBar bar) {
+    row(what, "%.0f MB/s", plan.bytes() / 1e6 / bar.seconds());
   }
 
   private void measureMetadata(SandstoreClient client) throws IOException {
@@ -199,7 +196,7 @@ public final class DemoCommand implements Callable<Integer> {
   private boolean copyAndKill(
       LocalCluster cluster, SandstoreClient client, TreeTransfer copy, Plan plan) throws Exception {
     AtomicReference<Exception> failure = new AtomicReference<>();
-    ProgressBar bar = new ProgressBar(System.out, "put").of(plan.bytes(), plan.files().size());
+    ProgressBar bar = bar("put", plan);
     Thread copier =
         Thread.ofVirtual()
             .start(
@@ -229,21 +226,26 @@ public final class DemoCommand implements Callable<Integer> {
     }
     System.out.println("the copy completed on two nodes; reading it back");
     boolean whole =
-        matches("/first: ", item -> sameInCluster(client, copy, item, "/first"))
-            && matches("/second: ", item -> sameInCluster(client, copy, item, "/second"));
+        matches("/first: ", item -> difference(client, copy, item, "/first"))
+            && matches("/second: ", item -> difference(client, copy, item, "/second"));
     cluster.start(primary);
     cluster.awaitPrimary(3, Duration.ofSeconds(60));
     System.out.printf("%s is back, caught up and ready%n", primary);
     return whole;
   }
 
+  interface Comparison {
+    /** Describes how a file differs from its copy, or returns "". */
+    String difference(Item item) throws IOException;
+  }
+
   /** Compares every file of the tree with its copy, and prints the result after a label. */
-  private boolean matches(String label, TreeTransfer.Comparison comparison) throws IOException {
+  private boolean matches(String label, Comparison comparison) throws IOException {
     List<Item> files = TreeTransfer.plan(tree).files();
     for (Item item : files) {
       String problem;
       try {
-        problem = comparison.same(item) ? "" : "content differs";
+        problem = comparison.difference(item);
       } catch (PosixException | NoSuchFileException e) {
         problem = ErrorText.of(e);
       }
@@ -256,20 +258,28 @@ public final class DemoCommand implements Callable<Integer> {
     return true;
   }
 
-  private boolean sameInCluster(SandstoreClient client, TreeTransfer copy, Item item, String root)
+  private String difference(SandstoreClient client, TreeTransfer copy, Item item, String root)
       throws IOException {
     String path = ClusterFiles.join(root, item.path());
     FileStat stat = client.lstat(path);
     return stat.isSymlink()
-        ? client.readlink(path).equals(item.linkTarget())
-        : stat.size() == item.size() && copy.same(tree.resolve(item.path()), path, item.size());
+        ? linkDifference(item, client.readlink(path))
+        : differenceAt(copy.mismatch(tree.resolve(item.path()), path, stat.size()));
   }
 
-  private boolean sameLocally(Item item, Path root) throws IOException {
+  String difference(Item item, Path root) throws IOException {
     Path copy = root.resolve(item.path());
     return item.linkTarget().isEmpty()
-        ? Files.mismatch(tree.resolve(item.path()), copy) < 0
-        : Files.readSymbolicLink(copy).toString().equals(item.linkTarget());
+        ? differenceAt(Files.mismatch(tree.resolve(item.path()), copy))
+        : linkDifference(item, Files.readSymbolicLink(copy).toString());
+  }
+
+  private static String differenceAt(long mismatch) {
+    return mismatch < 0 ? "" : "differs at byte " + mismatch;
+  }
+
+  private static String linkDifference(Item item, String target) {
+    return target.equals(item.linkTarget()) ? "" : "link target differs";
   }
 
   private static void say(String what) {

@@ -1,14 +1,13 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.KeptXattrs;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -63,17 +62,9 @@ final class Replacement {
   private static boolean keepGroup(SandstoreClient client, String path, FileStat old)
       throws IOException {
     AttributeChange group = AttributeChange.NONE.withGid(old.gid());
-    for (AttributeChange change : List.of(group.withUid(old.uid()), group)) {
-      try {
-        client.setattr(path, change);
-        return true;
-      } catch (PosixException e) {
-        if (e.errno() != Errno.EPERM) {
-          throw e;
-        }
-      }
-    }
-    return false;
+    AttributeChange both = group.withUid(old.uid());
+    return ClusterFiles.attempt(() -> client.setattr(path, both), Errno.EPERM)
+        || ClusterFiles.attempt(() -> client.setattr(path, group), Errno.EPERM);
   }
 
   private static void warnIfWider(String path, @Nullable FileStat old, AttributeChange change) {

@@ -1,8 +1,8 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.client.SandFile;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -58,17 +58,10 @@ final class SparseCopy {
       @Override
       public long skipHole() throws IOException {
         long at = file.position();
-        long end;
-        try {
-          end = file.seekData(at);
-        } catch (PosixException e) {
-          if (e.errno() != Errno.ENXIO) {
-            throw e;
-          }
-          end = Math.max(at, file.stat().size());
+        if (!ClusterFiles.attempt(() -> file.seek(file.seekData(at)), Errno.ENXIO)) {
+          file.seek(Math.max(at, file.stat().size()));
         }
-        file.seek(end);
-        return end - at;
+        return file.position() - at;
       }
     };
   }
@@ -128,7 +121,7 @@ final class SparseCopy {
   static void copy(Source in, Sink out, long size, ProgressBar bar) throws IOException {
     ByteBuffer buffer = ByteBuffer.allocateDirect(Math.clamp(size, COPY_BYTES_MIN, COPY_BYTES_MAX));
     boolean hole = false;
-    while (fill(in, buffer.clear())) {
+    while (ClusterFiles.fill((into, _) -> in.read(into), buffer.clear(), 0) > 0) {
       bar.bytes(buffer.remaining());
       while (buffer.hasRemaining()) {
         int count = Math.min(buffer.remaining(), HOLE_BYTES);
@@ -148,14 +141,5 @@ final class SparseCopy {
     if (hole) {
       out.endAtPosition();
     }
-  }
-
-  /** False at the end. */
-  private static boolean fill(Source in, ByteBuffer buffer) throws IOException {
-    int count = 0;
-    while (buffer.hasRemaining() && count >= 0) {
-      count = in.read(buffer);
-    }
-    return buffer.flip().hasRemaining();
   }
 }

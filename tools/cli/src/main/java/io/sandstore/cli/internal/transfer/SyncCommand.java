@@ -75,53 +75,43 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
       description = "print each change")
   boolean verbose;
 
-  /** One end of it. */
-  private interface End {
-    /** What is there; nothing if there is no such directory. */
-    @Nullable Plan plan() throws IOException;
+  /**
+   * The two directories. The target is {@code remote} if {@code up}, and otherwise {@code local}.
+   */
+  private record Trees(
+      SandstoreClient client, TreeTransfer copy, Path local, String remote, boolean up) {
 
-    void remove(Item item, boolean directory) throws IOException;
-
-    void setAttributes(Item item) throws IOException;
-  }
-
-  /** A directory of the cluster. */
-  private record Remote(SandstoreClient client, TreeTransfer copy, String root) implements End {
-    @Override
-    public @Nullable Plan plan() throws IOException {
-      return ClusterFiles.find(client, root, true).isPresent() ? copy.plan(root) : null;
+    /** Lists one of them, or returns null if it does not exist. */
+    @Nullable Plan plan(boolean inCluster) throws IOException {
+      if (inCluster) {
+        return ClusterFiles.find(client, remote, true).isPresent() ? copy.plan(remote) : null;
+      }
+      return Files.exists(local) ? TreeTransfer.plan(local.toRealPath()) : null;
     }
 
-    @Override
-    public void remove(Item item, boolean directory) throws IOException {
-      if (directory) {
-        client.rmdir(ClusterFiles.join(root, item.path()));
-      } else {
-        client.unlink(ClusterFiles.join(root, item.path()));
+    boolean sameBytes(Item item) throws IOException {
+      String path = ClusterFiles.join(remote, item.path());
+      return copy.mismatch(TreeTransfer.local(local, item), path, item.size()) < 0;
+    }
+
+    void removeFromTarget(List<Node> nodes) throws IOException {
+      for (Node node : nodes) {
+        if (!up) {
+          Files.delete(TreeTransfer.local(local, node.item));
+        } else if (node.directory) {
+          client.rmdir(ClusterFiles.join(remote, node.item.path()));
+        } else {
+          client.unlink(ClusterFiles.join(remote, node.item.path()));
+        }
       }
     }
 
-    @Override
-    public void setAttributes(Item item) throws IOException {
-      Replacement.update(client, ClusterFiles.join(root, item.path()), copy.attributes(item));
-    }
-  }
-
-  /** A directory of this machine. */
-  private record Local(TreeTransfer copy, Path root) implements End {
-    @Override
-    public @Nullable Plan plan() throws IOException {
-      return Files.exists(root) ? TreeTransfer.plan(root.toRealPath()) : null;
-    }
-
-    @Override
-    public void remove(Item item, boolean directory) throws IOException {
-      Files.delete(TreeTransfer.local(root, item));
-    }
-
-    @Override
-    public void setAttributes(Item item) throws IOException {
-      copy.keepAttributes(item, TreeTransfer.local(root, item));
+    void setAttributes(Item item) throws IOException {
+      if (up) {
+        Replacement.update(client, ClusterFiles.join(remote, item.path()), copy.attributes(item));
+      } else {
+        copy.keepAttributes(item, TreeTransfer.local(local, item));
+      }
     }
   }
 
@@ -170,29 +160,16 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
         new TreeTransfer(client, parallel, TreeTransfer.Way.REPLACE, keep, temporaries);
     String remote = remotePath(up ? to : from);
     Path local = Location.local(up ? from : to);
-    End inside = new Remote(client, copy, remote);
-    End outside = new Local(copy, local);
-    Plan source = directory(up ? outside.plan() : inside.plan(), from);
-    Plan target = up ? inside.plan() : outside.plan();
-    End end = up ? inside : outside;
-    Work work =
-        compare(
-            copy,
-            source,
-            target == null ? Map.of() : nodes(directory(target, to)),
-            item ->
-                copy.same(
-                    TreeTransfer.local(local, item),
-                    ClusterFiles.join(remote, item.path()),
-                    item.size()));
+    Trees trees = new Trees(client, copy, local, remote, up);
+    Plan source = directory(trees.plan(!up), from);
+    Plan target = trees.plan(up);
+    Work work = compare(trees, source, target == null ? Map.of() : nodes(directory(target, to)));
     print(work);
     NameCollisions collisions = new NameCollisions();
     if (!dryRun) {
-      for (Node node : work.inTheWay) {
-        end.remove(node.item, node.directory);
-      }
+      trees.removeFromTarget(work.inTheWay);
       if (!up) {
-        leaveOutCollisions(work, end, source, remote, local, collisions);
+        leaveOutCollisions(work, trees, source, collisions);
       }
       long bytes = work.files.stream().mapToLong(Item::size).sum();
       Plan rest = new Plan(work.directories, work.files, List.of(), bytes);
@@ -204,28 +181,24 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
         }
         report(rest, bar);
       }
-      for (Node node : work.surplus) {
-        end.remove(node.item, node.directory);
-      }
+      trees.removeFromTarget(work.surplus);
       for (Item item : work.attributes) {
-        end.setAttributes(item);
+        trees.setAttributes(item);
       }
     }
     requireAll(source.skipped(), collisions.skipped());
   }
 
   private static void leaveOutCollisions(
-      Work work, End end, Plan source, String root, Path target, NameCollisions collisions)
-      throws IOException {
+      Work work, Trees trees, Plan source, NameCollisions collisions) throws IOException {
     if (!work.surplus.isEmpty()
-        && !new NameCollisions().without(source, root, target, true).equals(source)) {
+        && !new NameCollisions().without(source, trees.remote, trees.local, true).equals(source)) {
       // After a rename that changed only the case, the old name must go first.
-      for (Node node : work.surplus) {
-        end.remove(node.item, node.directory);
-      }
+      trees.removeFromTarget(work.surplus);
       work.surplus.clear();
     }
-    Set<String> copyable = nodes(collisions.without(source, root, target, true)).keySet();
+    Set<String> copyable =
+        nodes(collisions.without(source, trees.remote, trees.local, true)).keySet();
     for (List<Item> items : List.of(work.directories, work.files, work.attributes)) {
       items.removeIf(item -> !copyable.contains(item.path()));
     }
@@ -248,9 +221,7 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
     return nodes;
   }
 
-  private Work compare(
-      TreeTransfer copy, Plan source, Map<String, Node> target, TreeTransfer.Comparison bytes)
-      throws IOException {
+  private Work compare(Trees trees, Plan source, Map<String, Node> target) throws IOException {
     Work work = new Work();
     Map<String, Node> wanted = nodes(source);
     Set<String> kept = new HashSet<>(source.skipped());
@@ -283,10 +254,10 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
       Node there = target.get(item.path());
       if (there == null
           || !there.isKindOf(new Node(item, false))
-          || !isSame(item, there.item, bytes)) {
+          || !isSame(item, there.item, trees)) {
         work.files.add(item);
         changed.add(ClusterFiles.parent(item.path()));
-      } else if (!item.isLink() && !copy.sameAttributes(item, there.item)) {
+      } else if (!item.isLink() && !trees.copy.sameAttributes(item, there.item)) {
         work.attributes.add(item);
       }
     }
@@ -301,19 +272,19 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
       Node there = target.get(item.path());
       if (there != null
           && there.directory
-          && (changed.contains(item.path()) || !copy.sameAttributes(item, there.item))) {
+          && (changed.contains(item.path()) || !trees.copy.sameAttributes(item, there.item))) {
         work.attributes.add(item);
       }
     }
     return work;
   }
 
-  private boolean isSame(Item item, Item there, TreeTransfer.Comparison bytes) throws IOException {
+  private boolean isSame(Item item, Item there, Trees trees) throws IOException {
     if (item.isLink()) {
       return item.linkTarget().equals(there.linkTarget());
     }
     return item.size() == there.size()
-        && (checksum ? bytes.same(item) : item.mtimeMs() == there.mtimeMs());
+        && (checksum ? trees.sameBytes(item) : item.mtimeMs() == there.mtimeMs());
   }
 
   private void print(Work work) {

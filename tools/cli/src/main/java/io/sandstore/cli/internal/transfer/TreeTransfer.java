@@ -1,6 +1,10 @@
 package io.sandstore.cli.internal.transfer;
 
 import static io.sandstore.cli.internal.connection.ClusterFiles.join;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.sandstore.backup.Parallel;
 import io.sandstore.cli.internal.connection.ClusterFiles;
@@ -26,9 +30,9 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
+import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileAttribute;
@@ -138,11 +142,6 @@ public final class TreeTransfer {
     }
   }
 
-  /** Compares an item with its copy. */
-  public interface Comparison {
-    boolean same(Item item) throws IOException;
-  }
-
   // --- Into the cluster ---
 
   /**
@@ -239,13 +238,10 @@ public final class TreeTransfer {
     Set<String> created = new HashSet<>();
     for (Item directory : plan.directories) {
       String path = join(target, directory.path);
-      try {
-        client.mkdir(path, (directory.mode & 0777) | 0700);
+      if (ClusterFiles.attempt(
+          () -> client.mkdir(path, (directory.mode & 0777) | 0700), Errno.EEXIST)) {
         created.add(directory.path);
-      } catch (PosixException e) {
-        if (e.errno() != Errno.EEXIST) {
-          throw e;
-        }
+      } else {
         FileStat there = directory.path.isEmpty() ? client.stat(path) : client.lstat(path);
         if (!there.isDirectory()) {
           throw new PosixException(Errno.EEXIST, path + " exists and is not a directory");
@@ -279,8 +275,7 @@ public final class TreeTransfer {
       bar.file();
       return;
     }
-    Path source = item.path.isEmpty() ? root : root.resolve(item.path);
-    try (FileChannel in = FileChannel.open(source, StandardOpenOption.READ)) {
+    try (FileChannel in = FileChannel.open(root.resolve(item.path), READ)) {
       if (way == Way.RESUME) {
         resumePut(item, in, target, bar);
       } else {
@@ -298,12 +293,9 @@ public final class TreeTransfer {
   private void resumePut(Item item, FileChannel in, String target, ProgressBar bar)
       throws IOException {
     @Nullable FileStat old = ClusterFiles.find(client, target, false).orElse(null);
-    if (old != null && old.isSymlink()) {
+    if (old != null && (old.isSymlink() || old.isDirectory())) { // Nothing to resume.
       replace(item, target, attributes(item), out -> copy(in, out, item, bar));
       return;
-    }
-    if (old != null && old.isDirectory()) {
-      throw new PosixException(Errno.EISDIR, target + " is a directory");
     }
     if (old != null && old.size() == item.size) {
       try (SandFile there = ClusterFiles.openToRead(client, target)) {
@@ -350,11 +342,15 @@ public final class TreeTransfer {
     }
   }
 
-  /** Whether a local file and one of the cluster have the same bytes. */
-  public boolean same(Path local, String path, long size) throws IOException {
-    try (FileChannel here = FileChannel.open(local, StandardOpenOption.READ);
+  /**
+   * Returns the first offset at which two files differ, or -1 if both have the same {@code size}
+   * bytes.
+   */
+  public long mismatch(Path local, String path, long size) throws IOException {
+    try (FileChannel here = FileChannel.open(local, READ);
         SandFile there = ClusterFiles.openToRead(client, path)) {
-      return common(here::read, there::read) == size && here.size() == size;
+      long same = common(here::read, there::read);
+      return same == size && here.size() == size ? -1 : same;
     }
   }
 
@@ -435,12 +431,7 @@ public final class TreeTransfer {
   }
 
   private void putLink(Item item, String target) throws IOException {
-    try {
-      client.symlink(item.linkTarget, target);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EEXIST) {
-        throw e;
-      }
+    if (!ClusterFiles.attempt(() -> client.symlink(item.linkTarget, target), Errno.EEXIST)) {
       client.unlink(target);
       client.symlink(item.linkTarget, target);
     }
@@ -563,21 +554,14 @@ public final class TreeTransfer {
             beside.toString(),
             () -> Files.createFile(beside, OWNER_ONLY),
             () -> Files.deleteIfExists(beside));
-        read(item, source, beside, bar, StandardOpenOption.WRITE);
+        read(item, source, beside, bar, Set.of(WRITE));
         Files.move(beside, target, StandardCopyOption.ATOMIC_MOVE);
       } finally {
         Files.deleteIfExists(beside);
         temporaries.forget(beside.toString());
       }
     } else {
-      read(
-          item,
-          source,
-          target,
-          bar,
-          StandardOpenOption.WRITE,
-          StandardOpenOption.CREATE,
-          StandardOpenOption.TRUNCATE_EXISTING);
+      read(item, source, target, bar, Set.of(WRITE, CREATE, TRUNCATE_EXISTING));
     }
     bar.file();
   }
@@ -586,39 +570,28 @@ public final class TreeTransfer {
       throws IOException {
     if (Files.exists(target)
         && Files.size(target) == item.size
-        && same(target, source, item.size)) {
+        && mismatch(target, source, item.size) < 0) {
       keepAttributes(item, target);
       bar.bytes(item.size);
       return;
     }
     Path beside = target.resolveSibling(".sandstore-get-" + begun(item, target.toString()));
-    try (SandFile in = ClusterFiles.openToRead(client, source);
-        FileChannel out =
-            FileChannel.open(
-                beside,
-                Set.of(
-                    StandardOpenOption.READ,
-                    StandardOpenOption.WRITE,
-                    StandardOpenOption.CREATE,
-                    LinkOption.NOFOLLOW_LINKS),
-                OWNER_ONLY)) {
-      long same = common(in::read, out::read);
-      out.truncate(same);
-      out.position(same);
-      in.seek(same);
-      bar.bytes(same);
-      SparseCopy.copy(SparseCopy.from(in), SparseCopy.to(out, true), item.size, bar);
-    }
-    keepAttributes(item, beside);
+    read(item, source, beside, bar, Set.of(READ, WRITE, CREATE, LinkOption.NOFOLLOW_LINKS));
     Files.move(beside, target, StandardCopyOption.ATOMIC_MOVE);
   }
 
-  private void read(
-      Item item, String source, Path target, ProgressBar bar, StandardOpenOption... options)
+  /** Downloads a file. If the options include READ, the matching start of the target is kept. */
+  private void read(Item item, String source, Path target, ProgressBar bar, Set<OpenOption> options)
       throws IOException {
     boolean regular = !Files.exists(target) || Files.isRegularFile(target); // no device or pipe
     try (SandFile in = ClusterFiles.openToRead(client, source);
-        FileChannel out = FileChannel.open(target, Set.of(options), OWNER_ONLY)) {
+        FileChannel out = FileChannel.open(target, options, OWNER_ONLY)) {
+      if (options.contains(READ)) {
+        long same = common(in::read, out::read);
+        out.truncate(same).position(same);
+        in.seek(same);
+        bar.bytes(same);
+      }
       SparseCopy.copy(SparseCopy.from(in), SparseCopy.to(out, regular), item.size, bar);
     }
     if (regular) {
