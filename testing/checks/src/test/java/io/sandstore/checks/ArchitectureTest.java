@@ -446,6 +446,46 @@ class ArchitectureTest {
         .check(all);
   }
 
+  /** The exact list also shows that the patterns match, and that no exception is obsolete. */
+  @Test
+  void filesAndSocketsComeThroughTheHost() {
+    Pattern simulated =
+        Pattern.compile(
+            "io\\.sandstore\\.(replication|raft|chain|namespace|block|node|config|profile|client|rpc)\\..*");
+    Pattern direct =
+        Pattern.compile(
+            String.join(
+                "|",
+                "java\\.nio\\.file\\.Files\\.",
+                "java\\.nio\\.channels\\.\\w+\\.open\\(",
+                "java\\.io\\.(File(InputStream|OutputStream|Reader|Writer)?|RandomAccessFile)\\.",
+                "java\\.util\\.(jar\\.Jar|zip\\.Zip)File\\.",
+                "javax?\\.net\\.(ssl\\.)?\\w*Socket(Factory)?\\.",
+                "java\\.net\\.(http\\.|URL\\.open|InetAddress\\.get(All)?ByName)",
+                "io\\.sandstore\\.(text\\.TextFile\\.read|host\\.jvm\\.(PrivateFiles|FileDisk|TcpNetwork))"));
+    Stream<String> callers =
+        all.stream()
+            .filter(type -> simulated.matcher(type.getName()).matches())
+            .flatMap(type -> type.getCodeUnitAccessesFromSelf().stream())
+            .filter(call -> direct.matcher(call.getTarget().getFullName()).lookingAt())
+            .map(call -> call.getOriginOwner().getName().replaceAll("io\\.sandstore\\.|\\$.*", ""));
+    assertThat(callers.distinct())
+        .as(
+            "classes that use files or sockets directly, which a simulation cannot replace: use Host")
+        .containsExactlyInAnyOrder(
+            // Load the profile before a node exists.
+            "profile.ProfileFile",
+            "profile.ProfileFiles",
+            // Read this machine's users and groups.
+            "client.Identity",
+            "client.nio.Principals",
+            // Maps a temporary local copy of a file.
+            "client.nio.SandFileChannel",
+            // Call Files with paths in the cluster.
+            "client.SandUrls",
+            "client.nio.SandPath");
+  }
+
   @Test
   void passesOverTheBytesOfBlocksAreCounted() {
     noClasses()
