@@ -17,6 +17,8 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 
 /**
  * What the machine a measurement ran on can do by itself, measured before it: the ceilings that the
@@ -59,11 +61,15 @@ public record MachineCeilings(
     void run() throws IOException;
   }
 
+  private interface Probe<C, T> {
+    T measure(C channel) throws IOException;
+  }
+
   /** Measures for some seconds; needs 512 MiB free in the directory. */
   public static MachineCeilings measure(Path directory) throws IOException {
     Files.createDirectories(directory);
-    Pace force = force(directory);
-    Pace trip = roundTrip();
+    Pace force = onFile(directory, MachineCeilings::force);
+    Pace trip = onLoopback(MachineCeilings::echo, MachineCeilings::roundTrip);
     return new MachineCeilings(
         processor(),
         Runtime.getRuntime().availableProcessors(),
@@ -72,9 +78,9 @@ public record MachineCeilings(
         System.getProperty("java.vm.name") + " " + Runtime.version(),
         force.perSecond,
         force.medianMillis,
-        disk(directory),
-        loopback(MachineCeilings::send),
-        cached(directory),
+        onFile(directory, MachineCeilings::disk),
+        onLoopback(MachineCeilings::send, MachineCeilings::receive),
+        onFile(directory, MachineCeilings::cached),
         trip.perSecond,
         trip.medianMillis);
   }
@@ -91,24 +97,28 @@ public record MachineCeilings(
         .orElse(System.getProperty("os.arch"));
   }
 
-  private static Pace force(Path directory) throws IOException {
-    Path file = Files.createTempFile(directory, "force", "");
-    try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-      ByteBuffer page = random(FORCED_BYTES);
-      int pages = 4096;
-      for (int i = 0; i < pages; i++) {
-        channel.write(page.clear(), (long) i * FORCED_BYTES);
-      }
-      channel.force(true);
-      long[] at = {0};
-      return pace(
-          () -> {
-            channel.write(page.clear(), at[0]++ % pages * FORCED_BYTES);
-            channel.force(false);
-          });
+  private static <T> T onFile(Path directory, Probe<FileChannel, T> probe) throws IOException {
+    Path file = Files.createTempFile(directory, "machine", "");
+    try (var channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+      return probe.measure(channel);
     } finally {
       Files.delete(file);
     }
+  }
+
+  private static Pace force(FileChannel channel) throws IOException {
+    ByteBuffer page = random(FORCED_BYTES);
+    int pages = 4096;
+    for (int i = 0; i < pages; i++) {
+      channel.write(page.clear(), (long) i * FORCED_BYTES);
+    }
+    channel.force(true);
+    long[] at = {0};
+    return pace(
+        () -> {
+          channel.write(page.clear(), at[0]++ % pages * FORCED_BYTES);
+          channel.force(false);
+        });
   }
 
   private static Pace pace(Step step) throws IOException {
@@ -128,62 +138,58 @@ public record MachineCeilings(
     return new Pace(count / seconds, nanos[count / 2] / 1e6);
   }
 
-  private static double disk(Path directory) throws IOException {
-    Path file = Files.createTempFile(directory, "disk", "");
-    try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-      ByteBuffer chunk = random(CHUNK);
-      long begin = System.nanoTime();
-      for (int i = 0; i < DISK_CHUNKS; i++) {
-        channel.write(chunk.clear());
-      }
-      channel.force(true);
-      return megabytes((long) CHUNK * DISK_CHUNKS, begin);
-    } finally {
-      Files.delete(file);
+  private static double disk(FileChannel channel) throws IOException {
+    ByteBuffer chunk = random(CHUNK);
+    long begin = System.nanoTime();
+    for (int i = 0; i < DISK_CHUNKS; i++) {
+      channel.write(chunk.clear());
     }
+    channel.force(true);
+    return megabytes((long) CHUNK * DISK_CHUNKS, begin);
   }
 
   private interface Sender {
     void send(SocketChannel channel) throws IOException;
   }
 
-  private static double cached(Path directory) throws IOException {
-    Path path = Files.createTempFile(directory, "cached", "");
-    try (FileChannel file = FileChannel.open(path, StandardOpenOption.WRITE)) {
-      ByteBuffer chunk = random(CHUNK);
-      for (int i = 0; i < CACHED_CHUNKS; i++) {
-        file.write(chunk.clear());
+  private static double cached(FileChannel file) throws IOException {
+    ByteBuffer chunk = random(CHUNK);
+    for (int i = 0; i < CACHED_CHUNKS; i++) {
+      file.write(chunk.clear());
+    }
+    return onLoopback(channel -> send(file, channel), MachineCeilings::receive);
+  }
+
+  /** Connects a probe to a peer that runs on a thread of its own. */
+  private static <T> T onLoopback(Sender peer, Probe<SocketChannel, T> probe) throws IOException {
+    try (ExecutorService thread = Executors.newSingleThreadExecutor();
+        ServerSocketChannel server = ServerSocketChannel.open()) {
+      server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+      thread.execute(() -> serve(server, peer));
+      try (SocketChannel channel = SocketChannel.open(server.getLocalAddress())) {
+        return probe.measure(channel);
       }
-      return loopback(channel -> send(path, channel));
-    } finally {
-      Files.delete(path);
     }
   }
 
-  private static double loopback(Sender chunks) throws IOException {
-    try (ServerSocketChannel server = listen()) {
-      Thread sender =
-          Thread.ofPlatform()
-              .start(
-                  () ->
-                      ignoringTheEnd(
-                          () -> {
-                            try (SocketChannel channel = server.accept()) {
-                              chunks.send(channel);
-                            }
-                          }));
-      try (SocketChannel channel = SocketChannel.open(server.getLocalAddress())) {
-        ByteBuffer chunk = ByteBuffer.allocateDirect(CHUNK);
-        read(channel, chunk); // connected, and both sides warm
-        long begin = System.nanoTime();
-        for (int i = 1; i < LOOPBACK_CHUNKS; i++) {
-          read(channel, chunk);
-        }
-        return megabytes((long) CHUNK * (LOOPBACK_CHUNKS - 1), begin);
-      } finally {
-        join(sender);
-      }
+  private static void serve(ServerSocketChannel server, Sender peer) {
+    try (SocketChannel channel = server.accept()) {
+      peer.send(channel);
+    } catch (EOFException | AsynchronousCloseException expected) {
+      // The probe closes its end when it has finished.
+    } catch (IOException e) {
+      throw new java.io.UncheckedIOException(e);
     }
+  }
+
+  private static double receive(SocketChannel channel) throws IOException {
+    ByteBuffer chunk = ByteBuffer.allocateDirect(CHUNK);
+    read(channel, chunk); // connected, and both sides warm
+    long begin = System.nanoTime();
+    for (int i = 1; i < LOOPBACK_CHUNKS; i++) {
+      read(channel, chunk);
+    }
+    return megabytes((long) CHUNK * (LOOPBACK_CHUNKS - 1), begin);
   }
 
   private static void send(SocketChannel channel) throws IOException {
@@ -196,67 +202,32 @@ public record MachineCeilings(
     }
   }
 
-  private static void send(Path path, SocketChannel channel) throws IOException {
-    try (FileChannel file = FileChannel.open(path)) {
-      for (int i = 0; i < LOOPBACK_CHUNKS; i++) {
-        long begin = (long) CHUNK * (i % CACHED_CHUNKS);
-        for (long at = begin; at < begin + CHUNK; ) {
-          at += file.transferTo(at, begin + CHUNK - at, channel);
-        }
+  private static void send(FileChannel file, SocketChannel channel) throws IOException {
+    for (int i = 0; i < LOOPBACK_CHUNKS; i++) {
+      long begin = (long) CHUNK * (i % CACHED_CHUNKS);
+      for (long at = begin; at < begin + CHUNK; ) {
+        at += file.transferTo(at, begin + CHUNK - at, channel);
       }
     }
   }
 
-  private static Pace roundTrip() throws IOException {
-    try (ServerSocketChannel server = listen()) {
-      Thread echo = Thread.ofPlatform().start(() -> ignoringTheEnd(() -> echo(server)));
-      try (SocketChannel channel = SocketChannel.open(server.getLocalAddress())) {
-        channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        ByteBuffer message = ByteBuffer.allocateDirect(MESSAGE);
-        return pace(
-            () -> {
-              channel.write(message.clear());
-              read(channel, message);
-            });
-      } finally {
-        join(echo);
-      }
-    }
+  private static Pace roundTrip(SocketChannel channel) throws IOException {
+    channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+    ByteBuffer message = ByteBuffer.allocateDirect(MESSAGE);
+    return pace(
+        () -> {
+          channel.write(message.clear());
+          read(channel, message);
+        });
   }
 
-  private static void echo(ServerSocketChannel server) throws IOException {
-    try (SocketChannel channel = server.accept()) {
-      channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-      ByteBuffer message = ByteBuffer.allocateDirect(MESSAGE);
-      while (true) {
-        read(channel, message);
-        channel.write(message.flip());
-      }
+  private static void echo(SocketChannel channel) throws IOException {
+    channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+    ByteBuffer message = ByteBuffer.allocateDirect(MESSAGE);
+    while (true) {
+      read(channel, message);
+      channel.write(message.flip());
     }
-  }
-
-  /** The other side closes when it has seen enough. */
-  private static void ignoringTheEnd(Step step) {
-    try {
-      step.run();
-    } catch (EOFException | AsynchronousCloseException expected) {
-      // The end.
-    } catch (IOException e) {
-      throw new java.io.UncheckedIOException(e);
-    }
-  }
-
-  private static void join(Thread thread) {
-    try {
-      thread.join();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  private static ServerSocketChannel listen() throws IOException {
-    return ServerSocketChannel.open()
-        .bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
   }
 
   private static void read(SocketChannel channel, ByteBuffer whole) throws IOException {

@@ -11,7 +11,6 @@ import io.sandstore.cli.internal.connection.Target;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -179,15 +178,11 @@ public final class BenchCommand implements Callable<Integer> {
 
   private void keep(Path file, MachineCeilings machine, List<BenchResult> results)
       throws IOException {
-    boolean fresh = !Files.exists(file);
-    try (PrintStream out =
-        new PrintStream(
-            Files.newOutputStream(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND))) {
-      if (fresh) {
-        out.println(BenchResult.CSV_HEADER);
-      }
-      results.forEach(result -> out.println(result.csv(label, machine)));
+    if (!Files.exists(file)) {
+      Files.write(file, List.of(BenchResult.CSV_HEADER));
     }
+    List<String> rows = results.stream().map(result -> result.csv(label, machine)).toList();
+    Files.write(file, rows, StandardOpenOption.APPEND);
     Files.writeString(
         file.resolveSibling(file.getFileName() + ".machine.json"),
         new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(machine));
