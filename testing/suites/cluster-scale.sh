@@ -8,9 +8,9 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 jdk=$(bin/find-jdk)
 # Compiled first: in source mode, the compiler's JIT backlog would compete with the restarting nodes.
-"$jdk/bin/javac" -proc:none -d "$work/classes" -cp 'tools/cli/target/lib/*' \
-  testing/compare/src/main/java/io/sandstore/compare/{ClusterScale,ResidentMemory}.java
+"$jdk/bin/javac" -proc:none -d "$work/classes" -cp 'tools/cli/target/lib/*:tools/experiment/target/classes' \
+  testing/compare/src/main/java/io/sandstore/compare/ClusterScale.java
 for phase in fill compare; do
-  "$jdk/bin/java" -Xmx512m -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED -cp "tools/cli/target/lib/*:$work/classes" \
+  bin/tool-java -Xmx512m -cp "tools/cli/target/lib/*:tools/experiment/target/classes:$work/classes" \
     io.sandstore.compare.ClusterScale "$work" "${FILES:-10000000}" "$phase"
 done

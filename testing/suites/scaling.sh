@@ -8,5 +8,5 @@ make --no-print-directory build
 cluster=$PWD/target/scaling
 bin/sandstore cluster down --wipe --dir "$cluster" >/dev/null
 trap 'bin/sandstore cluster down --dir "$cluster" >/dev/null; rm -rf "$cluster"/sandstore-*/data' EXIT
-"$(bin/find-jdk)/bin/java" -Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED -Dsandstore.log=ERROR \
+bin/tool-java -Dsandstore.log=ERROR \
   -cp 'testing/chaos/target/classes:tools/cli/target/lib/*' io.sandstore.chaos.ScalingRun "$cluster" "${SIZE_MB:-2048}" "${PROFILE:-raft}"

@@ -10,10 +10,10 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p $results
 
 run() { # CLASS ARGUMENT...
-  "$(bin/find-jdk)/bin/java" -Xmx1g -Xmn512m -XX:+UseSerialGC -XX:+UseCompactObjectHeaders --enable-native-access=ALL-UNNAMED \
-    -cp 'tools/cli/target/lib/*' "testing/compare/src/main/java/io/sandstore/compare/$1.java" "${@:2}"
+  bin/tool-java -Xmn512m \
+    -cp 'tools/cli/target/lib/*:tools/experiment/target/classes' "testing/compare/src/main/java/io/sandstore/compare/$1.java" "${@:2}"
 }
-run StateMachineScale large "$work/large" "${FILES:-100000000}" | tee $results/large.csv
-run StateMachineScale flash "$work/flash" 1000000 | tee $results/flash.csv
+run StateMachineScale large "$work/large" "${FILES:-100000000}"
+run StateMachineScale flash "$work/flash" 1000000
 run ScalePlots $results large flash
 echo "plots: $results"

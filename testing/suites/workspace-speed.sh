@@ -9,7 +9,6 @@ trap 'bin/sandstore cluster down --wipe --dir "$cluster" >/dev/null; rmdir "$(di
 for files in ${FILES:-34200 95000}; do
   [ ! -d "$cluster" ] || bin/sandstore cluster down --wipe --dir "$cluster" >/dev/null
   bin/sandstore cluster up --profile "${PROFILE:-raft}" --dir "$cluster" >/dev/null
-  echo "$files files"
-  SANDSTORE_CERTS=$cluster/certs/client "$(bin/find-jdk)/bin/java" --enable-native-access=ALL-UNNAMED -cp 'tools/cli/target/lib/*' \
-    testing/compare/src/main/java/io/sandstore/compare/WorkspaceTimes.java 127.0.0.1:9071,127.0.0.1:9072,127.0.0.1:9073 "$files"
+  SANDSTORE_CERTS=$cluster/certs/client bin/tool-java -cp 'tools/cli/target/lib/*:tools/experiment/target/classes' \
+    testing/compare/src/main/java/io/sandstore/compare/WorkspaceTimes.java 127.0.0.1:9071,127.0.0.1:9072,127.0.0.1:9073 "$files" "$cluster"
 done

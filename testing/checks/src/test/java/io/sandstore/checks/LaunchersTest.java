@@ -38,6 +38,7 @@ class LaunchersTest {
   private void java(String body) throws IOException {
     script("bin/find-jdk", "echo " + checkout);
     script("bin/java", body);
+    script("bin/tool-java", Files.readString(Path.of("../../bin/tool-java")));
     String options = "tools/devcluster/src/main/resources/jvm-options.env";
     script(options, Files.readString(Path.of("../..", options)));
   }

@@ -5,12 +5,17 @@ import io.sandstore.client.NewFile;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.experiment.internal.runner.Range;
+import io.sandstore.experiment.internal.runner.ResidentMemory;
+import io.sandstore.experiment.internal.runner.Run;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
@@ -36,7 +41,7 @@ final class ClusterScale implements AutoCloseable {
   private static final int FEW_FILES = 10_000;
   private static final int FILLERS = 3;
   private static final int CREATORS = 64;
-  private static final int ROUNDS = 5;
+  private static final Rounds ROUNDS = new Rounds(1, 5);
   private static final int STATS = 4000;
   private static final Duration WARM_UP = Duration.ofSeconds(25);
   private static final Duration ROUND = Duration.ofSeconds(8);
@@ -62,48 +67,42 @@ final class ClusterScale implements AutoCloseable {
   /** Takes a directory, the number of files, and {@code fill} or, afterwards, {@code compare}. */
   public static void main(String[] args) throws Exception {
     Path root = Path.of(args[0]);
+    Runner runner =
+        new Runner("cluster-scale-" + args[2], root, "large-" + FEW_FILES, "flash-" + FEW_FILES);
     try (ClusterScale full = new ClusterScale(root, 9171, "large", Integer.parseInt(args[1]))) {
       if (args[2].equals("fill")) {
-        full.fill();
+        runner.run(Rounds.ONE, full.label, (_, run) -> full.fill(run));
       } else {
-        full.restart();
-        compare(root, full);
-        full.restart();
+        runner.run(Rounds.ONE, full.label, (_, run) -> full.restart("first restart", run));
+        compare(runner, root, full);
+        runner.run(Rounds.ONE, full.label, (_, run) -> full.restart("last restart", run));
       }
+    }
+    System.out.print(runner.tables());
+  }
+
+  private static void compare(Runner runner, Path root, ClusterScale full) throws Exception {
+    try (ClusterScale few = new ClusterScale(root, 9271, "large", FEW_FILES);
+        ClusterScale heap = new ClusterScale(root, 9371, "flash", FEW_FILES)) {
+      runner.compare(Rounds.ONE, List.of(few, heap), each -> each.label, ClusterScale::fill);
+      runner.compare(ROUNDS, List.of(full, few, heap), each -> each.label, ClusterScale::measure);
     }
   }
 
-  private static void compare(Path root, ClusterScale full) throws Exception {
-    try (ClusterScale few = new ClusterScale(root, 9271, "large", FEW_FILES);
-        ClusterScale heap = new ClusterScale(root, 9371, "flash", FEW_FILES)) {
-      few.fill();
-      heap.fill();
-      List<ClusterScale> all = List.of(full, few, heap);
-      for (ClusterScale cluster : all) {
-        var _ = cluster.creates(WARM_UP, true);
-      }
-      for (int round = 0; round < ROUNDS; round++) {
-        for (ClusterScale cluster : all) {
-          System.out.printf(
-              "%s: %.0f creates/s, stat %d us   ",
-              cluster.label, cluster.creates(ROUND, false), cluster.medianStatMicros());
-        }
-        System.out.println();
-      }
-      for (ClusterScale cluster : all) {
-        cluster.report();
-      }
-    }
+  private void measure(Run run) throws Exception {
+    run.record("create", "/s", creates(run.isWarmUp() ? WARM_UP : ROUND, run.isWarmUp()));
+    run.record("warm stat", "us", medianStatMicros());
+    report("under load", run);
   }
 
   private static String path(int directory, long file) {
     return "/" + directory + "/" + Long.toHexString(file * 0x9E3779B97F4A7C15L) + ".jpg";
   }
 
-  private void fill() throws Exception {
+  private void fill(Run run) throws Exception {
     nodes.startAll();
     nodes.awaitPrimary(3, START_LIMIT);
-    report();
+    report("empty", run);
     AtomicInteger next = new AtomicInteger();
     double rate =
         repeat(
@@ -115,8 +114,8 @@ final class ClusterScale implements AutoCloseable {
               }
               return directory < directories;
             });
-    System.out.printf("%s: filled at %.0f files/s%n", label, rate * FILES_PER_DIRECTORY);
-    report();
+    run.record("fill", "files/s", rate * FILES_PER_DIRECTORY);
+    report("filled", run);
   }
 
   private void addDirectory(int directory) throws IOException {
@@ -129,7 +128,7 @@ final class ClusterScale implements AutoCloseable {
     batch.commit();
   }
 
-  private void restart() throws Exception {
+  private void restart(String stage, Run run) throws Exception {
     kill();
     long start = System.nanoTime();
     nodes.startAll();
@@ -137,10 +136,9 @@ final class ClusterScale implements AutoCloseable {
         client.open("/first", EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT), 0644)) {
       file.write(ByteBuffer.allocate(1));
     }
-    System.out.printf(
-        "%s: first write after %.1f s%n", label, (double) (System.nanoTime() - start) / 1e9);
+    run.record(stage + ": first write", "s", (double) (System.nanoTime() - start) / 1e9);
     nodes.awaitPrimary(3, START_LIMIT);
-    report();
+    report(stage, run);
   }
 
   /** Creates empty files with random names in random directories, and returns their rate. */
@@ -160,17 +158,16 @@ final class ClusterScale implements AutoCloseable {
   }
 
   /** Times the second of two passes over random files. */
-  private long medianStatMicros() throws IOException {
+  private double medianStatMicros() throws IOException {
     int[] files = new Random().ints(STATS, 0, directories * FILES_PER_DIRECTORY).toArray();
-    long[] nanos = new long[STATS];
+    List<Double> micros = new ArrayList<>();
     for (int i = 0; i < 2 * STATS; i++) {
       int file = files[i % STATS];
       long start = System.nanoTime();
       client.stat(path(file / FILES_PER_DIRECTORY, file));
-      nanos[i % STATS] = System.nanoTime() - start;
+      micros.add((double) (System.nanoTime() - start) / 1e3);
     }
-    Arrays.sort(nanos);
-    return nanos[STATS / 2] / 1000;
+    return Range.of(micros.subList(STATS, 2 * STATS)).median();
   }
 
   /** Repeats a step on each thread until it returns false. Returns the steps per second. */
@@ -194,8 +191,8 @@ final class ClusterScale implements AutoCloseable {
   }
 
   /** A term that has risen between two reports means an election. */
-  private void report() throws IOException {
-    long resident = 0;
+  private void report(String stage, Run run) throws IOException {
+    double resident = 0;
     for (String name : nodes.names()) {
       resident =
           Math.max(resident, ResidentMemory.peakMebibytes(nodes.process(name).orElseThrow()));
@@ -205,9 +202,9 @@ final class ClusterScale implements AutoCloseable {
             .mapToLong(node -> node.getStatus().getTerm())
             .max()
             .orElseThrow();
-    System.out.printf(
-        "%s: %d files, term %d, largest node %d MiB resident at its peak%n",
-        label, client.statfs().getFiles(), term, resident);
+    run.record(stage + ": size", "files", (double) client.statfs().getFiles());
+    run.record(stage + ": term", "number", (double) term);
+    run.record(stage + ": peak resident memory of a node", "MiB", resident);
   }
 
   private void kill() throws IOException {

@@ -1,9 +1,12 @@
 package io.sandstore.compare;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.Bench;
 import io.sandstore.bench.BenchResult;
 import io.sandstore.bench.MachineCeilings;
+import io.sandstore.experiment.internal.runner.ResultFile;
+import io.sandstore.experiment.internal.runner.Run;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -144,17 +147,20 @@ public final class Compare implements Callable<Integer> {
   }
 
   private static int explain(Exception failure) {
-    if (failure instanceof RuntimeException bug) {
+    // The messages of the JDK's own kinds are often a bare path.
+    boolean worded =
+        failure.getClass() == IOException.class
+            || failure.getClass() == IllegalArgumentException.class;
+    if (!worded && failure instanceof RuntimeException bug) {
       throw bug;
     }
-    // The messages of the JDK's own kinds are often a bare path.
-    boolean worded = failure.getClass() == IOException.class;
     System.err.println("compare: " + (worded ? failure.getMessage() : failure));
     return 1;
   }
 
   @Override
-  public Integer call() throws IOException, InterruptedException {
+  public Integer call() throws Exception {
+    Rounds schedule = new Rounds(0, rounds);
     List<Entrant> entrants = entrants();
     for (Entrant entrant : entrants) {
       try (Contender peer = entrant.peer()) {
@@ -165,28 +171,20 @@ public final class Compare implements Callable<Integer> {
     Files.createDirectories(directory);
     Files.deleteIfExists(csv);
     Files.writeString(csv, BenchResult.CSV_HEADER + "\n");
-    for (int round = 1; round <= rounds; round++) {
-      for (Entrant entrant : entrants) {
-        MachineCeilings machine = MachineCeilings.measure(directory);
-        Files.writeString(
-            csv.resolveSibling(csv.getFileName() + ".machine.json"),
-            new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(machine));
-        System.out.printf(
-            Locale.ROOT,
-            "round %d of %d: %s (disk %.0f MB/s, %.0f forces/s, loopback %.0f MB/s)%n",
-            round,
-            rounds,
-            entrant.name(),
-            machine.diskMegabytes(),
-            machine.forces(),
-            machine.loopbackMegabytes());
-        try (Contender peer = entrant.peer()) {
-          peer.start(directory.resolve(entrant.name()).toAbsolutePath());
-          measure(entrant.name(), peer, machine);
-        }
-      }
-    }
+    Runner runner = new Runner("compare", directory, "etcd", "hdfs");
+    runner.compare(schedule, entrants, Entrant::name, this::startAndMeasure);
+    System.out.print(runner.tables());
     return 0;
+  }
+
+  private void startAndMeasure(Entrant entrant, Run run) throws IOException, InterruptedException {
+    MachineCeilings machine = MachineCeilings.measure(directory);
+    ResultFile.writeAtomically(csv.resolveSibling(csv.getFileName() + ".machine.json"), machine);
+    run.record(machine);
+    try (Contender peer = entrant.peer()) {
+      peer.start(directory.resolve(entrant.name()).toAbsolutePath());
+      measure(entrant.name(), peer, machine, run);
+    }
   }
 
   private List<Who> peersAndOurs() {
@@ -219,7 +217,7 @@ public final class Compare implements Callable<Integer> {
     return all;
   }
 
-  private void measure(String name, Contender peer, MachineCeilings machine)
+  private void measure(String name, Contender peer, MachineCeilings machine, Run run)
       throws IOException, InterruptedException {
     try (Bench.Subject subject = peer.connect(BLOCK_BYTES)) {
       Bench bench = new Bench(subject, BLOCK_BYTES);
@@ -229,6 +227,7 @@ public final class Compare implements Callable<Integer> {
         Duration share = Duration.ofSeconds(warmUpSeconds).dividedBy(mine.size());
         bench.run(phase, new Bench.Shape(concurrency, share, 0));
       }
+      List<BenchResult> results = new ArrayList<>();
       System.out.println(BenchResult.HEADER);
       for (int concurrency : concurrencies) {
         for (Bench.Phase phase : mine) {
@@ -239,8 +238,10 @@ public final class Compare implements Callable<Integer> {
           BenchResult result = bench.run(phase, new Bench.Shape(concurrency, duration, 0));
           System.out.println(result.row(machine));
           Files.writeString(csv, result.csv(name, machine) + "\n", StandardOpenOption.APPEND);
+          results.add(result);
         }
       }
+      results.forEach(run::record);
     }
   }
 }

@@ -53,41 +53,24 @@ final class CompareMounts implements Callable<Integer> {
       description = "factor for file counts and the sizes of large files (default: 1)")
   private double scale = 1;
 
-  @Option(names = "--profile", description = "Sand Store's profile (default: ${DEFAULT-VALUE})")
-  private String profile = "raft";
-
-  @Mixin private final Rounds rounds = new Rounds();
-
-  @Option(names = "--dir", description = "directory for all data (default: ${DEFAULT-VALUE})")
-  private Path directory = Path.of("target/compare-data");
+  @Mixin private final Comparison comparison = new Comparison();
 
   @Option(names = "--csv", description = "file for each measured rate (default: ${DEFAULT-VALUE})")
   private Path csv = Path.of("target/compare-mounts.csv");
 
   @Override
-  public Integer call() throws IOException, InterruptedException {
-    checkOptions();
+  public Integer call() throws Exception {
+    comparison.checkOptions(scale, MAX_SCALE, peers, workloads);
     requireMachine();
     try (Writer rows = Files.newBufferedWriter(csv);
-        Rig rig = new Rig(directory.resolve("mounts").toAbsolutePath())) {
-      Map<String, Rounds.Run> runs = new LinkedHashMap<>();
+        Rig rig = new Rig(comparison.directory.resolve("mounts").toAbsolutePath())) {
+      Map<String, Comparison.Rates> runs = new LinkedHashMap<>();
       start(rig)
           .forEach((peer, runner) -> runs.put(peer.toString(), i -> runner.round(i, workloads)));
-      List<String> baselines = List.of(Peer.SEAWEEDFS.toString(), Peer.LOCAL.toString());
-      System.out.print(rounds.measure(runs, rows).report(List.copyOf(runs.keySet()), baselines));
+      comparison.run(
+          "compare-mounts", runs, rows, Peer.SEAWEEDFS.toString(), Peer.LOCAL.toString());
     }
     return 0;
-  }
-
-  private void checkOptions() throws IOException {
-    if (!(scale > 0 && scale <= MAX_SCALE)) {
-      throw new IOException(
-          "--scale must be above 0 and at most %d, not %s".formatted(MAX_SCALE, scale));
-    }
-    rounds.checkOptions();
-    if (peers.isEmpty() || workloads.isEmpty()) {
-      throw new IOException("--peers and --workloads each need at least one name");
-    }
   }
 
   private void requireMachine() throws IOException {
@@ -116,7 +99,7 @@ final class CompareMounts implements Callable<Integer> {
     }
     List<Peer> ours = peers.stream().filter(p -> p != Peer.LOCAL && p != Peer.SEAWEEDFS).toList();
     if (!ours.isEmpty()) {
-      DefaultCluster cluster = new DefaultCluster(rig, profile);
+      DefaultCluster cluster = new DefaultCluster(rig, comparison.profile);
       for (Peer peer : ours) {
         Path point = cluster.mount(peer.toString(), peer == Peer.MOUNT_WRITEBACK);
         Path root = Files.createDirectory(point.resolve(peer.toString()));

@@ -6,7 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
@@ -52,45 +51,27 @@ final class CompareS3 implements Callable<Integer> {
       description = "factor for the number of keys and for the 6 s per workload (default: 1)")
   private double scale = 1;
 
-  @Option(names = "--profile", description = "Sand Store's profile (default: ${DEFAULT-VALUE})")
-  private String profile = "raft";
-
-  @Mixin private final Rounds rounds = new Rounds();
-
-  @Option(names = "--dir", description = "directory for all data (default: ${DEFAULT-VALUE})")
-  private Path directory = Path.of("target/compare-data");
+  @Mixin private final Comparison comparison = new Comparison();
 
   @Option(names = "--csv", description = "file for each measured rate (default: ${DEFAULT-VALUE})")
   private Path csv = Path.of("target/compare-s3.csv");
 
   @Override
-  public Integer call() throws IOException, InterruptedException {
-    checkOptions();
+  public Integer call() throws Exception {
+    comparison.checkOptions(scale, MAX_SCALE, peers, workloads);
     requireMachine();
     try (Writer rows = Files.newBufferedWriter(csv);
-        Rig rig = new Rig(directory.resolve("s3").toAbsolutePath())) {
+        Rig rig = new Rig(comparison.directory.resolve("s3").toAbsolutePath())) {
       // All peers keep running between rounds, so that the JVMs stay warm.
-      Map<String, Rounds.Run> runs = new LinkedHashMap<>();
+      Map<String, Comparison.Rates> runs = new LinkedHashMap<>();
       for (Peer peer : EnumSet.copyOf(peers)) {
         S3Runner runner = new S3Runner(rig, start(peer, rig), EnumSet.copyOf(workloads), scale);
         runner.prepare();
         runs.put(peer.toString(), runner::round);
       }
-      List<String> baselines = List.of(Peer.SEAWEEDFS.toString(), Peer.MINIO.toString());
-      System.out.print(rounds.measure(runs, rows).report(List.copyOf(runs.keySet()), baselines));
+      comparison.run("compare-s3", runs, rows, Peer.SEAWEEDFS.toString(), Peer.MINIO.toString());
     }
     return 0;
-  }
-
-  private void checkOptions() throws IOException {
-    if (!(scale > 0 && scale <= MAX_SCALE)) {
-      throw new IOException(
-          "--scale must be above 0 and at most %d, not %s".formatted(MAX_SCALE, scale));
-    }
-    rounds.checkOptions();
-    if (peers.isEmpty() || workloads.isEmpty()) {
-      throw new IOException("--peers and --workloads each need at least one name");
-    }
   }
 
   private void requireMachine() throws IOException {
@@ -105,7 +86,7 @@ final class CompareS3 implements Callable<Integer> {
 
   private S3Endpoint start(Peer peer, Rig rig) throws IOException, InterruptedException {
     return switch (peer) {
-      case SANDSTORE -> new DefaultCluster(rig, profile).startGateway();
+      case SANDSTORE -> new DefaultCluster(rig, comparison.profile).startGateway();
       case SEAWEEDFS -> new SeaweedContender(false).startS3(rig);
       case MINIO -> Minio.start(rig);
     };

@@ -3,7 +3,7 @@ package io.sandstore.compare;
 import java.util.Locale;
 
 /** The workloads of {@link CompareS3}, in the order in which they run. */
-enum S3Workload implements RateTable.Row {
+enum S3Workload implements Comparison.Metric {
   S3_PUT_4K("PUT", 4_000, 16, 5000),
   S3_PUT_110K("PUT", 110_000, 16, 2000),
   S3_GET_110K("GET", 110_000, 16, 300),

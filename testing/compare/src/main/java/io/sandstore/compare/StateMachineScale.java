@@ -1,6 +1,10 @@
 package io.sandstore.compare;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.experiment.internal.runner.ResidentMemory;
+import io.sandstore.experiment.internal.runner.Run;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.namespace.FeatureLevel;
@@ -34,6 +38,7 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -43,7 +48,7 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * Fills the state machine of one profile with packed one-byte files, without a log or a network.
- * Snapshots follow a node's rule. Prints one line of CSV at 1 and 3 times each power of ten.
+ * Snapshots follow a node's rule. Measures at 1 and 3 times each power of ten.
  */
 @NullMarked
 final class StateMachineScale {
@@ -58,6 +63,7 @@ final class StateMachineScale {
   private Optional<SortedStore> store = Optional.empty();
   private Namespace namespace;
   private Future<?> writing = CompletableFuture.completedFuture(true);
+  private long files;
   private long index;
   private long effort;
 
@@ -78,7 +84,19 @@ final class StateMachineScale {
 
   /** Takes a profile, an empty directory and the number of files. */
   public static void main(String[] args) throws Exception {
-    new StateMachineScale(Profile.named(args[0]), Path.of(args[1])).run(Long.parseLong(args[2]));
+    Path directory = Files.createDirectories(Path.of(args[1]));
+    Runner runner = new Runner("state-machine-scale-" + args[0], directory);
+    StateMachineScale scale = new StateMachineScale(Profile.named(args[0]), directory);
+    long total = Long.parseLong(args[2]);
+    for (long mark = 100_000; mark <= total; mark = mark % 3 == 0 ? mark / 3 * 10 : mark * 3) {
+      long goal = mark;
+      runner.run(
+          Rounds.ONE,
+          String.format(Locale.ROOT, "%,d files", goal),
+          (_, run) -> scale.grow(goal, run));
+    }
+    scale.store.ifPresent(SortedStore::close);
+    System.out.print(runner.tables());
     System.exit(0);
   }
 
@@ -98,25 +116,19 @@ final class StateMachineScale {
     return opened;
   }
 
-  private void run(long total) throws Exception {
-    System.out.println("files,files_per_second,peak_resident_mib,reopen_ms");
-    long files = 0;
-    for (long mark = 100_000; mark <= total; mark = mark % 3 == 0 ? mark / 3 * 10 : mark * 3) {
-      long before = files;
-      long start = System.nanoTime();
-      for (; files < mark; files += FILES_PER_DIRECTORY) {
-        addDirectory("/" + files / FILES_PER_DIRECTORY);
-      }
-      double rate = 1e9 * (double) (files - before) / (double) (System.nanoTime() - start);
-      long reopenMs = reopen(files);
-      System.out.printf(
-          "%d,%.0f,%d,%d%n",
-          files, rate, ResidentMemory.peakMebibytes(ProcessHandle.current()), reopenMs);
+  private void grow(long goal, Run run) throws Exception {
+    long before = files;
+    long start = System.nanoTime();
+    for (; files < goal; files += FILES_PER_DIRECTORY) {
+      addDirectory("/" + files / FILES_PER_DIRECTORY);
     }
-    store.ifPresent(SortedStore::close);
+    run.record(
+        "add", "files/s", 1e9 * (double) (files - before) / (double) (System.nanoTime() - start));
+    run.record("reopen", "ms", (double) reopen());
+    run.record("peak memory", "MiB", ResidentMemory.peakMebibytes(ProcessHandle.current()));
   }
 
-  private long reopen(long files) throws Exception {
+  private long reopen() throws Exception {
     startSnapshot();
     writing.get();
     long start = System.nanoTime();

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 
 /** The workloads of {@link CompareMounts}, in the order in which they run. */
-enum Workload implements RateTable.Row {
+enum Workload implements Comparison.Metric {
   TAR_X("files/s"),
   STAT("calls/s"),
   SMALL_WRITE("files/s"),

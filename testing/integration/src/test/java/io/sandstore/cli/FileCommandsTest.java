@@ -12,6 +12,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.internal.JvmOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -69,12 +70,8 @@ class FileCommandsTest {
   private Run shell(Map<String, String> environment, String script) throws Exception {
     List<String> java = new ArrayList<>();
     java.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    java.addAll(
-        List.of(
-            "-XX:TieredStopAtLevel=1",
-            "-XX:+UseSerialGC",
-            "--enable-native-access=ALL-UNNAMED",
-            "-cp"));
+    java.addAll(JvmOptions.of("jvm_common", "jvm_short_lived"));
+    java.add("-cp");
     java.add("'" + System.getProperty("java.class.path") + "'");
     java.add(Main.class.getName());
     Path err = local.resolve("shell.err");

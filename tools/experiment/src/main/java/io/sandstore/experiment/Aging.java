@@ -1,5 +1,6 @@
 package io.sandstore.experiment;
 
+import io.sandstore.experiment.internal.runner.Shell;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

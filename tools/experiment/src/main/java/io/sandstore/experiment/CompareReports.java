@@ -1,5 +1,7 @@
 package io.sandstore.experiment;
 
+import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.experiment.internal.runner.Range;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,5 +1,8 @@
 package io.sandstore.experiment;
 
+import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.experiment.internal.runner.Machine;
+import io.sandstore.experiment.internal.runner.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,10 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.Bench;
+import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.experiment.internal.runner.Machine;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Shell;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -183,6 +187,7 @@ final class Experiment implements Callable<Integer> {
             .addSubcommand(new Experiment())
             .addSubcommand(new CompareReports())
             .addSubcommand(new History())
+            .addSubcommand(new TablesCommand())
             .setCaseInsensitiveEnumValuesAllowed(true)
             .setExecutionExceptionHandler(
                 (e, command, parsed) -> {
@@ -292,7 +297,8 @@ final class Experiment implements Callable<Integer> {
       }
     }
     Map<String, String> machine = enter(site, pairs);
-    machine.putAll(new Machine(site.shell()).describe(site.directory(), profiles));
+    machine.putAll(
+        new Machine(site.shell()).describe("below the images", site.directory(), profiles));
     for (Substrate read : described) {
       machine.put("substrate " + read.name(), read.description() + ": " + read.mkfs());
     }
@@ -355,19 +361,19 @@ final class Experiment implements Callable<Integer> {
 
   private void run(Site site, Plan plan, Path directory) throws IOException, InterruptedException {
     int turn = 0;
-    for (int round = 1; round <= plan.rounds(); round++) {
-      for (Turn.Pair pair : plan.pairs()) {
-        turn++;
-        if (ending || Plan.has(directory, round, pair)) {
-          continue;
-        }
-        Substrate substrate = plan.substrate(pair.substrate(), SUBSTRATES);
-        System.out.printf("run %d of %d: %s%n", turn, plan.rounds() * plan.pairs().size(), pair);
-        Turn taken = take(site, plan, round, pair, substrate);
-        if (!ending) {
-          Plan.keep(directory, taken);
-          System.out.println("  " + summary(taken));
-        }
+    for (Runner.Slot<Turn.Pair> slot : Runner.schedule(plan.rounds(), plan.pairs())) {
+      int round = slot.index() + 1;
+      Turn.Pair pair = slot.peer();
+      turn++;
+      if (ending || Plan.has(directory, round, pair)) {
+        continue;
+      }
+      Substrate substrate = plan.substrate(pair.substrate(), SUBSTRATES);
+      System.out.printf("run %d of %d: %s%n", turn, plan.rounds() * plan.pairs().size(), pair);
+      Turn taken = take(site, plan, round, pair, substrate);
+      if (!ending) {
+        Plan.keep(directory, taken);
+        System.out.println("  " + summary(taken));
       }
     }
   }

@@ -1,5 +1,6 @@
 package io.sandstore.experiment;
 
+import io.sandstore.experiment.internal.runner.Range;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;

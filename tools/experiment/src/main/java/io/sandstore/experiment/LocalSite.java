@@ -1,5 +1,6 @@
 package io.sandstore.experiment;
 
+import io.sandstore.experiment.internal.runner.Shell;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;

@@ -1,12 +1,11 @@
 package io.sandstore.experiment;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
 import io.sandstore.bench.Bench;
+import io.sandstore.experiment.internal.runner.ResultFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -42,8 +41,7 @@ record Plan(
     Map<String, String> machine,
     WorkloadPlan workloads) {
 
-  private static final ObjectMapper JSON =
-      new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
+  private static final ObjectMapper JSON = new ObjectMapper();
   private static final String FILE = "plan.json";
 
   Plan {
@@ -64,7 +62,7 @@ record Plan(
   }
 
   void write(Path directory) throws IOException {
-    put(directory.resolve(FILE), this);
+    ResultFile.writeAtomically(directory.resolve(FILE), this);
   }
 
   static Plan read(Path directory) throws IOException {
@@ -78,18 +76,8 @@ record Plan(
 
   /** Keeps a turn; a run that is killed meanwhile has it wholly or not at all. */
   static void keep(Path directory, Turn turn) throws IOException {
-    put(file(directory, turn.round(), new Turn.Pair(turn.profile(), turn.substrate())), turn);
-  }
-
-  private static void put(Path file, Object value) throws IOException {
-    Path written = file.resolveSibling(file.getFileName() + ".new");
-    Files.createDirectories(directoryOf(file));
-    JSON.writeValue(written.toFile(), value);
-    Files.move(written, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-  }
-
-  private static Path directoryOf(Path file) {
-    return Objects.requireNonNull(file.toAbsolutePath().getParent());
+    ResultFile.writeAtomically(
+        file(directory, turn.round(), new Turn.Pair(turn.profile(), turn.substrate())), turn);
   }
 
   private static Path file(Path directory, int round, Turn.Pair pair) {

@@ -2,6 +2,8 @@ package io.sandstore.experiment;
 
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.experiment.internal.runner.Shell;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;

@@ -1,6 +1,8 @@
 package io.sandstore.experiment;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.sandstore.experiment.internal.runner.Range;
+import io.sandstore.experiment.internal.runner.Table;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -19,9 +21,6 @@ import java.util.function.ToDoubleFunction;
 final class Report {
 
   private static final String SCRIPT = "/META-INF/resources/webjars/echarts/5.5.0/echarts.min.js";
-
-  /** A table: what its rows are called, its columns, and cells of text. */
-  private record Table(String title, List<String> head, List<List<String>> rows) {}
 
   private final Results results;
   private final List<Turn.Pair> pairs;
@@ -51,13 +50,7 @@ final class Report {
   }
 
   private static String text(Range range) {
-    if (range.isEmpty()) {
-      return "";
-    }
-    String middle = number(range.median());
-    return range.turns() == 1
-        ? middle
-        : "%s (%s to %s)".formatted(middle, number(range.least()), number(range.greatest()));
+    return range.text(Report::number);
   }
 
   private List<String> head(String first) {
@@ -133,7 +126,7 @@ final class Report {
     if (results.plan().hasWorkloads()) {
       return results.plan().workloads().names().stream()
           .map(this::workload)
-          .filter(table -> !table.rows.isEmpty())
+          .filter(table -> !table.rows().isEmpty())
           .toList();
     }
     List<Table> tables = new ArrayList<>();
@@ -157,7 +150,7 @@ final class Report {
             phase -> "",
             Turn.Phase::processorMicros));
     tables.add(ceilings());
-    tables.removeIf(table -> table.rows.isEmpty());
+    tables.removeIf(table -> table.rows().isEmpty());
     return tables;
   }
 
@@ -185,12 +178,7 @@ final class Report {
   private String markdown() {
     StringBuilder out = new StringBuilder("# " + results.plan().question() + "\n\n");
     Findings.of(results).forEach(sentence -> out.append("- ").append(sentence).append('\n'));
-    for (Table table : tables()) {
-      out.append("\n## ").append(table.title).append("\n\n");
-      out.append("| ").append(String.join(" | ", table.head)).append(" |\n");
-      out.append("|---".repeat(table.head.size())).append("|\n");
-      table.rows.forEach(r -> out.append("| ").append(String.join(" | ", r)).append(" |\n"));
-    }
+    tables().forEach(table -> out.append(table.markdown()));
     out.append("\n## Measured on\n\n");
     fingerprint().forEach((k, v) -> out.append("- ").append(k).append(": ").append(v).append('\n'));
     return out.toString();
@@ -261,10 +249,10 @@ final class Report {
     Findings.of(results).forEach(s -> body.append("<li>").append(escape(s)).append("</li>"));
     body.append("</ul><div id=plots></div>");
     for (Table table : tables()) {
-      body.append("<h2>").append(escape(table.title)).append("</h2><div class=wide><table><tr>");
-      table.head.forEach(cell -> body.append("<th>").append(escape(cell)).append("</th>"));
+      body.append("<h2>").append(escape(table.title())).append("</h2><div class=wide><table><tr>");
+      table.head().forEach(cell -> body.append("<th>").append(escape(cell)).append("</th>"));
       body.append("</tr>");
-      for (List<String> row : table.rows) {
+      for (List<String> row : table.rows()) {
         body.append("<tr>");
         row.forEach(cell -> body.append("<td>").append(escape(cell)).append("</td>"));
         body.append("</tr>");

@@ -2,6 +2,8 @@ package io.sandstore.experiment;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.experiment.internal.runner.Shell;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.NodeMemory;

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 
-/** What runs of a program in one place came to, and the least time that each part of it took. */
+/** What runs of a program in one place came to, and the times of the latest run's parts. */
 final class Findings {
 
   private final List<String> results = new ArrayList<>();
@@ -18,8 +18,7 @@ final class Findings {
   void part(String name, Callable<?> work) throws Exception {
     long began = System.nanoTime();
     note(name + ": " + work.call());
-    Duration time = Duration.ofNanos(System.nanoTime() - began);
-    times.merge(name, time, (one, other) -> one.compareTo(other) < 0 ? one : other);
+    times.put(name, Duration.ofNanos(System.nanoTime() - began));
   }
 
   /** A run ended early. */

@@ -1,5 +1,8 @@
 package io.sandstore.programs;
 
+import io.sandstore.experiment.internal.runner.Run;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
@@ -11,7 +14,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
@@ -27,9 +29,9 @@ import picocli.CommandLine.Option;
     mixinStandardHelpOptions = true)
 public final class Programs implements Callable<Integer> {
 
-  private static final String ROW = "%-26s %-36s %10s %10s %6s%n";
+  private record Place(String name, Path root, Findings findings) {}
 
-  @Option(names = "--rounds", description = "the least time of each counts (default: 3)")
+  @Option(names = "--rounds", description = "measured rounds (default: 3)")
   int rounds = 3;
 
   @Option(names = "--documents", description = "in Lucene's index (default: 20000)")
@@ -93,50 +95,39 @@ public final class Programs implements Callable<Integer> {
     return all.stream().filter(program -> program.name().contains(only)).toList();
   }
 
-  private int compare(Path local, Path sand) throws IOException {
+  private int compare(Path local, Path sand) throws Exception {
     int different = 0;
-    System.out.printf(ROW, "program", "", "local", "cluster", "ratio");
+    Runner runner = new Runner("programs", local, "local");
     for (Program program : programs()) {
       Findings here = new Findings();
       Findings there = new Findings();
-      for (int round = 0; round < rounds; round++) {
-        run(program, local, here);
-        run(program, sand, there);
-      }
-      String name = program.name();
-      for (Map.Entry<String, Duration> part : here.times().entrySet()) {
-        Duration time = there.times().getOrDefault(part.getKey(), Duration.ZERO);
-        System.out.printf(
-            ROW,
-            name,
-            part.getKey(),
-            milliseconds(part.getValue()),
-            milliseconds(time),
-            String.format(
-                Locale.ROOT, "%.1f", (double) time.toNanos() / part.getValue().toNanos()));
-        name = "";
-      }
+      List<Place> places =
+          List.of(new Place("local", local, here), new Place("cluster", sand, there));
+      runner.compare(
+          new Rounds(0, rounds), places, Place::name, (place, run) -> measure(program, place, run));
       if (!here.sameAs(there)) {
         different++;
         System.out.printf(
             "  DIFFERENT%n  local:   %s%n  cluster: %s%n", here.results(), there.results());
       }
     }
+    System.out.println(runner.tables());
     System.out.printf(
         "%d of %d programs came to the same%n", programs().size() - different, programs().size());
     return different == 0 ? 0 : 1;
   }
 
-  private static String milliseconds(Duration time) {
-    return time.toMillis() + " ms";
-  }
-
-  private static void run(Program program, Path place, Findings findings) throws IOException {
-    Path own = Files.createDirectory(place.resolve("work"));
+  private static void measure(Program program, Place place, Run run) throws IOException {
+    Findings findings = place.findings();
+    findings.times().clear();
+    Path own = Files.createDirectory(place.root().resolve("work"));
     try {
       program.run(own, findings);
     } catch (Exception e) {
       findings.failed(e);
+    }
+    for (var part : findings.times().entrySet()) {
+      run.record(program.name() + ": " + part.getKey(), "ms", part.getValue().toNanos() / 1e6);
     }
     Trees.remove(own);
   }

@@ -7,6 +7,11 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.experiment.internal.runner.Range;
+import io.sandstore.experiment.internal.runner.ResidentMemory;
+import io.sandstore.experiment.internal.runner.Run;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
@@ -16,6 +21,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -38,7 +44,8 @@ final class TargetsBench {
   private static final int SMALL_FILES = 100;
   private static final int MIB = 1 << 20;
   private static final int STREAM_MIB = 256;
-  private static final int TURNS = 3;
+  private static final Rounds ROUNDS = new Rounds(0, 3);
+  private static final Path TEMP = Path.of(System.getProperty("java.io.tmpdir"));
 
   /** Each prefers one node, by chance: it takes many to load all alike. */
   private static final int CLIENTS = 48;
@@ -72,17 +79,19 @@ final class TargetsBench {
   }
 
   static void main(String[] words) throws Exception {
+    Runner runner = new Runner("targets-" + words[0], TEMP, "raft", "without TLS");
     switch (words[0]) {
       case "growth" -> {
         Map<String, String> heap = Map.of("_JAVA_OPTIONS", "-Xmx" + words[2] + "m");
         TargetsBench bench = new TargetsBench("raft", 9370, heap);
-        bench.grow(Long.parseLong(words[1]));
-        bench.restart();
+        runner.run(Rounds.ONE, "raft", (_, run) -> bench.grow(Long.parseLong(words[1]), run));
+        runner.run(ROUNDS, "raft", (_, run) -> bench.restart(run));
       }
-      case "silent" -> new TargetsBench("raft", 9370, Map.of()).silent();
-      case "locks" -> locks();
-      default -> profiles(List.of(words).subList(1, words.length));
+      case "silent" -> new TargetsBench("raft", 9370, Map.of()).silent(runner);
+      case "locks" -> locks(runner);
+      default -> profiles(runner, List.of(words).subList(1, words.length));
     }
+    System.out.print(runner.tables());
   }
 
   private void clean() {
@@ -102,7 +111,7 @@ final class TargetsBench {
   // --- Growth ---
 
   /** Says for each million how fast it came while a node wrote a snapshot, and while none did. */
-  private void grow(long files) throws Exception {
+  private void grow(long files, Run run) throws Exception {
     ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor();
     while (count.get() < files) {
       long goal = Math.min(files, (count.get() / 1_000_000 + 1) * 1_000_000);
@@ -121,9 +130,12 @@ final class TargetsBench {
       for (Future<Long> maker : makers) {
         maker.get();
       }
-      System.out.printf(
-          "up to %,d files: %,.0f/s for %.0f s, during snapshots %,.0f/s for %.0f s%n",
-          goal, made[0] / seconds[0], seconds[0], made[1] / seconds[1], seconds[1]);
+      for (int during = 0; during < 2; during++) {
+        String period =
+            "up to %d files, %s snapshots".formatted(goal, during == 1 ? "during" : "between");
+        run.record(period, "creates/s", made[during] / seconds[during]);
+        run.record(period, "s", seconds[during]);
+      }
     }
   }
 
@@ -145,33 +157,33 @@ final class TargetsBench {
     return false;
   }
 
-  private void restart() throws Exception {
-    for (int turn = 0; turn < TURNS; turn++) {
-      for (String name : nodes.names()) {
-        nodes.kill(name);
-      }
-      long begin = System.nanoTime();
-      nodes.startAll();
-      create();
-      System.out.printf(
-          "all killed and started: first write after %.1f s; processor seconds %s%n",
-          secondsSince(begin), Arrays.toString(processorSeconds()));
-      nodes.awaitPrimary(3, LIMIT);
-      for (String name : nodes.names()) {
-        System.out.printf("  %s: %s%n", name, mostResident(name));
-      }
-      restartOne();
+  private void restart(Run run) throws Exception {
+    for (String name : nodes.names()) {
+      nodes.kill(name);
     }
+    long begin = System.nanoTime();
+    nodes.startAll();
+    create();
+    run.record("restart of all nodes until the first write", "s", secondsSince(begin));
+    Arrays.stream(processorSeconds()).forEach(used -> run.record("a node's CPU time", "s", used));
+    nodes.awaitPrimary(3, LIMIT);
+    for (String name : nodes.names()) {
+      run.record(
+          "a node's peak resident memory",
+          "MiB",
+          ResidentMemory.peakMebibytes(nodes.process(name).orElseThrow()));
+    }
+    restartOne(run);
   }
 
   /** It has the cores nearly to itself, as on a machine of its own. */
-  private void restartOne() throws Exception {
+  private void restartOne(Run run) throws Exception {
     String other = follower();
     nodes.kill(other);
     long begin = System.nanoTime();
     nodes.start(other);
     nodes.awaitPrimary(3, LIMIT);
-    System.out.printf("one killed and started: ready after %.1f s%n", secondsSince(begin));
+    run.record("restart of one node until it is ready", "s", secondsSince(begin));
   }
 
   private String follower() throws Exception {
@@ -179,51 +191,38 @@ final class TargetsBench {
     return nodes.names().stream().filter(n -> !n.equals(primary)).findFirst().orElseThrow();
   }
 
-  private String mostResident(String name) throws IOException {
-    Path status = Path.of("/proc/" + nodes.process(name).orElseThrow().pid() + "/status");
-    if (!Files.exists(status)) {
-      return "resident memory is not known here";
-    }
-    String line =
-        Files.readAllLines(status).stream()
-            .filter(l -> l.startsWith("VmHWM"))
-            .findAny()
-            .orElseThrow();
-    return Long.parseLong(line.replaceAll("\\D", "")) / 1024 + " MiB resident at most";
-  }
-
   // --- A node that stands still ---
 
-  private void silent() throws Exception {
+  private void silent(Runner runner) throws Exception {
     String other = follower();
     String pid = Long.toString(nodes.process(other).orElseThrow().pid());
-    stream("warming up");
-    for (int turn = 0; turn < TURNS; turn++) {
-      for (String signal : List.of("CONT", "STOP")) {
-        new ProcessBuilder("kill", "-" + signal, pid).start().waitFor();
-        for (long begin = System.nanoTime(); secondsSince(begin) < 5; ) {
-          client.readAll("/small0"); // a client at work notices
-        }
-        stream("5 s after SIG" + signal);
-      }
-    }
+    write("/small0", SMALL_BYTES, 1);
+    runner.run(
+        new Rounds(1, 3),
+        profile,
+        (_, run) -> {
+          for (String signal : List.of("CONT", "STOP")) {
+            new ProcessBuilder("kill", "-" + signal, pid).start().waitFor();
+            for (long begin = System.nanoTime(); secondsSince(begin) < 5; ) {
+              client.readAll("/small0"); // a client at work notices
+            }
+            stream("5 s after SIG" + signal, run);
+          }
+        });
     nodes.kill(other);
   }
 
   /** A new file of 1 GiB, written and read. */
-  private void stream(String when) throws Exception {
-    write("/small0", SMALL_BYTES, 1);
+  private void stream(String when, Run run) throws Exception {
     long begin = System.nanoTime();
     write("/large", MIB, 1024);
-    double written = 1024.0 * MIB / 1e6 / secondsSince(begin);
+    run.record(when + ": write 1 GiB", "MB/s", 1024.0 * MIB / 1e6 / secondsSince(begin));
     ByteBuffer into = ByteBuffer.allocateDirect(MIB);
     try (SandFile file = client.open("/large", READ, 0)) {
       AtomicLong next = new AtomicLong();
       BenchResult read =
-          run(List.of(() -> file.read(into.clear(), next.getAndIncrement() % 1024 * MIB)));
-      System.out.printf(
-          "%-6s %s: 1 GiB written at %,.0f MB/s, read at %,.0f MB/s%n",
-          profile, when, written, read.bytes() / 1e6 / read.seconds());
+          phase(List.of(() -> file.read(into.clear(), next.getAndIncrement() % 1024 * MIB)));
+      run.record(when + ": read 1 GiB", "MB/s", read.megabytes());
     }
     client.unlink("/large");
   }
@@ -240,56 +239,46 @@ final class TargetsBench {
 
   // --- Locks ---
 
-  private interface Figure {
-    double of(TargetsBench bench) throws Exception;
-  }
+  private record Stage(Rounds rounds, Runner.Workload<TargetsBench> workload) {}
 
-  /** For five minutes: on two cores the compilers take a third of them for the first two. */
-  private static void locks() throws Exception {
+  /** Half of the rounds warm up: on two cores, the compilers are busy for two minutes. */
+  private static void locks(Runner runner) throws Exception {
     // The default heap holds a million files, which the creates can exceed.
     Map<String, String> heap = Map.of("_JAVA_OPTIONS", "-Xmx1g");
     List<TargetsBench> both =
         List.of(
             new TargetsBench("raft", 9370, heap, false),
             new TargetsBench("raft", 9374, heap, true));
-    inTurns(both, "creates by 64, a second", 90, TargetsBench::createsOfMany);
-    inTurns(both, "create p50, us", 20, bench -> 1e3 * run(List.of(bench::create)).p50());
-    inTurns(both, "sequential write, MB/s", 30, TargetsBench::writeRate);
-    inTurns(both, "sequential read, MB/s", 15, TargetsBench::readRate);
-    inTurns(both, "failover, ms", 25, TargetsBench::failoverMillis);
-  }
-
-  /** The first half of the turns warms up; of the others the median counts. */
-  private static void inTurns(List<TargetsBench> both, String what, int seconds, Figure figure)
-      throws Exception {
-    List<Long> open = new ArrayList<>();
-    List<Long> locked = new ArrayList<>();
-    for (long begin = System.nanoTime(); secondsSince(begin) < seconds; ) {
-      open.add(Math.round(figure.of(both.getFirst())));
-      locked.add(Math.round(figure.of(both.getLast())));
+    for (Stage stage :
+        List.of(
+            new Stage(new Rounds(7, 8), TargetsBench::createsOfMany),
+            new Stage(new Rounds(2, 2), TargetsBench::createLatency),
+            new Stage(new Rounds(3, 4), TargetsBench::writeRate),
+            new Stage(new Rounds(15, 15), TargetsBench::readRate),
+            new Stage(ROUNDS, TargetsBench::failover))) {
+      runner.compare(
+          stage.rounds(),
+          both,
+          bench -> bench == both.getFirst() ? "without TLS" : "with TLS",
+          stage.workload());
     }
-    System.out.printf(
-        "%s: %,.0f without, %,.0f with TLS: %.2f times%n  without %s%n  with    %s%n",
-        what, warm(open), warm(locked), warm(locked) / warm(open), open, locked);
   }
 
-  private static double warm(List<Long> turns) {
-    List<Long> late = turns.stream().skip(turns.size() / 2).sorted().toList();
-    return (late.get((late.size() - 1) / 2) + late.get(late.size() / 2)) / 2.0;
+  private void createsOfMany(Run run) throws Exception {
+    run.record("create x64", "/s", phase(Collections.nCopies(64, this::create)).rate());
   }
 
-  private double createsOfMany() throws Exception {
-    BenchResult many = run(Stream.<Bench.Operation>generate(() -> this::create).limit(64).toList());
-    return many.operations() / many.seconds();
+  private void createLatency(Run run) throws Exception {
+    run.record("create x1, p50", "ms", phase(List.of(this::create)).p50());
   }
 
-  private double writeRate() throws IOException {
+  private void writeRate(Run run) throws IOException {
     long begin = System.nanoTime();
     write("/large", MIB, STREAM_MIB);
-    return STREAM_MIB * (MIB / 1e6) / secondsSince(begin);
+    run.record("sequential write", "MB/s", STREAM_MIB * (MIB / 1e6) / secondsSince(begin));
   }
 
-  private double readRate() throws IOException {
+  private void readRate(Run run) throws IOException {
     ByteBuffer into = ByteBuffer.allocateDirect(MIB);
     long begin = System.nanoTime();
     try (SandFile file = client.open("/large", READ, 0)) {
@@ -297,25 +286,24 @@ final class TargetsBench {
         // To its end.
       }
     }
-    return STREAM_MIB * (MIB / 1e6) / secondsSince(begin);
+    run.record("sequential read", "MB/s", STREAM_MIB * (MIB / 1e6) / secondsSince(begin));
   }
 
   /** From the kill of the primary to the next write. */
-  private double failoverMillis() throws Exception {
+  private void failover(Run run) throws Exception {
     String primary = nodes.awaitPrimary(3, LIMIT);
     long begin = System.nanoTime();
     nodes.process(primary).orElseThrow().destroyForcibly();
     create();
-    double millis = 1e3 * secondsSince(begin);
+    run.record("failover", "s", secondsSince(begin));
     nodes.kill(primary); // until it is gone
     nodes.start(primary);
     nodes.awaitPrimary(3, LIMIT);
-    return millis;
   }
 
   // --- Profiles ---
 
-  private static void profiles(List<String> names) throws Exception {
+  private static void profiles(Runner runner, List<String> names) throws Exception {
     List<TargetsBench> all = new ArrayList<>();
     for (String name : names) {
       TargetsBench bench = new TargetsBench(name, 9370 + 4 * all.size(), Map.of());
@@ -324,38 +312,28 @@ final class TargetsBench {
       }
       all.add(bench);
     }
-    for (int turn = 0; turn <= TURNS; turn++) {
-      MachineCeilings machine =
-          MachineCeilings.measure(Path.of(System.getProperty("java.io.tmpdir")));
-      System.out.printf(
-          "%s: disk %,.0f MB/s, loopback %,.0f MB/s%n",
-          turn == 0 ? "warming up" : "turn " + turn,
-          machine.diskMegabytes(),
-          machine.loopbackMegabytes());
-      for (TargetsBench bench : all) {
-        bench.turn();
-      }
-    }
+    runner.compare(new Rounds(1, 3), all, bench -> bench.profile, TargetsBench::measureProfile);
   }
 
-  private void turn() throws Exception {
-    System.out.printf(
-        "%-6s creates by 64: %,.0f/s; by one: p50 %.3f ms%n",
-        profile, createsOfMany(), run(List.of(this::create)).p50());
+  private void measureProfile(Run run) throws Exception {
+    run.record(MachineCeilings.measure(TEMP));
+    createsOfMany(run);
+    createLatency(run);
     if (Profile.named(profile).readsEverywhere()) {
-      shares();
-      latencies();
+      shares(run);
+      latencies(run);
     }
     if (Profile.named(profile).survivesRestart()) {
-      stream("one client");
+      stream("one client", run);
     }
   }
 
-  private void shares() throws Exception {
+  private void shares(Run run) throws Exception {
     List<SandstoreClient> clients = Stream.generate(nodes::client).limit(CLIENTS).toList();
-    shares("stats", clients.stream().map(this::stat).toList());
-    shares("open+read+close", clients.stream().map(this::openReadClose).toList());
+    shares(run, "stats", clients.stream().map(this::stat).toList());
+    shares(run, "open+read+close", clients.stream().map(this::openReadClose).toList());
     shares(
+        run,
         "readAll",
         clients.stream().<Bench.Operation>map(by -> () -> by.readAll(smallFile()).length).toList());
     for (SandstoreClient each : clients) {
@@ -363,19 +341,18 @@ final class TargetsBench {
     }
   }
 
-  private void shares(String what, List<Bench.Operation> workers) throws Exception {
+  private void shares(Run run, String what, List<Bench.Operation> workers) throws Exception {
     double[] before = processorSeconds();
-    run(workers);
+    phase(workers);
     double[] used = processorSeconds();
     Arrays.setAll(used, i -> used[i] - before[i]);
     double all = Arrays.stream(used).sum();
-    System.out.printf(
-        "%-6s %s: the nodes' shares of processor time %s %%%n",
-        profile, what, Arrays.stream(used).mapToObj(own -> Math.round(100 * own / all)).toList());
+    Arrays.stream(used)
+        .forEach(own -> run.record(what + ": a node's share of CPU time", "%", 100 * own / all));
   }
 
   /** One after the other again and again, so that all meet the same machine. */
-  private void latencies() throws Exception {
+  private void latencies(Run run) throws Exception {
     String primary = nodes.awaitPrimary(3, LIMIT);
     for (String name : nodes.names()) {
       ClientConfig config = ClientConfig.of(nodes.address(name)).withSeedsOnly();
@@ -397,12 +374,12 @@ final class TargetsBench {
             nanos[kind][i] = System.nanoTime() - begin;
           }
         }
-        Arrays.stream(nanos).forEach(Arrays::sort);
-        System.out.printf(
-            "%-6s at %s, p50 of ping, stat, 100 KiB of an open file, open+read+close: %s us%n",
-            profile,
-            name.equals(primary) ? "the primary" : "another one",
-            Arrays.stream(nanos).map(sorted -> sorted[sorted.length / 2] / 1000).toList());
+        List<String> kinds = List.of("ping", "stat", "100 KiB of an open file", "open+read+close");
+        String place = name.equals(primary) ? " at the primary, p50" : " at another node, p50";
+        for (int kind = 0; kind < all.size(); kind++) {
+          Range micros = Range.of(Arrays.stream(nanos[kind]).mapToObj(each -> each / 1e3).toList());
+          run.record(kinds.get(kind) + place, "us", micros.median());
+        }
       }
     }
   }
@@ -424,7 +401,7 @@ final class TargetsBench {
     };
   }
 
-  private static BenchResult run(List<Bench.Operation> workers) throws Exception {
+  private static BenchResult phase(List<Bench.Operation> workers) throws Exception {
     BenchResult result =
         Bench.run(Bench.Phase.MIXED, new Bench.Shape(workers.size(), PHASE, 0), workers, 0);
     if (result.errors() > 0) {

@@ -19,6 +19,7 @@ import io.grpc.netty.shaded.io.netty.channel.unix.DomainSocketAddress;
 import io.grpc.protobuf.ProtoUtils;
 import io.grpc.stub.ClientCalls;
 import io.sandstore.integration.TestCluster;
+import io.sandstore.testkit.internal.JvmOptions;
 import io.sandstore.wire.csi.CapacityRange;
 import io.sandstore.wire.csi.CreateVolumeRequest;
 import io.sandstore.wire.csi.CreateVolumeResponse;
@@ -53,12 +54,8 @@ public final class CsiPlugin implements AutoCloseable {
     socket = directory.resolve("csi.sock");
     log = directory.resolve("csi.log");
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(
-        List.of(
-            "-XX:TieredStopAtLevel=1",
-            "-XX:+UseSerialGC",
-            "-Xmx96m",
-            "--enable-native-access=ALL-UNNAMED"));
+    command.addAll(JvmOptions.of("jvm_common", "jvm_short_lived"));
+    command.add("-Xmx96m");
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), "io.sandstore.cli.Main"));
     command.addAll(List.of("csi", socket.toString(), "--target", cluster.nodes.seeds()));
     command.addAll(List.of("--certs", cluster.certificates));

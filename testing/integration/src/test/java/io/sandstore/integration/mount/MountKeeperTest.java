@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.cli.Main;
 import io.sandstore.testkit.FileExerciser;
+import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
@@ -272,7 +273,7 @@ class MountKeeperTest {
   private static String[] program(String... words) {
     List<String> all = new ArrayList<>();
     all.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    all.add("--enable-native-access=ALL-UNNAMED");
+    all.addAll(JvmOptions.of("jvm_common"));
     all.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
     all.addAll(List.of(words));
     return all.toArray(String[]::new);

@@ -4,6 +4,10 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
+import io.sandstore.experiment.internal.runner.ResultFile;
+import io.sandstore.experiment.internal.runner.Run;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import io.sandstore.integration.TestCluster;
 import java.io.EOFException;
 import java.io.IOException;
@@ -12,8 +16,7 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.EnumSet;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,34 +31,45 @@ class S3Speed {
   private static final int SMALL = 4096;
   private static final int PIECE = 1 << 20;
   private static final long PHASE_NANOS = 2_000_000_000L;
-  private static final int ROUNDS = 4;
+  private static final Rounds ROUNDS = new Rounds(1, 3);
 
   @TempDir private Path directory;
   private final byte[] piece = TestCluster.content(1, PIECE);
-  private final Map<String, Double> best = new TreeMap<>();
 
   @Test
   void measure() throws Exception {
-    try (S3Door door = new S3Door(directory);
-        Socket socket = new Socket("127.0.0.1", door.gateway.port())) {
-      socket.setTcpNoDelay(true);
+    try (S3Door door = new S3Door(directory)) {
       door.s3.createBucket(b -> b.bucket("speed"));
-      for (int round = 0; round < ROUNDS; round++) {
-        rate("write 64 MiB, library", LARGE, () -> write(door, LARGE));
-        rate("write 64 MiB, S3", LARGE, () -> send(door, socket, "PUT", LARGE));
-        rate("read 64 MiB, library", LARGE, () -> read(door, LARGE));
-        rate("read 64 MiB, S3", LARGE, () -> send(door, socket, "GET", LARGE));
-        rate("write 4 KiB, library", 0, () -> write(door, SMALL));
-        rate("write 4 KiB, S3", 0, () -> send(door, socket, "PUT", SMALL));
-        rate("read 4 KiB, library", 0, () -> door.client.readAll("/speed/library" + SMALL).length);
-        rate("read 4 KiB, S3", 0, () -> send(door, socket, "GET", SMALL));
-      }
+      Runner runner =
+          new Runner(ResultFile.inCheckout(Path.of("../..")), "s3-speed", directory, "library");
+      runner.compare(
+          ROUNDS,
+          List.of("library", "S3"),
+          peer -> peer,
+          (peer, run) -> {
+            if (peer.equals("S3")) {
+              try (Socket socket = new Socket("127.0.0.1", door.gateway.port())) {
+                socket.setTcpNoDelay(true);
+                rate(run, "write 64 MiB", LARGE, () -> send(door, socket, "PUT", LARGE));
+                rate(run, "read 64 MiB", LARGE, () -> send(door, socket, "GET", LARGE));
+                rate(run, "write 4 KiB", 0, () -> send(door, socket, "PUT", SMALL));
+                rate(run, "read 4 KiB", 0, () -> send(door, socket, "GET", SMALL));
+              }
+            } else {
+              rate(run, "write 64 MiB", LARGE, () -> write(door, LARGE));
+              rate(run, "read 64 MiB", LARGE, () -> read(door, LARGE));
+              rate(run, "write 4 KiB", 0, () -> write(door, SMALL));
+              rate(
+                  run, "read 4 KiB", 0, () -> door.client.readAll("/speed/library" + SMALL).length);
+            }
+          });
+      System.out.print(runner.tables());
     }
-    best.forEach((what, rate) -> System.out.printf("%-24s %,10.0f%n", what, rate));
   }
 
-  /** The best of all rounds: MB/s, or calls a second. */
-  private void rate(String what, int bytes, Callable<Integer> call) throws Exception {
+  /** Records MB/s, or calls per second if {@code bytes} is 0. */
+  private static void rate(Run run, String what, int bytes, Callable<Integer> call)
+      throws Exception {
     long begin = System.nanoTime();
     int calls = 0;
     while (System.nanoTime() - begin < PHASE_NANOS) {
@@ -63,7 +77,7 @@ class S3Speed {
       calls++;
     }
     double seconds = (System.nanoTime() - begin) / 1e9;
-    best.merge(what, calls * (bytes == 0 ? 1 : bytes / 1e6) / seconds, Math::max);
+    run.record(what, bytes == 0 ? "/s" : "MB/s", calls * (bytes == 0 ? 1 : bytes / 1e6) / seconds);
   }
 
   private int write(S3Door door, int size) throws IOException {

@@ -2,6 +2,7 @@ package io.sandstore.integration.upgrade;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.testkit.internal.JvmOptions;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -47,8 +48,8 @@ record Release(String version, String classPath) {
   ProcessBuilder program(String mainClass, Map<String, String> environment, String... arguments) {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(List.of("-Xmx364m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
-    command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-cp", classPath, mainClass));
+    command.addAll(JvmOptions.of("jvm_common", "jvm_short_lived"));
+    command.addAll(List.of("-Xmx364m", "-cp", classPath, mainClass));
     command.addAll(List.of(arguments));
     ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().keySet().removeIf(name -> name.startsWith("SANDSTORE_"));

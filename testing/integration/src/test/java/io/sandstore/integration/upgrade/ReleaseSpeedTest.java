@@ -2,19 +2,19 @@ package io.sandstore.integration.upgrade;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.experiment.internal.runner.ResultFile;
+import io.sandstore.experiment.internal.runner.Run;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import io.sandstore.testkit.LocalCluster;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -47,14 +47,23 @@ class ReleaseSpeedTest {
     assertThat(intervals).as("INTERVALS").isGreaterThan(1);
     assertThat(intervalSeconds).as("INTERVAL_SECONDS").isPositive();
     List<Release> releases = List.of(BUILD, Release.of("0.2.0"), Release.of("0.1.0"));
-    Map<Release, List<double[]>> rates = new LinkedHashMap<>();
-    for (int round = 0; round < rounds; round++) {
-      // The reversed order cancels a steady drift of the machine's speed.
-      for (Release release : round % 2 == 0 ? releases : releases.reversed()) {
-        rates.computeIfAbsent(release, _ -> new ArrayList<>()).add(measure(release));
-      }
+    Runner runner =
+        new Runner(ResultFile.inCheckout(ROOT), "release-speed", directory, "0.2.0", "0.1.0");
+    runner.compare(new Rounds(0, rounds), releases, Release::version, this::record);
+    Files.writeString(ROOT.resolve("target/release-speed.md"), runner.tables());
+  }
+
+  private void record(Release release, Run run) throws Exception {
+    double[] rates = measure(release);
+    for (int i = 0; i < intervals; i++) {
+      run.record("interval until %d s".formatted((i + 1) * intervalSeconds), "creates/s", rates[i]);
     }
-    Files.writeString(ROOT.resolve("target/release-speed.md"), byInterval(rates) + summary(rates));
+    int window = Math.clamp(WINDOW_SECONDS / intervalSeconds, 1, intervals / 2);
+    double first = Arrays.stream(rates, 0, window).sum() / window;
+    double warm = Arrays.stream(rates, intervals - window, intervals).sum() / window;
+    run.record("first %d s".formatted(window * intervalSeconds), "creates/s", first);
+    run.record("warm (last %d s)".formatted(window * intervalSeconds), "creates/s", warm);
+    run.record("first / warm", "ratio", first / warm);
   }
 
   /** Returns the creates per second of each interval. */
@@ -98,9 +107,7 @@ class ReleaseSpeedTest {
             .with(Path.of("target/test-classes").toAbsolutePath())
             .program(
                 CreateLoad.class.getName(),
-                Map.of(
-                    "_JAVA_OPTIONS",
-                    "-XX:TieredStopAtLevel=4 -Djdk.virtualThreadScheduler.parallelism=8"),
+                Map.of("_JAVA_OPTIONS", "-XX:TieredStopAtLevel=4"),
                 LocalCluster.SEEDS,
                 Integer.toString(intervals),
                 Integer.toString(intervalSeconds));
@@ -116,65 +123,5 @@ class ReleaseSpeedTest {
       assertThat(rates).as("intervals of release %s", release.version()).hasSize(intervals);
       return rates;
     }
-  }
-
-  private String byInterval(Map<Release, List<double[]>> rates) {
-    StringBuilder table =
-        new StringBuilder(
-            "Creates/s with %d in flight and without TLS, by the end of each interval:\n\n"
-                .formatted(CreateLoad.CONCURRENCY));
-    table.append("| Release | Round |");
-    IntStream.rangeClosed(1, intervals)
-        .forEach(i -> table.append(" " + i * intervalSeconds + " s |"));
-    table.append("\n" + "|-".repeat(intervals + 2) + "|\n");
-    rates.forEach(
-        (release, runs) -> {
-          for (int round = 0; round < runs.size(); round++) {
-            table.append("| " + release.version() + " | " + (round + 1) + " |");
-            for (double rate : runs.get(round)) {
-              table.append(String.format(Locale.ROOT, " %,.0f |", rate));
-            }
-            table.append('\n');
-          }
-        });
-    return table.toString();
-  }
-
-  private String summary(Map<Release, List<double[]>> rates) {
-    int window = Math.clamp(WINDOW_SECONDS / intervalSeconds, 1, intervals / 2);
-    double ownFirst = mean(rates.get(BUILD), 0, window);
-    double ownWarm = mean(rates.get(BUILD), intervals - window, intervals);
-    String header =
-        """
-
-        Means of all rounds:
-
-        | Release | First %1$d s | Warm (last %1$d s) | First / warm | Current / it, first | Current / it, warm |
-        |-|-|-|-|-|-|
-        """
-            .formatted(window * intervalSeconds);
-    return rates.entrySet().stream()
-        .map(
-            each -> {
-              double first = mean(each.getValue(), 0, window);
-              double warm = mean(each.getValue(), intervals - window, intervals);
-              return String.format(
-                  Locale.ROOT,
-                  "| %s | %,.0f | %,.0f | %.2f | %.2f | %.2f |\n",
-                  each.getKey().version(),
-                  first,
-                  warm,
-                  first / warm,
-                  ownFirst / first,
-                  ownWarm / warm);
-            })
-        .collect(Collectors.joining("", header, ""));
-  }
-
-  private static double mean(List<double[]> runs, int from, int to) {
-    return runs.stream()
-        .flatMapToDouble(run -> Arrays.stream(run, from, to))
-        .average()
-        .orElseThrow();
   }
 }

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class JvmOptionsTest {
@@ -38,10 +39,25 @@ class JvmOptionsTest {
   void scriptsUseDefinedSetsAndNoTuningOfTheirOwn() throws IOException {
     for (String script :
         List.of(
-            "bin/sandstore", "Dockerfile", "deploy/dist/build.sh", "tools/archive-classes.sh")) {
+            "bin/sandstore",
+            "bin/tool-java",
+            "Dockerfile",
+            "deploy/dist/build.sh",
+            "tools/archive-classes.sh")) {
       String text = Files.readString(Path.of("../..", script));
       assertThat(find("\\$(jvm_\\w+)", text)).as(script).isNotEmpty().isSubsetOf(names());
       assertThat(text).doesNotContainPattern("-Xm[xn]\\d|-XX:(?!Shared|DumpLoaded)");
+    }
+  }
+
+  @Test
+  void noLauncherRepeatsACommonOption() throws IOException {
+    try (Stream<Path> launchers = Files.list(Path.of("../../bin"))) {
+      for (Path launcher : launchers.filter(Files::isRegularFile).toList()) {
+        assertThat(Files.readString(launcher))
+            .as("%s", launcher)
+            .doesNotContain(JvmOptions.of("jvm_common", "jvm_short_lived"));
+      }
     }
   }
 

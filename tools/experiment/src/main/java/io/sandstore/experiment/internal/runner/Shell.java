@@ -1,4 +1,4 @@
-package io.sandstore.experiment;
+package io.sandstore.experiment.internal.runner;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -14,15 +14,15 @@ import java.util.stream.Stream;
  *
  * @param prefix the words that take a command there
  */
-record Shell(List<String> prefix) {
+public record Shell(List<String> prefix) {
 
-  static final Shell HERE = new Shell(List.of());
+  public static final Shell HERE = new Shell(List.of());
 
   private static final Duration LIMIT = Duration.ofMinutes(10);
   private static final Duration GRACE = Duration.ofSeconds(20);
 
   /** One that puts these words before each command. */
-  Shell through(String... words) {
+  public Shell through(String... words) {
     return new Shell(whole(List.of(words)));
   }
 
@@ -36,7 +36,7 @@ record Shell(List<String> prefix) {
    * @return its standard output
    * @throws IOException if it is missing, fails, or does not end within ten minutes
    */
-  String run(List<String> command) throws IOException {
+  public String run(List<String> command) throws IOException {
     if (Thread.currentThread().isInterrupted()) {
       throw new IOException("interrupted");
     }
@@ -71,7 +71,7 @@ record Shell(List<String> prefix) {
     }
   }
 
-  String run(String... command) throws IOException {
+  public String run(String... command) throws IOException {
     return run(List.of(command));
   }
 
@@ -85,7 +85,7 @@ record Shell(List<String> prefix) {
   }
 
   /** Runs a text of {@code sh}, in which the arguments are $1 and so on. */
-  String script(String text, String... arguments) throws IOException {
+  public String script(String text, String... arguments) throws IOException {
     return run(Stream.concat(Stream.of("sh", "-ec", text, "sh"), Stream.of(arguments)).toList());
   }
 
@@ -94,17 +94,17 @@ record Shell(List<String> prefix) {
    *
    * @throws IOException if the machine was not reached, which is no answer
    */
-  String ask(String... command) throws IOException {
+  public String ask(String... command) throws IOException {
     return script("\"$@\" || true", command);
   }
 
   /** True if there is such a program. */
-  boolean has(String program) throws IOException {
+  public boolean has(String program) throws IOException {
     return !ask("command", "-v", program).isEmpty();
   }
 
   /** The command as a line for this machine's {@code sh}. */
-  String line(String... command) {
+  public String line(String... command) {
     return whole(List.of(command)).stream()
         .map(word -> "'" + word.replace("'", "'\\''") + "'")
         .collect(Collectors.joining(" "));

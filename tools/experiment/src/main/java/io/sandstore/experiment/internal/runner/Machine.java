@@ -1,4 +1,4 @@
-package io.sandstore.experiment;
+package io.sandstore.experiment.internal.runner;
 
 import io.sandstore.replication.Profile;
 import java.io.IOException;
@@ -10,9 +10,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /** What an experiment ran on, so that its figures can be compared with others. */
-record Machine(Shell shell) {
+public record Machine(Shell shell) {
 
-  Map<String, String> describe(Path disk, List<String> profiles) throws IOException {
+  /**
+   * Returns facts by name. The one named {@code diskLabel} describes the storage of {@code disk}.
+   */
+  public Map<String, String> describe(String diskLabel, Path disk, List<String> profiles)
+      throws IOException {
     Map<String, String> all = new LinkedHashMap<>();
     all.put("processor", processor());
     all.put("memory", memory());
@@ -20,7 +24,7 @@ record Machine(Shell shell) {
     all.put(
         shell.equals(Shell.HERE) ? "Java" : "Java of the client",
         System.getProperty("java.vm.name") + " " + Runtime.version());
-    all.put("below the images", fileSystem(disk) + " on " + withModel(device(disk)));
+    all.put(diskLabel, fileSystem(disk) + " on " + withModel(device(disk)));
     all.put("commit", commit());
     profiles.forEach(name -> all.put("profile " + name, Profile.named(name).id()));
     temperature().ifPresent(value -> all.put("temperature at the begin", value));
@@ -40,13 +44,13 @@ record Machine(Shell shell) {
   }
 
   /** The type of what a directory lies on. This machine may be a Mac, which has no findmnt. */
-  String fileSystem(Path directory) throws IOException {
+  public String fileSystem(Path directory) throws IOException {
     return shell.equals(Shell.HERE)
         ? Files.getFileStore(directory).type()
         : mount(directory, "FSTYPE");
   }
 
-  String device(Path directory) throws IOException {
+  public String device(Path directory) throws IOException {
     return mount(directory, "SOURCE");
   }
 

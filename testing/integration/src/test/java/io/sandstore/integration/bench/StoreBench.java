@@ -1,5 +1,11 @@
-package io.sandstore.block;
+package io.sandstore.integration.bench;
 
+import io.sandstore.block.BlockStore;
+import io.sandstore.block.FileBlockStore;
+import io.sandstore.block.SegmentBlockStore;
+import io.sandstore.experiment.internal.runner.Run;
+import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
@@ -29,6 +35,7 @@ final class StoreBench {
 
   private static final int KIB = 1 << 10;
   private static final int MIB = 1 << 20;
+  private static final Rounds ROUNDS = new Rounds(0, 3);
   private static final Host HOST = JvmHost.create(8);
 
   private StoreBench() {}
@@ -188,7 +195,7 @@ final class StoreBench {
   }
 
   private static void phase(
-      String kind, Path directory, String device, int threads, long count, int size)
+      Run run, String kind, Path directory, String device, int threads, long count, int size)
       throws IOException, InterruptedException {
     remove(directory);
     AtomicLong forces = new AtomicLong();
@@ -201,19 +208,15 @@ final class StoreBench {
     put(store, threads, count, size, n -> 1 + n);
     double seconds = (System.nanoTime() - begin) / 1e9;
     disk.forceAll();
-    System.out.printf(
-        "%-8s %2d x %4d KiB: %7.0f blocks/s %5.0f MB/s, %.3f forces a block, written %.3f x%n",
-        kind,
-        threads,
-        size / KIB,
-        count / seconds,
-        count * size / seconds / 1e6,
-        (double) forces.get() / count,
-        (written(device) - before) / ((double) count * size));
+    String load = "%d x %d KiB".formatted(threads, size / KIB);
+    run.record(load, "blocks/s", count / seconds);
+    run.record(load, "MB/s", count * size / seconds / 1e6);
+    run.record(load, "fsyncs per block", (double) forces.get() / count);
+    run.record(load, "write amplification", (written(device) - before) / ((double) count * size));
   }
 
   /** Many small blocks as they come with the log, and a start with them. */
-  private static void million(Path directory) throws IOException {
+  private static void million(Runner runner, Path directory) throws Exception {
     remove(directory);
     Disk disk = new FileDisk(directory);
     BlockStore store = open("segments", disk);
@@ -223,17 +226,19 @@ final class StoreBench {
       store.writeStaged();
     }
     store.force();
-    for (int i = 0; i < 3; i++) {
-      long begin = System.nanoTime();
-      long count = open("segments", disk).count();
-      System.out.printf(
-          "segments: %d blocks in %d files, found by a start within %.2f s%n",
-          count, disk.list("blocks").size(), (System.nanoTime() - begin) / 1e9);
-    }
+    runner.run(
+        ROUNDS,
+        "segments",
+        (_, run) -> {
+          long begin = System.nanoTime();
+          String metric = "startup with %d blocks".formatted(open("segments", disk).count());
+          run.record(metric, "s", (System.nanoTime() - begin) / 1e9);
+          run.record(metric, "files", disk.list("blocks").size());
+        });
   }
 
   /** A disk of 2 GiB, 70 % full of 16 KiB, each of them overwritten three times in any order. */
-  private static void overwrites(Path directory, String device)
+  private static void overwrites(Run run, Path directory, String device)
       throws IOException, InterruptedException {
     remove(directory);
     long capacity = 2L << 30;
@@ -257,24 +262,26 @@ final class StoreBench {
         place[at] = first + i;
       }
     }
-    System.out.printf(
-        "segments: 70 %% full, overwritten three times: written %.2f x%n",
-        (written(device) - before) / (4.0 * blocks * 16 * KIB));
+    run.record(
+        "70% full, overwritten three times",
+        "write amplification", (written(device) - before) / (4.0 * blocks * 16 * KIB));
   }
 
   public static void main(String[] arguments) throws Exception {
     Path directory = Path.of(arguments[0], "stores");
     String device = arguments[1];
-    for (int round = 0; round < 3; round++) {
-      for (String kind : List.of("files", "segments")) {
-        phase(kind, directory, device, 64, kind.equals("files") ? 10_000 : 60_000, 16 * KIB);
-      }
-      for (String kind : List.of("files", "segments")) {
-        phase(kind, directory, device, 4, 256, 4 * MIB);
-      }
-    }
-    million(directory);
-    overwrites(directory, device);
+    Runner runner = new Runner("stores", Files.createDirectories(directory), "files");
+    runner.compare(
+        ROUNDS,
+        List.of("files", "segments"),
+        kind -> kind,
+        (kind, run) -> {
+          phase(run, kind, directory, device, 64, kind.equals("files") ? 10_000 : 60_000, 16 * KIB);
+          phase(run, kind, directory, device, 4, 256, 4 * MIB);
+        });
+    million(runner, directory);
+    runner.run(Rounds.ONE, "segments", (_, run) -> overwrites(run, directory, device));
+    System.out.print(runner.tables());
     remove(directory);
     System.exit(0);
   }

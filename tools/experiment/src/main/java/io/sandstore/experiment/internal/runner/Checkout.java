@@ -1,4 +1,4 @@
-package io.sandstore.experiment;
+package io.sandstore.experiment.internal.runner;
 
 import io.sandstore.replication.Profile;
 import java.nio.file.Path;
@@ -7,16 +7,16 @@ import java.nio.file.Path;
  * Locates the checkout's own files. Paths that the user gives are relative to the current
  * directory.
  */
-final class Checkout {
+public final class Checkout {
 
   private Checkout() {}
 
-  static Path resolve(String path) {
+  public static Path resolve(String path) {
     return Path.of(System.getProperty("sandstore.checkout", "")).resolve(path).toAbsolutePath();
   }
 
   /** Returns a profile argument for the deployment flows, which run in the checkout. */
-  static String profileForFlows(String profile) {
+  public static String profileForFlows(String profile) {
     return Profile.isFile(profile) ? Path.of(profile).toAbsolutePath().toString() : profile;
   }
 }

@@ -1,4 +1,4 @@
-package io.sandstore.experiment;
+package io.sandstore.experiment.internal.runner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
