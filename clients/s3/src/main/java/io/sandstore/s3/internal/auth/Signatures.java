@@ -90,7 +90,6 @@ public final class Signatures {
       return version2.verify(message, query, hostedBucket);
     }
     Claim claim = presigned ? inQuery(message, query) : inHeader(message);
-    requireScope(claim);
     KeyRing.Key known = keys.require(claim.key);
     String[] signed = claim.signed.split(";", -1);
     requireSigned(message, signed);
@@ -127,27 +126,14 @@ public final class Signatures {
       return SignaturesV2.seal(keys.require(key), signature, List.of(policy));
     }
     requireAlgorithm(algorithm);
-    Claim claim = claim(key, "policy", signature, field.apply("x-amz-date"), UNSIGNED);
-    requireScope(claim);
+    var parts = Map.of("Credential", key, "SignedHeaders", "policy", "Signature", signature);
+    Claim claim = claim(parts, "", field.apply("x-amz-date"), UNSIGNED);
     return seal(keys.require(claim.key), claim, policy);
   }
 
   private static void requireAlgorithm(String algorithm) throws S3Exception {
     if (!algorithm.equals(ALGORITHM)) {
       throw S3Error.INVALID_REQUEST.with("unsupported signature algorithm: use " + ALGORITHM);
-    }
-  }
-
-  private static void requireScope(Claim claim) throws S3Exception {
-    String[] scope = claim.scope.split("/", -1);
-    boolean valid =
-        scope.length == 4
-            && claim.time.startsWith(scope[0] + "T")
-            && scope[2].equals("s3")
-            && scope[3].equals("aws4_request");
-    if (!valid) {
-      throw S3Error.AUTHORIZATION_MALFORMED.with(
-          "the credential must be KEY/DATE/REGION/s3/aws4_request");
     }
   }
 
@@ -202,12 +188,7 @@ public final class Signatures {
     if (bodyHash.isEmpty()) {
       throw S3Error.INVALID_REQUEST.with("the header x-amz-content-sha256 is missing");
     }
-    return claim(
-        parts.getOrDefault("Credential", ""),
-        parts.getOrDefault("SignedHeaders", ""),
-        parts.getOrDefault("Signature", ""),
-        time,
-        bodyHash);
+    return claim(parts, "", time, bodyHash);
   }
 
   private Claim inQuery(Message message, List<Uris.Parameter> query) throws S3Exception {
@@ -228,29 +209,27 @@ public final class Signatures {
       throw S3Error.REQUEST_EXPIRED.with("the request has expired");
     }
     String bodyHash = message.header("x-amz-content-sha256");
-    return claim(
-        parts.getOrDefault("X-Amz-Credential", ""),
-        parts.getOrDefault("X-Amz-SignedHeaders", ""),
-        parts.getOrDefault("X-Amz-Signature", ""),
-        time,
-        bodyHash.isEmpty() ? UNSIGNED : bodyHash);
+    return claim(parts, "X-Amz-", time, bodyHash.isEmpty() ? UNSIGNED : bodyHash);
   }
 
   private static Claim claim(
-      String credential, String signed, String signature, String time, String bodyHash)
-      throws S3Exception {
+      Map<String, String> fields, String prefix, String time, String bodyHash) throws S3Exception {
+    String credential = fields.getOrDefault(prefix + "Credential", "");
+    String signed = fields.getOrDefault(prefix + "SignedHeaders", "");
+    String signature = fields.getOrDefault(prefix + "Signature", "");
     int slash = credential.indexOf('/');
     if (slash <= 0 || signed.isEmpty() || signature.isEmpty()) {
       throw S3Error.AUTHORIZATION_MALFORMED.with(
           "the authorization needs Credential, SignedHeaders and Signature");
     }
-    return new Claim(
-        credential.substring(0, slash),
-        credential.substring(slash + 1),
-        signed,
-        signature,
-        time,
-        bodyHash);
+    String[] parts = credential.split("/", -1);
+    if (parts.length != 5
+        || !time.startsWith(parts[1] + "T")
+        || !credential.endsWith("/s3/aws4_request")) {
+      throw S3Error.AUTHORIZATION_MALFORMED.with(
+          "the credential must be KEY/DATE/REGION/s3/aws4_request");
+    }
+    return new Claim(parts[0], credential.substring(slash + 1), signed, signature, time, bodyHash);
   }
 
   private Instant parse(String time) throws S3Exception {

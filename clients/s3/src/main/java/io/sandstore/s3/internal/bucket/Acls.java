@@ -9,6 +9,7 @@ import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Xml;
 import io.sandstore.s3.internal.store.Attributes;
+import io.sandstore.s3.internal.store.Errnos;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
 import java.io.IOException;
@@ -80,18 +81,8 @@ public record Acls(BucketSettings settings, PublicAccess access) {
       throw S3Error.BUCKET_EXISTS.with(
           "bucket " + exchange.bucket() + " exists with another ACL: use PutBucketAcl");
     } else if (!created && !wanted) {
-      resetIfOwner(exchange.bucket(), user);
-    }
-  }
-
-  /** Other users who may write to a bucket also create it again, as rclone does before a copy. */
-  private void resetIfOwner(String bucket, String user) throws IOException {
-    try {
-      setOnBucket(bucket, false, user);
-    } catch (S3Exception e) {
-      if (e.error() != S3Error.ACCESS_DENIED) {
-        throw e;
-      }
+      // Other users who may write to a bucket also create it again, as rclone does before a copy.
+      Errnos.of(S3Error.ACCESS_DENIED).tolerate(() -> setOnBucket(exchange.bucket(), false, user));
     }
   }
 

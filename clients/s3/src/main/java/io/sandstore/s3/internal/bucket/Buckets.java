@@ -59,9 +59,7 @@ public record Buckets(ObjectStore store) {
           .close();
     }
     xml.close();
-    if (!prefix.isEmpty()) {
-      xml.element("Prefix", prefix);
-    }
+    xml.optional("Prefix", prefix);
     if (shown.size() < found.size()) {
       xml.element("ContinuationToken", Uris.toToken(shown.getLast().name()));
     }

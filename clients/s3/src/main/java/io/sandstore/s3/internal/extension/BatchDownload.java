@@ -1,7 +1,5 @@
 package io.sandstore.s3.internal.extension;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.sandstore.client.BatchEntry;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
@@ -20,7 +18,6 @@ import io.sandstore.s3.internal.store.Errnos;
 import io.sandstore.s3.internal.store.ObjectName;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -35,7 +32,6 @@ final class BatchDownload {
 
   private static final String FAILED_PREFIX = "__404__/";
   private static final int LOADS_AHEAD = 32;
-  private static final JsonFactory JSON = new JsonFactory();
 
   /** After this, a batch gives its memory back and gets SlowDown, while the fetch continues. */
   private static final Duration FETCH_WAIT = Duration.ofSeconds(18);
@@ -215,18 +211,6 @@ final class BatchDownload {
     } catch (PosixException e) {
       throw error(exchange.key(), e);
     }
-    ByteArrayOutputStream body = new ByteArrayOutputStream();
-    try (JsonGenerator json = JSON.createGenerator(body)) {
-      json.writeStartArray();
-      for (ShardIndex.Member member : index.members()) {
-        json.writeStartObject();
-        json.writeStringField("name", member.name());
-        json.writeNumberField("offset", member.offset());
-        json.writeNumberField("size", member.size());
-        json.writeEndObject();
-      }
-      json.writeEndArray();
-    }
-    exchange.answer(200, "application/json", body.toByteArray());
+    exchange.answer(200, "application/json", BatchRequest.JSON.writeValueAsBytes(index.members()));
   }
 }

@@ -40,7 +40,7 @@ record BatchRequest(List<Item> items, boolean continueOnError, boolean omitBucke
       Set.of("objname", "bucket", "archpath", "start", "length", "opaque", "provider");
 
   /** The limit on tokens bounds the size of the parsed tree. */
-  private static final JsonMapper JSON =
+  static final JsonMapper JSON =
       JsonMapper.builder(
               JsonFactory.builder()
                   .streamReadConstraints(

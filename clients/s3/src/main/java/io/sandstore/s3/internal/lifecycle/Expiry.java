@@ -2,9 +2,7 @@ package io.sandstore.s3.internal.lifecycle;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.SandDirectory;
 import io.sandstore.client.WholeFiles;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.BucketSettings.Document;
 import io.sandstore.s3.internal.bucket.BucketSettings.Kind;
@@ -144,38 +142,28 @@ final class Expiry {
   }
 
   private void delete(LifecycleRule rule, String key, FileStat expired) throws IOException {
+    ObjectStore.Precondition unchanged =
+        object -> {
+          if (object.isEmpty()
+              || !object.get().file().equals(expired)
+              || !isDue(rule.expiry(key, object.get()))
+              || !isInBucket(object.get().path(), expired)) {
+            throw S3Error.PRECONDITION_FAILED.with("the object has changed");
+          }
+        };
     try {
-      author.deleteIf(
-          bucket,
-          key,
-          object -> {
-            if (object.isEmpty()
-                || !object.get().file().equals(expired)
-                || !isDue(rule.expiry(key, object.get()))
-                || !lstatInBucket(object.get().path()).equals(expired)) {
-              throw S3Error.PRECONDITION_FAILED.with("the object has changed");
-            }
-          });
-      objects++;
+      if (Errnos.MISSING.or(Errno.ESTALE).tolerate(() -> author.deleteIf(bucket, key, unchanged))) {
+        objects++;
+      }
     } catch (S3Exception e) {
       // It has changed, or its path is too long for a key.
-    } catch (PosixException e) {
-      if (!Errnos.MISSING.has(e) && e.errno() != Errno.ESTALE) {
-        throw e;
-      }
     }
   }
 
-  /**
-   * Fails with ELOOP if a directory of the path has become a link, which could leave the bucket.
-   */
-  private FileStat lstatInBucket(String path) throws IOException {
-    List<String> names = List.of(path.substring(own.path(bucket).length() + 1).split("/", -1));
-    SandDirectory directory = author.client().directory(document.directory());
-    for (String name : names.subList(0, names.size() - 1)) {
-      directory = directory.openDirectory(name);
-    }
-    return directory.lstat(names.getLast());
+  /** A directory of the path may have become a link, which could leave the bucket. */
+  private boolean isInBucket(String path, FileStat file) throws IOException {
+    WholeFiles confined = author.confinedTo(bucket, document.directory()).files();
+    return confined.findNoFollow(path).filter(found -> found.stat().equals(file)).isPresent();
   }
 
   private void countIfDenied(Errnos.Action action) throws IOException {

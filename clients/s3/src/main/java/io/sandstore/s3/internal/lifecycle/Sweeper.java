@@ -4,6 +4,7 @@ import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.multipart.Uploads;
+import io.sandstore.s3.internal.store.Errnos;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.UserStores;
 import java.io.IOException;
@@ -48,55 +49,52 @@ public final class Sweeper implements AutoCloseable {
   }
 
   public void start() {
-    schedule(this::sweepUploads, SWEEP_EVERY, SWEEP_EVERY);
-    schedule(this::expireAll, FIRST_EXPIRY_AFTER, SWEEP_EVERY);
-    schedule(
-        () -> lifecycles.takeChanged().forEach(this::expire), NEW_RULES_EVERY, NEW_RULES_EVERY);
+    schedule("remove abandoned uploads", this::sweepUploads, SWEEP_EVERY, SWEEP_EVERY);
+    schedule("apply lifecycle rules", this::expireAll, FIRST_EXPIRY_AFTER, SWEEP_EVERY);
+    Errnos.Action expireChanged = () -> lifecycles.takeChanged().forEach(this::expire);
+    schedule("apply new lifecycle rules", expireChanged, NEW_RULES_EVERY, NEW_RULES_EVERY);
   }
 
-  private void schedule(Runnable task, Duration first, Duration pause) {
+  private void schedule(String job, Errnos.Action task, Duration first, Duration pause) {
     var _ =
         executor.scheduleWithFixedDelay(
-            task, first.toSeconds(), pause.toSeconds(), TimeUnit.SECONDS);
+            () -> attempt(job, task), first.toSeconds(), pause.toSeconds(), TimeUnit.SECONDS);
+  }
+
+  private static void attempt(String job, Errnos.Action task) {
+    try {
+      task.run();
+    } catch (IOException | RuntimeException | Error e) { // would cancel the schedule
+      log.warn("cannot {}; will retry: {}", job, e.toString());
+    }
   }
 
   /** Applies the lifecycle rules of every bucket. */
-  void expireAll() {
-    try {
-      List<Described> page = new Buckets(store).page("", "", BUCKETS_PER_PAGE, false);
-      while (!page.isEmpty()) {
-        page.forEach(bucket -> expire(bucket.name()));
-        page = new Buckets(store).page("", page.getLast().name(), BUCKETS_PER_PAGE, false);
-      }
-    } catch (IOException | RuntimeException | Error e) { // would cancel the schedule
-      log.warn("cannot apply lifecycle rules; will retry: {}", e.toString());
+  void expireAll() throws IOException {
+    List<Described> page = new Buckets(store).page("", "", BUCKETS_PER_PAGE, false);
+    while (!page.isEmpty()) {
+      page.forEach(bucket -> expire(bucket.name()));
+      page = new Buckets(store).page("", page.getLast().name(), BUCKETS_PER_PAGE, false);
     }
   }
 
   private void expire(String bucket) {
-    try {
-      if (!executor.isShutdown()) {
-        Expiry.run(store, settings, bucket, Instant.now());
-      }
-    } catch (IOException | RuntimeException | Error e) {
-      log.warn(
-          "cannot apply the lifecycle rules of bucket {}; will retry: {}", bucket, e.toString());
+    if (!executor.isShutdown()) {
+      attempt(
+          "apply the lifecycle rules of bucket " + bucket,
+          () -> Expiry.run(store, settings, bucket, Instant.now()));
     }
   }
 
-  private void sweepUploads() {
-    try {
-      removeForgotten(store);
-      UserStores users = new UserStores(store);
-      for (String user : users.uploaders()) {
-        try {
-          removeForgotten(users.forUploads(user)); // as the user, who may have created links
-        } catch (IOException e) {
-          log.debug("cannot remove abandoned uploads of {}; will retry: {}", user, e.getMessage());
-        }
+  private void sweepUploads() throws IOException {
+    removeForgotten(store);
+    UserStores users = new UserStores(store);
+    for (String user : users.uploaders()) {
+      try {
+        removeForgotten(users.forUploads(user)); // as the user, who may have created links
+      } catch (IOException e) {
+        log.debug("cannot remove abandoned uploads of {}; will retry: {}", user, e.getMessage());
       }
-    } catch (IOException | RuntimeException | Error e) { // would cancel the schedule
-      log.warn("cannot remove abandoned uploads; will retry: {}", e.getMessage());
     }
   }
 

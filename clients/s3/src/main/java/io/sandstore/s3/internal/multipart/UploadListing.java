@@ -62,12 +62,8 @@ public record UploadListing(Uploads uploads) {
       xml.element("NextUploadIdMarker", page.getLast().id);
     }
     xml.element("Prefix", text.apply(prefix));
-    if (!delimiter.isEmpty()) {
-      xml.element("Delimiter", text.apply(delimiter));
-    }
-    if (encodes) {
-      xml.element("EncodingType", "url");
-    }
+    xml.optional("Delimiter", text.apply(delimiter));
+    xml.optional("EncodingType", encodes ? "url" : "");
     xml.element("MaxUploads", most).element("IsTruncated", Boolean.toString(truncated));
     for (Entry entry : page) {
       if (!entry.id.isEmpty()) {

@@ -82,9 +82,7 @@ public record BulkDelete(ObjectStore store, Documents documents) {
       timeout = failure.filter(e -> e.error() == S3Error.SLOW_DOWN);
       if (failure.isPresent() || !quiet) {
         xml.open(failure.isPresent() ? "Error" : "Deleted").element("Key", item.key);
-        if (!item.version.isEmpty()) {
-          xml.element("VersionId", item.version);
-        }
+        xml.optional("VersionId", item.version);
         failure.ifPresent(e -> xml.element("Code", e.error().code).element("Message", e.message()));
         xml.close();
       }

@@ -72,21 +72,15 @@ public final class ObjectLists {
         !second && !versions && prefix.matches("[^%+\\x00-\\x08\\x0b-\\x1f\\ufffe\\uffff]*");
     xml.element("Prefix", literal ? prefix : text.apply(prefix));
     xml.element("MaxKeys", most);
-    if (!delimiter.isEmpty()) {
-      xml.element("Delimiter", text.apply(delimiter));
-    }
-    if (encodes) {
-      xml.element("EncodingType", "url");
-    }
+    xml.optional("Delimiter", text.apply(delimiter));
+    xml.optional("EncodingType", encodes ? "url" : "");
     xml.element("IsTruncated", Boolean.toString(found.next().isPresent()));
     if (second) {
       xml.element("KeyCount", found.objects().size() + found.prefixes().size());
       if (exchange.has("continuation-token")) {
         xml.element("ContinuationToken", token);
       }
-      if (!marker.isEmpty()) {
-        xml.element("StartAfter", text.apply(marker));
-      }
+      xml.optional("StartAfter", text.apply(marker));
       found.next().ifPresent(next -> xml.element("NextContinuationToken", Uris.toToken(next)));
     } else {
       xml.element(versions ? "KeyMarker" : "Marker", text.apply(marker));

@@ -10,6 +10,8 @@ import io.sandstore.s3.internal.protocol.Operation;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Target;
+import io.sandstore.s3.internal.store.Errnos;
+import io.sandstore.s3.internal.store.Errnos.Action;
 import io.sandstore.s3.internal.store.ObjectStore;
 import java.io.IOException;
 import java.util.Map;
@@ -17,10 +19,7 @@ import java.util.Map;
 /** Answers requests for attached buckets. A cache hit costs no extra request. Thread-safe. */
 public final class AttachedBuckets {
 
-  /** Answers the request from the cluster alone. */
-  public interface Local {
-    void answer() throws IOException;
-  }
+  private static final Errnos NOT_CACHED = Errnos.of(S3Error.NO_SUCH_KEY);
 
   private final Map<String, OriginCache> caches;
 
@@ -49,19 +48,19 @@ public final class AttachedBuckets {
     return requireNonNull(caches.get(bucket));
   }
 
-  /** Answers any request, also one that involves no attached bucket. */
-  public void answer(Operation operation, Exchange exchange, ObjectStore caller, Local local)
+  /** Answers any request, for any bucket. {@code local} answers it from the cluster alone. */
+  public void answer(Operation operation, Exchange exchange, ObjectStore caller, Action local)
       throws IOException {
     if (!exchange.message().isRead()) {
       requireWritable(exchange.bucket());
       loadCopySource(exchange, caller);
-      local.answer();
+      local.run();
     } else if (contains(exchange.bucket()) && operation == Operation.LIST_OBJECTS) {
       open(caller, exchange.bucket()).relay().list(exchange);
     } else if (contains(exchange.bucket()) && !exchange.key().isEmpty()) {
       read(operation == Operation.GET_OBJECT, exchange, caller, local);
     } else {
-      local.answer();
+      local.run();
     }
   }
 
@@ -77,7 +76,7 @@ public final class AttachedBuckets {
   /**
    * @param relayable whether the origin can answer the request if the object cannot be cached
    */
-  private void read(boolean relayable, Exchange exchange, ObjectStore caller, Local local)
+  private void read(boolean relayable, Exchange exchange, ObjectStore caller, Action local)
       throws IOException {
     try {
       if (readThrough(exchange, caller, local)) {
@@ -96,10 +95,10 @@ public final class AttachedBuckets {
   }
 
   /** Returns false if the copy was evicted before it could be sent. */
-  private boolean readThrough(Exchange exchange, ObjectStore caller, Local local)
+  private boolean readThrough(Exchange exchange, ObjectStore caller, Action local)
       throws IOException {
     try {
-      local.answer();
+      local.run();
       return true;
     } catch (S3Exception e) {
       if (e.error() != S3Error.NO_SUCH_KEY && e.error() != S3Error.PRECONDITION_FAILED) {
@@ -108,7 +107,7 @@ public final class AttachedBuckets {
       OriginCache cache = open(caller, exchange.bucket());
       // The caller may have a newer ETag from a listing.
       if (e.error() == S3Error.PRECONDITION_FAILED && !cache.dropIfChanged(exchange.key())) {
-        return answerIfCached(local);
+        return NOT_CACHED.tolerate(local);
       }
       if (exchange.message().method().equals("HEAD") && cache.relay().head(exchange)) {
         return true;
@@ -117,18 +116,6 @@ public final class AttachedBuckets {
         throw e;
       }
     }
-    return answerIfCached(local);
-  }
-
-  private static boolean answerIfCached(Local local) throws IOException {
-    try {
-      local.answer();
-      return true;
-    } catch (S3Exception e) {
-      if (e.error() != S3Error.NO_SUCH_KEY) {
-        throw e;
-      }
-      return false;
-    }
+    return NOT_CACHED.tolerate(local);
   }
 }

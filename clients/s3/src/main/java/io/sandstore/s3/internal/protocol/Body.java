@@ -138,37 +138,27 @@ public final class Body {
     return length;
   }
 
-  /** The number of bytes, or -1 at the end. */
-  int read(byte[] bytes, int offset, int most) throws IOException {
-    int read;
-    try {
-      read = pace.read(in, bytes, offset, most);
-    } catch (EOFException e) {
-      throw S3Error.INCOMPLETE_BODY.with("the request body is shorter than its declared length");
-    }
-    if (read > 0) {
-      count += read;
-      if (count > length.orElse(BYTES_MAX)) {
-        throw length.isEmpty()
-            ? tooLarge(BYTES_MAX)
-            : S3Error.INCOMPLETE_BODY.with("the request body is longer than its declared length");
-      }
-      for (Sum.Digest digest : digests.values()) {
-        digest.update(bytes, offset, read);
-      }
-    }
-    return read;
-  }
-
   /** Fills as much of an array as there are bytes left. */
   public int readFully(byte[] bytes) throws IOException {
     int at = 0;
-    while (at < bytes.length) {
-      int read = read(bytes, at, bytes.length - at);
-      if (read < 0) {
-        break;
+    try {
+      for (int read; at < bytes.length; at += read) {
+        read = pace.read(in, bytes, at, bytes.length - at);
+        if (read < 0) {
+          break;
+        }
+        count += read;
+        if (count > length.orElse(BYTES_MAX)) {
+          throw length.isEmpty()
+              ? tooLarge(BYTES_MAX)
+              : S3Error.INCOMPLETE_BODY.with("the request body is longer than its declared length");
+        }
+        for (Sum.Digest digest : digests.values()) {
+          digest.update(bytes, at, read);
+        }
       }
-      at += read;
+    } catch (EOFException e) {
+      throw S3Error.INCOMPLETE_BODY.with("the request body is shorter than its declared length");
     }
     return at;
   }
@@ -184,7 +174,7 @@ public final class Body {
     }
     byte[] all = new byte[(int) length.orElse(most)];
     int filled = readFully(all);
-    if (length.isEmpty() && filled == most && read(new byte[1], 0, 1) > 0) {
+    if (length.isEmpty() && filled == most && readFully(new byte[1]) > 0) {
       throw tooLarge(most);
     }
     verified();
@@ -210,8 +200,7 @@ public final class Body {
   }
 
   private void verify() throws IOException {
-    byte[] more = new byte[1];
-    if (read(more, 0, 1) > 0 || count != length.orElse(count)) {
+    if (readFully(new byte[1]) > 0 || count != length.orElse(count)) {
       throw S3Error.INCOMPLETE_BODY.with(
           "the request body has %d bytes, expected %d".formatted(count, length.orElse(count)));
     }

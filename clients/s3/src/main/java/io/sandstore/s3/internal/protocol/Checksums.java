@@ -50,9 +50,7 @@ public record Checksums(Map<Sum, String> values) {
   }
 
   public void addWithType(Xml xml) {
-    if (!values.isEmpty()) {
-      add(xml);
-      xml.element("ChecksumType", type());
-    }
+    add(xml);
+    xml.optional("ChecksumType", type());
   }
 }

@@ -3,7 +3,7 @@ package io.sandstore.s3.internal.protocol;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.ByteArrayOutputStream;
+import java.net.URLDecoder;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.util.ArrayList;
@@ -80,27 +80,15 @@ public final class Uris {
     if (isPlain(text, true)) {
       return text;
     }
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream(text.length());
-    for (int i = 0; i < text.length(); i++) {
-      char c = text.charAt(i);
-      if (c == '%') {
-        if (i + 2 >= text.length()
-            || !HexFormat.isHexDigit(text.charAt(i + 1))
-            || !HexFormat.isHexDigit(text.charAt(i + 2))) {
-          throw S3Error.INVALID_URI.with("the URI has invalid percent-encoding");
-        }
-        bytes.write(HexFormat.fromHexDigits(text, i + 1, i + 3));
-        i += 2;
-      } else if (c == '+' && plusIsSpace) {
-        bytes.write(' ');
-      } else if (c < 0x80) {
-        bytes.write(c);
-      } else {
-        bytes.writeBytes(String.valueOf(c).getBytes(UTF_8));
-      }
+    // One character per byte: decoding as UTF-8 would replace invalid bytes instead of failing.
+    String raw = new String(text.getBytes(UTF_8), ISO_8859_1);
+    try {
+      String decoded = URLDecoder.decode(plusIsSpace ? raw : raw.replace("+", "%2B"), ISO_8859_1);
+      return utf8(decoded.getBytes(ISO_8859_1))
+          .orElseThrow(() -> S3Error.INVALID_URI.with("the URI is not valid UTF-8"));
+    } catch (IllegalArgumentException e) {
+      throw S3Error.INVALID_URI.with("the URI has invalid percent-encoding");
     }
-    return utf8(bytes.toByteArray())
-        .orElseThrow(() -> S3Error.INVALID_URI.with("the URI is not valid UTF-8"));
   }
 
   /**

@@ -75,6 +75,11 @@ public final class Xml {
     return close();
   }
 
+  /** Adds an element unless its value is empty. */
+  public Xml optional(String name, String value) {
+    return value.isEmpty() ? this : element(name, value);
+  }
+
   public Xml element(String name, long value) {
     return element(name, Long.toString(value));
   }

@@ -1,14 +1,17 @@
 package io.sandstore.s3.internal.store;
 
 import io.sandstore.rpc.PosixException;
+import io.sandstore.s3.internal.protocol.S3Error;
+import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.EnumSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 
-/** A set of cluster errors that a caller expects, usually because of a concurrent change. */
-public record Errnos(Set<Errno> expected) {
+/** A set of errors that a caller expects, usually because of a concurrent change. */
+public record Errnos(Predicate<IOException> expected) {
 
   /** The errors of a path that leads nowhere. */
   public static final Errnos MISSING = of(Errno.ENOENT, Errno.ENOTDIR, Errno.ELOOP);
@@ -25,17 +28,20 @@ public record Errnos(Set<Errno> expected) {
   }
 
   public static Errnos of(Errno first, Errno... others) {
-    return new Errnos(EnumSet.of(first, others));
+    Set<Errno> errnos = EnumSet.of(first, others);
+    return new Errnos(e -> e instanceof PosixException posix && errnos.contains(posix.errno()));
+  }
+
+  public static Errnos of(S3Error error) {
+    return new Errnos(e -> e instanceof S3Exception s3 && s3.error() == error);
   }
 
   public Errnos or(Errno first, Errno... others) {
-    Errnos union = of(first, others);
-    union.expected.addAll(expected);
-    return union;
+    return new Errnos(expected.or(of(first, others).expected));
   }
 
-  public boolean has(PosixException e) {
-    return expected.contains(e.errno());
+  public boolean has(IOException e) {
+    return expected.test(e);
   }
 
   /** Runs an action. Returns false if it fails with one of these errors, and throws any other. */
@@ -43,7 +49,7 @@ public record Errnos(Set<Errno> expected) {
     try {
       action.run();
       return true;
-    } catch (PosixException e) {
+    } catch (IOException e) {
       if (!has(e)) {
         throw e;
       }
@@ -55,7 +61,7 @@ public record Errnos(Set<Errno> expected) {
   <T> Optional<T> find(Call<Optional<T>> lookup) throws IOException {
     try {
       return lookup.get();
-    } catch (PosixException e) {
+    } catch (IOException e) {
       if (!has(e)) {
         throw e;
       }

@@ -1,7 +1,6 @@
 package io.sandstore.s3.internal.store;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
@@ -49,12 +48,8 @@ public final class KeyStream {
   private final PriorityQueue<Node> nodes =
       new PriorityQueue<>(
           Comparator.comparing(Node::from, KeyNames.ORDER).thenComparingInt(KeyStream::rank));
-  private final SandstoreClient client;
-  private final WholeFiles files;
-  private final KeyDirectories directories;
-  private final String prefix;
-  private final boolean links;
-  private final String start;
+  private final ObjectStore store;
+  private final Listing.Query query;
   private final int page;
   private final String[] xattrs;
 
@@ -64,12 +59,8 @@ public final class KeyStream {
    */
   KeyStream(ObjectStore store, String bucket, Listing.Query query, int page, String... xattrs)
       throws IOException {
-    this.client = store.client();
-    this.files = store.files();
-    this.directories = store.directories();
-    this.prefix = query.prefix();
-    this.links = query.links();
-    this.start = query.start();
+    this.store = store;
+    this.query = query;
     this.page = Math.clamp(page, 2, PAGE_MAX);
     this.xattrs = xattrs;
     open(new Below("", store.path(bucket)));
@@ -85,41 +76,36 @@ public final class KeyStream {
 
   /** What comes next: an object, or a directory that may be opened or left out. */
   Optional<Node> next() throws IOException {
-    while (true) {
-      Node node = nodes.poll();
-      switch (node) {
-        case null -> {
-          return Optional.empty();
+    for (Node node; (node = nodes.poll()) != null; ) {
+      if (node instanceof Rest rest) {
+        skipped(rest.directory).tolerate(() -> read(rest));
+      } else if (node instanceof Found found && found.file.stat().isSymlink()) {
+        Optional<Node> target = follow(found);
+        if (target.isPresent()) {
+          return target;
         }
-        case Rest rest -> skipped(rest.directory).tolerate(() -> read(rest));
-        case Found found -> {
-          Optional<Node> object =
-              found.file.stat().isSymlink() ? follow(found) : Optional.of(found);
-          if (object.isPresent()) {
-            return object;
-          }
-        }
-        case Below below -> {
-          return Optional.of(below);
-        }
+      } else {
+        return Optional.of(node);
       }
     }
+    return Optional.empty();
   }
 
   private Optional<Node> follow(Found link) throws IOException {
     return UNREADABLE
-        .find(() -> files.find(link.path, xattrs))
+        .find(() -> store.files().find(link.path, xattrs))
         .filter(target -> target.stat().isFile())
         .map(target -> new Found(link.from, target, link.path));
   }
 
   /** Returns the errors of a directory after which the listing continues without it. */
   private Errnos skipped(Below directory) {
-    return prefix.startsWith(directory.from) ? UNREACHABLE : UNREADABLE;
+    return query.prefix().startsWith(directory.from) ? UNREACHABLE : UNREADABLE;
   }
 
   /** Goes on with what is in a directory. */
   void open(Below directory) throws IOException {
+    String start = query.start();
     if (KeyNames.ORDER.compare(directory.from, start) >= 0) {
       skipped(directory).tolerate(() -> readFirst(directory));
     } else if (start.startsWith(directory.from)) {
@@ -129,9 +115,10 @@ public final class KeyStream {
 
   /** As a rule all is in one page, whatever its names begin with. */
   private void readFirst(Below directory) throws IOException {
-    WholeFiles.Page entries = files.list(directory.path, "", page, xattrs);
+    WholeFiles.Page entries = store.files().list(directory.path, "", page, xattrs);
     if (entries.entries().isEmpty() && directory.from.endsWith("/")) {
-      directories
+      store
+          .directories()
           .findExplicit(directory.path, xattrs)
           .ifPresent(empty -> nodes.add(new Found(directory.from, empty, directory.path)));
     }
@@ -174,7 +161,7 @@ public final class KeyStream {
         look(directory, KeyNames.CONTINUED, name);
       }
     }
-    if (prefix.indexOf('/', directory.from.length()) >= 0) {
+    if (query.prefix().indexOf('/', directory.from.length()) >= 0) {
       return; // the prefix selects one subdirectory, so this one need not be readable
     }
     look(directory, KeyNames.OBJECT, first);
@@ -189,7 +176,7 @@ public final class KeyStream {
     // What comes right after a key is that key and a NUL, which none has.
     boolean possible = !name.isEmpty() && name.indexOf('\0') < 0;
     if (possible && KeyNames.bytes(name) <= KeyNames.NAME_BYTES_MAX) {
-      Optional<Described> found = files.findNoFollow(directory.path + "/" + name, xattrs);
+      Optional<Described> found = store.files().findNoFollow(directory.path + "/" + name, xattrs);
       if (found.isPresent() && !isOmitted(directory, name, found.get().stat())) {
         add(directory, mark, new Described(name, found.get().stat(), found.get().xattrs()));
       }
@@ -199,12 +186,12 @@ public final class KeyStream {
   /** Snapshots are listed only if the prefix leads into them, and never because a marker does. */
   private boolean isOmitted(Below directory, String name, FileStat entry) throws IOException {
     return name.equals(Snapshots.DIRECTORY)
-        && !(links && prefix.startsWith(directory.from + name + "/"))
-        && SnapshotKeys.isHidden(client, directory.path, entry);
+        && !(query.links() && query.prefix().startsWith(directory.from + name + "/"))
+        && SnapshotKeys.isHidden(store.client(), directory.path, entry);
   }
 
   private void read(Rest rest) throws IOException {
-    WholeFiles.Page entries = files.list(rest.directory.path, rest.after, page, xattrs);
+    WholeFiles.Page entries = store.files().list(rest.directory.path, rest.after, page, xattrs);
     boolean over = !entries.more();
     String last = rest.after;
     for (Described entry : entries.entries()) {
@@ -234,9 +221,9 @@ public final class KeyStream {
     String key = directory.from + entry.name().substring(mark.length());
     String path = directory.path + "/" + entry.name();
     boolean isObject = mark.isEmpty() || mark.equals(KeyNames.OBJECT);
-    if ((entry.stat().isFile() || (links && entry.stat().isSymlink())) && isObject) {
+    if ((entry.stat().isFile() || (query.links() && entry.stat().isSymlink())) && isObject) {
       boolean searchable = entry.stat().links() > 0; // otherwise only the type is known
-      if (searchable && KeyNames.ORDER.compare(key, start) >= 0) {
+      if (searchable && KeyNames.ORDER.compare(key, query.start()) >= 0) {
         nodes.add(new Found(key, entry, path));
       }
     } else if (entry.stat().isDirectory() && !mark.equals(KeyNames.OBJECT)) {

@@ -23,8 +23,12 @@ import java.util.Optional;
  *
  * <p>An object whose name a directory has lies beside it ({@link KeyNames}). Where both are there,
  * the one with the plain name is the object: files move to the other name and never back.
+ *
+ * @param root directory of the buckets
+ * @param scratch directory for what is no object yet
  */
-public final class ObjectStore {
+public record ObjectStore(
+    SandstoreClient client, WholeFiles files, String root, String scratch, boolean hidesSnapshots) {
 
   /** Others may be in the way again and again, but not for ever. */
   private static final int ATTEMPTS_MAX = 200;
@@ -34,39 +38,12 @@ public final class ObjectStore {
 
   public static final int FILE_MODE = 0644;
 
-  private final SandstoreClient client;
-  private final WholeFiles files;
-  private final KeyDirectories directories;
-  private final String root;
-  private final String scratch;
-  private final boolean hidesSnapshots;
-
-  /**
-   * @param root directory of the buckets
-   */
   public ObjectStore(SandstoreClient client, String root) {
     this(client, root, (root.equals("/") ? "/" : root + "/") + SCRATCH);
   }
 
-  /**
-   * @param scratch directory for what is no object yet
-   */
   public ObjectStore(SandstoreClient client, String root, String scratch) {
-    this(client, new WholeFiles(client), root, scratch, false);
-  }
-
-  private ObjectStore(
-      SandstoreClient client,
-      WholeFiles files,
-      String root,
-      String scratch,
-      boolean hidesSnapshots) {
-    this.hidesSnapshots = hidesSnapshots;
-    this.scratch = scratch;
-    this.client = client;
-    this.files = files;
-    this.directories = new KeyDirectories(client, files);
-    this.root = root.equals("/") ? "" : root;
+    this(client, new WholeFiles(client), root.isEmpty() ? "/" : root, scratch, false);
   }
 
   /**
@@ -75,27 +52,11 @@ public final class ObjectStore {
    */
   public ObjectStore confinedTo(String bucket, long directory) {
     return new ObjectStore(
-        client, files.readingBeneath(path(bucket), directory), root(), scratch, true);
-  }
-
-  public SandstoreClient client() {
-    return client;
-  }
-
-  public WholeFiles files() {
-    return files;
+        client, files.readingBeneath(path(bucket), directory), root, scratch, true);
   }
 
   public KeyDirectories directories() {
-    return directories;
-  }
-
-  public String root() {
-    return root.isEmpty() ? "/" : root;
-  }
-
-  public String scratch() {
-    return scratch;
+    return new KeyDirectories(client, files);
   }
 
   /** What is in it is not for those whom its bucket would keep out, also by its number. */
@@ -108,7 +69,7 @@ public final class ObjectStore {
   }
 
   public String path(String bucket) {
-    return root + "/" + bucket;
+    return (root.equals("/") ? "" : root) + "/" + bucket;
   }
 
   public String path(String bucket, List<String> names) {
@@ -116,7 +77,7 @@ public final class ObjectStore {
   }
 
   public Optional<FileStat> findBucket(String bucket) throws IOException {
-    return directories.find(path(bucket));
+    return directories().find(path(bucket));
   }
 
   public FileStat requireBucket(String bucket) throws IOException {
@@ -140,7 +101,7 @@ public final class ObjectStore {
     }
     String directory = path(bucket, name.directories());
     return visible(
-        directories
+        directories()
             .findEmpty(directory, Attributes.ALL)
             .map(empty -> StoredObject.of(directory, empty)));
   }
@@ -349,11 +310,11 @@ public final class ObjectStore {
           }
           // Another file has the name by now, or a link, which is then replaced itself.
           case EEXIST -> {
-            link = directories.lstat(path).filter(FileStat::isSymlink);
+            link = directories().lstat(path).filter(FileStat::isSymlink);
             path = link.isPresent() && !conditions.isEmptyForWrites() ? path : plain;
           }
           case EDQUOT -> {
-            directories.prune(path(bucket), parents(path, bucket));
+            directories().prune(path(bucket), parents(path, bucket));
             throw e;
           }
           default -> throw e;
@@ -366,10 +327,10 @@ public final class ObjectStore {
   /** Leaves no empty directories behind to use up a quota. */
   private void createDirectories(String bucket, List<String> names) throws IOException {
     try {
-      directories.create(path(bucket), names);
+      directories().create(path(bucket), names);
     } catch (PosixException e) {
       if (e.errno() == Errno.EDQUOT) {
-        directories.prune(path(bucket), names);
+        directories().prune(path(bucket), names);
       }
       throw e;
     }
@@ -405,7 +366,7 @@ public final class ObjectStore {
       precondition.check(now);
       if (now.isEmpty()) {
         if (key.endsWith("/")) {
-          directories.prune(path(bucket), name.directories());
+          directories().prune(path(bucket), name.directories());
         }
         return;
       }
@@ -419,9 +380,9 @@ public final class ObjectStore {
           link = Optional.empty();
           continue;
         } else if (key.endsWith("/")) {
-          directories.removeIfPlain(path(bucket, name.directories()));
+          directories().removeIfPlain(path(bucket, name.directories()));
         }
-        directories.prune(path(bucket), parents(object.path(), bucket));
+        directories().prune(path(bucket), parents(object.path(), bucket));
         return;
       } catch (PosixException e) {
         if (!Errnos.MISSING.or(Errno.EEXIST, Errno.ENOTEMPTY).has(e)) {
@@ -431,7 +392,7 @@ public final class ObjectStore {
           throw S3Error.ACCESS_DENIED.with(
               "cannot delete " + key + ": it has snapshots; delete them first");
         }
-        link = directories.lstat(object.path()).filter(FileStat::isSymlink); // not its target
+        link = directories().lstat(object.path()).filter(FileStat::isSymlink); // not its target
       }
     }
     throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
@@ -449,14 +410,14 @@ public final class ObjectStore {
       exact.unlink(path, new Condition.Unchanged(file));
       return true;
     }
-    Optional<FileStat> hidden = directories.lstat(beside);
+    Optional<FileStat> hidden = directories().lstat(beside);
     if (hidden.isPresent()) {
-      if (!directories.isNamed(path, file)) {
+      if (!directories().isNamed(path, file)) {
         throw new PosixException(Errno.EEXIST, path + " has changed"); // the other may be newer
       }
       files.unlink(beside, new Condition.Unchanged(hidden.get()));
     }
     exact.unlink(path, new Condition.Unchanged(file));
-    return !directories.isNamed(beside, file);
+    return !directories().isNamed(beside, file);
   }
 }
