@@ -9,6 +9,7 @@ import io.sandstore.s3.internal.origin.OriginDirectory;
 import io.sandstore.s3.internal.origin.OriginVersion;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.s3.internal.store.Errnos;
 import io.sandstore.s3.internal.store.Listing;
 import io.sandstore.s3.internal.store.ObjectPage;
 import io.sandstore.s3.internal.store.ObjectStore;
@@ -127,8 +128,7 @@ public final class BucketImport {
 
   /** Explains a missing key whose spaces are invisible in the user's list. */
   private static String spaceHint(String key, IOException error) {
-    boolean missing = error instanceof S3Exception s3 && s3.error() == S3Error.NO_SUCH_KEY;
-    return missing && !key.equals(key.strip())
+    return Errnos.of(S3Error.NO_SUCH_KEY).has(error) && !key.equals(key.strip())
         ? "; '" + key + "' starts or ends with white space, which counts as part of the key"
         : "";
   }

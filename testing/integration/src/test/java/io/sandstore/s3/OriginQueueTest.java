@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -52,7 +53,7 @@ class OriginQueueTest {
     try (TestCluster cluster = new TestCluster(directory, Map.of());
         SandstoreClient client = cluster.client()) {
       OriginCache cache = attach(client, server.getAddress().getPort());
-      List<CompletableFuture<Optional<StoredObject>>> loads = new ArrayList<>();
+      List<Future<Optional<StoredObject>>> loads = new ArrayList<>();
       for (int i = 0; i < QUEUED_MAX; i++) {
         loads.add(cache.start("key" + i));
       }
@@ -64,7 +65,7 @@ class OriginQueueTest {
       assertThat(requested).hasSize(FETCHES_MAX);
 
       resumed.complete(true);
-      for (CompletableFuture<Optional<StoredObject>> load : loads) {
+      for (Future<Optional<StoredObject>> load : loads) {
         assertThat(load).succeedsWithin(TestCluster.LIMIT).isEqualTo(Optional.empty());
       }
       assertThat(cache.load("extra")).isEmpty();

@@ -22,6 +22,7 @@ import javax.net.ssl.TrustManager;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
+import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
@@ -32,10 +33,7 @@ import software.amazon.awssdk.core.exception.SdkServiceException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.endpoints.Endpoint;
 import software.amazon.awssdk.endpoints.EndpointUrl;
-import software.amazon.awssdk.http.ExecutableHttpRequest;
-import software.amazon.awssdk.http.HttpExecuteRequest;
 import software.amazon.awssdk.http.SdkHttpClient;
-import software.amazon.awssdk.http.SdkHttpRequest;
 import software.amazon.awssdk.http.auth.aws.scheme.AwsV4AuthScheme;
 import software.amazon.awssdk.http.auth.aws.signer.AwsV4HttpSigner;
 import software.amazon.awssdk.http.auth.spi.scheme.AuthSchemeOption;
@@ -95,7 +93,7 @@ public final class BucketClient {
             .build();
     this.s3 =
         S3Client.builder()
-            .httpClient(new BehindProxyPath(new StoredEncoding(http), endpoint.getRawPath()))
+            .httpClient(new OriginTransport(http, endpoint.getRawPath()))
             .endpointOverride(server)
             .endpointProvider(
                 parameters -> CompletableFuture.completedFuture(bucketUrl(server.toString())))
@@ -157,24 +155,6 @@ public final class BucketClient {
         .build();
   }
 
-  /** Adds the endpoint's path after signing, because a reverse proxy removes it again. */
-  private record BehindProxyPath(SdkHttpClient http, String path) implements SdkHttpClient {
-    @Override
-    public ExecutableHttpRequest prepareRequest(HttpExecuteRequest request) {
-      SdkHttpRequest signed = request.httpRequest();
-      return http.prepareRequest(
-          HttpExecuteRequest.builder()
-              .request(signed.toBuilder().encodedPath(path + signed.encodedPath()).build())
-              .contentStreamProvider(request.contentStreamProvider().orElse(null))
-              .build());
-    }
-
-    @Override
-    public void close() {
-      http.close();
-    }
-  }
-
   URI endpoint() {
     return endpoint;
   }
@@ -202,14 +182,15 @@ public final class BucketClient {
     return e.statusCode() < 400 || !region.equals(configuredRegion);
   }
 
-  /** Returns the remedy for a region that could not be followed, or an empty string. */
-  String regionHint(AwsServiceException e) {
-    return BucketRegions.namedBy(e)
-        .filter(region -> isMisdirected(e, region))
-        .map(
-            region ->
-                "; the bucket is in region " + region + ": check AWS_REGION and AWS_ENDPOINT_URL")
-        .orElse("");
+  /** Returns the status and code of an error, and the remedy for a region that was not followed. */
+  String status(AwsServiceException e) {
+    String remedy = "; the bucket is in region %s: check AWS_REGION and AWS_ENDPOINT_URL";
+    Optional<String> region = BucketRegions.namedBy(e).filter(name -> isMisdirected(e, name));
+    return "HTTP " + e.statusCode() + " " + code(e) + region.map(remedy::formatted).orElse("");
+  }
+
+  static String code(AwsServiceException e) {
+    return Optional.ofNullable(e.awsErrorDetails()).map(AwsErrorDetails::errorCode).orElse("");
   }
 
   /** Returns the size of each object whose key starts with a prefix. */
@@ -286,11 +267,7 @@ public final class BucketClient {
       return new InterruptedIOException("interrupted");
     }
     if (e instanceof AwsServiceException service && service.awsErrorDetails() != null) {
-      String code = Objects.requireNonNullElse(service.awsErrorDetails().errorCode(), "");
-      return new IOException(
-          "%s: the backup store returned HTTP %d %s%s"
-              .formatted(what, service.statusCode(), code, regionHint(service)),
-          e);
+      return new IOException(what + ": the backup store returned " + status(service), e);
     }
     return new IOException(describe(e), e);
   }

@@ -153,19 +153,12 @@ public record OriginBucket(BucketClient client, String bucket, String prefix) {
     try {
       return client.call(request);
     } catch (AwsServiceException e) {
-      String code =
-          e.awsErrorDetails() == null
-              ? ""
-              : requireNonNullElse(e.awsErrorDetails().errorCode(), "");
-      if (e.statusCode() == 404 && code.equals("NoSuchKey")) {
+      if (e.statusCode() == 404 && BucketClient.code(e).equals("NoSuchKey")) {
         throw S3Error.NO_SUCH_KEY.with(url() + key + " does not exist");
       }
-      throw (e.statusCode() >= 500 || e.statusCode() == 429
-              ? S3Error.ORIGIN_UNAVAILABLE
-              : S3Error.ORIGIN_REJECTED)
-          .with(
-              "cannot read %s%s: the origin returned HTTP %d %s%s"
-                  .formatted(url(), key, e.statusCode(), code, client.regionHint(e)));
+      boolean temporary = e.statusCode() >= 500 || e.statusCode() == 429;
+      throw (temporary ? S3Error.ORIGIN_UNAVAILABLE : S3Error.ORIGIN_REJECTED)
+          .with("cannot read " + url() + key + ": the origin returned " + client.status(e));
     } catch (SdkException e) {
       throw unavailable(key, client.describe(e));
     }

@@ -17,9 +17,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -56,8 +57,7 @@ public final class OriginCache {
   private final String bucket;
   private final OriginDirectory directory;
   private final Semaphore fetches = new Semaphore(FETCHES_MAX, true);
-  private final Map<String, CompletableFuture<Optional<StoredObject>>> inFlight =
-      new ConcurrentHashMap<>();
+  private final Map<String, Future<Optional<StoredObject>>> inFlight = new ConcurrentHashMap<>();
 
   /** The directory must have the gateway's own permissions. */
   public OriginCache(OriginDirectory directory) {
@@ -98,29 +98,26 @@ public final class OriginCache {
   }
 
   /** Loads an object in the background, or joins the load that is in flight. */
-  public CompletableFuture<Optional<StoredObject>> start(String key) throws S3Exception {
+  public Future<Optional<StoredObject>> start(String key) throws S3Exception {
     if (inFlight.size() >= QUEUED_MAX && !inFlight.containsKey(key)) {
       throw S3Error.SLOW_DOWN.with(
           "cannot fetch %s: the limit of %d queued fetches is reached; retry later"
               .formatted(key, QUEUED_MAX));
     }
-    CompletableFuture<Optional<StoredObject>> own = new CompletableFuture<>();
-    CompletableFuture<Optional<StoredObject>> shared = inFlight.computeIfAbsent(key, _ -> own);
+    FutureTask<Optional<StoredObject>> own = new FutureTask<>(() -> findOrFetch(key));
+    Future<Optional<StoredObject>> shared = inFlight.computeIfAbsent(key, _ -> own);
     if (shared == own) {
-      Thread.ofVirtual().name("origin fetch").start(() -> complete(key, own));
+      Thread.ofVirtual().name("origin fetch").start(own);
     }
     return shared;
   }
 
-  private void complete(String key, CompletableFuture<Optional<StoredObject>> load) {
+  private Optional<StoredObject> findOrFetch(String key) throws IOException, InterruptedException {
     try {
       Optional<StoredObject> cached = store.find(bucket, key);
-      Optional<StoredObject> result = cached.isPresent() ? cached : fetch(key);
+      return cached.isPresent() ? cached : fetch(key);
+    } finally {
       inFlight.remove(key);
-      load.complete(result);
-    } catch (IOException | InterruptedException | RuntimeException | Error e) {
-      inFlight.remove(key);
-      load.completeExceptionally(e);
     }
   }
 
@@ -144,17 +141,13 @@ public final class OriginCache {
       // Another gateway may have attached the empty bucket to a corrected endpoint.
       directory.requireEndpoint();
       Optional<StoredObject> cached = store.find(bucket, key);
-      return cached.isPresent() ? cached : Optional.of(directory.copy(key, true, _ -> {}));
+      Errnos missing = Errnos.of(S3Error.NO_SUCH_KEY);
+      return cached.isPresent() ? cached : missing.get(() -> directory.copy(key, true, _ -> {}));
     } catch (PosixException e) {
       if (isFull(e)) {
         pause(key, e, begin);
       }
       throw e;
-    } catch (S3Exception e) {
-      if (e.error() != S3Error.NO_SUCH_KEY) {
-        throw e;
-      }
-      return Optional.empty();
     } finally {
       fetches.release();
     }

@@ -11,21 +11,26 @@ import software.amazon.awssdk.http.SdkHttpMethod;
 import software.amazon.awssdk.http.SdkHttpRequest;
 
 /**
- * Reads objects as they are stored, from stores that decompress them unless the client accepts
- * gzip.
+ * Adapts signed requests to the store. It reads objects as they are stored, also from stores that
+ * decompress them unless the client accepts gzip.
  *
  * <p>Only a second request accepts gzip, since a proxy would otherwise compress plain objects. The
  * header is added after signing, because Google's front end changes it.
+ *
+ * @param proxyPath the endpoint's path; added after signing too, since a reverse proxy removes it
  */
-record StoredEncoding(SdkHttpClient http) implements SdkHttpClient {
+record OriginTransport(SdkHttpClient http, String proxyPath) implements SdkHttpClient {
 
   @Override
   public ExecutableHttpRequest prepareRequest(HttpExecuteRequest request) {
-    SdkHttpRequest signed = request.httpRequest();
+    String path = proxyPath + request.httpRequest().encodedPath();
+    SdkHttpRequest signed = request.httpRequest().toBuilder().encodedPath(path).build();
     boolean readsObject =
         (signed.method() == SdkHttpMethod.GET || signed.method() == SdkHttpMethod.HEAD)
             && signed.firstMatchingRawQueryParameter("list-type").isEmpty();
-    return readsObject ? new Read(signed) : http.prepareRequest(request);
+    HttpExecuteRequest.Builder direct = HttpExecuteRequest.builder().request(signed);
+    request.contentStreamProvider().ifPresent(direct::contentStreamProvider);
+    return readsObject ? new Read(signed) : http.prepareRequest(direct.build());
   }
 
   @Override
