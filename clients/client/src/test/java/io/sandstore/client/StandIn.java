@@ -69,6 +69,7 @@ public final class StandIn implements Closeable {
   private final Map<Long, byte[]> blocks = new HashMap<>();
   private final List<Write> writes = new ArrayList<>();
   private long nextBlock = 1;
+  private volatile int level;
   private volatile boolean onlyLengths;
   private volatile int extentsPerAnswer = 1000;
   private volatile Before before = (node, request) -> {};
@@ -90,6 +91,10 @@ public final class StandIn implements Closeable {
 
   public String seeds() {
     return String.join(",", addresses);
+  }
+
+  public void reportLevel(int featureLevel) {
+    level = featureLevel;
   }
 
   public void before(Before todo) {
@@ -273,7 +278,11 @@ public final class StandIn implements Closeable {
 
     @Override
     public HelloReply hello(Caller caller, Hello hello) {
-      return HelloReply.newBuilder().setName(name).setClusterId("stand-in").build();
+      return HelloReply.newBuilder()
+          .setName(name)
+          .setClusterId("stand-in")
+          .setFeatureLevel(level)
+          .build();
     }
 
     @Override

@@ -174,6 +174,7 @@ public final class GroupCommit {
     }
 
     private synchronized void withdraw(Waiting step) {
+      step.outcome.cancel(false); // If it is in flight, it must not be sent again.
       queue.removeIf(queued -> queued == step);
     }
 
@@ -227,7 +228,9 @@ public final class GroupCommit {
       if (failed.size() > 1
           && failure instanceof PosixException e
           && MALFORMED.contains(e.errno())) {
-        failed.forEach(step -> startSender(List.of(step)));
+        failed.stream()
+            .filter(step -> !step.outcome.isDone())
+            .forEach(step -> startSender(List.of(step)));
       } else if (failure != null) {
         failed.forEach(step -> step.outcome.completeExceptionally(failure));
       }
