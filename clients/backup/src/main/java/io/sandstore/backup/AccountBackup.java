@@ -3,6 +3,7 @@ package io.sandstore.backup;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
@@ -74,13 +75,7 @@ final class AccountBackup {
       if (granted.contains(directory.inode)) {
         found.put(directory.inode, directory.path);
       }
-      try {
-        addSubdirectories(directory, pending);
-      } catch (PosixException e) {
-        if (e.errno() != Errno.ESTALE && e.errno() != Errno.ENOENT) {
-          throw e;
-        }
-      }
+      Attempts.run(() -> addSubdirectories(directory, pending), Errno.ESTALE, Errno.ENOENT);
     }
     return found;
   }

@@ -185,7 +185,7 @@ public final class Backup {
       }
       ReusableRanges reusable =
           settings.anew
-              ? ReusableRanges.none()
+              ? new ReusableRanges()
               : ReusableRanges.load(place, source.clusterId(), path);
       listEntries();
       if (accounts != null) {

@@ -1,6 +1,7 @@
 package io.sandstore.backup;
 
 import io.sandstore.client.FrozenTree;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -68,7 +69,9 @@ final class BlockSource {
       try {
         match = lost ? null : findByChecksum(block, range);
       } catch (PosixException e) {
-        requireLostBlock(e);
+        if (e.errno() != Errno.EIO) {
+          throw e;
+        }
         lost = true;
       }
       if (match != null) {
@@ -144,18 +147,8 @@ final class BlockSource {
 
   /** Returns null if the cluster has lost the block. */
   private byte @Nullable [] readCluster(LiveBlock block, int start, int end) throws IOException {
-    try {
-      return tree.read(block.sample(), start, end - start);
-    } catch (PosixException e) {
-      requireLostBlock(e);
-      return null;
-    }
-  }
-
-  private static void requireLostBlock(PosixException e) throws PosixException {
-    if (e.errno() != Errno.EIO) {
-      throw e;
-    }
+    return Attempts.get(() -> tree.read(block.sample(), start, end - start), Errno.EIO)
+        .orElse(null);
   }
 
   private Optional<byte[]> readRepository(StoredRange range) throws IOException {

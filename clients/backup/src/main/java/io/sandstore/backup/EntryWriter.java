@@ -8,6 +8,8 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandInode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.DirectoryEntry;
@@ -15,7 +17,6 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.Xattr;
 import java.io.IOException;
-import java.time.Instant;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -88,18 +89,18 @@ final class EntryWriter {
   /** Returns the file at a location if an earlier run completed it. Its times are set last. */
   @Nullable FileStat findRestored(Location at, DirectoryEntry entry) throws IOException {
     FileStat old = resumedSinceMs == Long.MAX_VALUE ? null : existing(at);
-    return old != null && isRestored(old, entry.getAttributes()) ? old : null;
+    return old != null && isRestored(old, stat(entry)) ? old : null;
   }
 
-  private boolean isRestored(FileStat old, Attributes wanted) throws PosixException {
-    return old.type() == type(wanted)
+  private boolean isRestored(FileStat old, FileStat wanted) {
+    return old.type() == wanted.type()
         && old.ctimeMs() >= resumedSinceMs
-        && old.mtime().equals(mtime(wanted))
-        && old.atime().equals(atime(wanted))
-        && old.size() == wanted.getSize()
-        && old.mode() == wanted.getMode()
-        && old.uid() == wanted.getUid()
-        && old.gid() == wanted.getGid();
+        && old.mtime().equals(wanted.mtime())
+        && old.atime().equals(wanted.atime())
+        && old.size() == wanted.size()
+        && old.mode() == wanted.mode()
+        && old.uid() == wanted.uid()
+        && old.gid() == wanted.gid();
   }
 
   /**
@@ -125,7 +126,7 @@ final class EntryWriter {
   /** Creates anything but a directory, without its attributes. */
   FileStat create(Location at, DirectoryEntry entry, FileData data) throws IOException {
     Attributes attributes = entry.getAttributes();
-    FileStat.Type type = type(attributes);
+    FileStat.Type type = stat(entry).type();
     if (type == FileStat.Type.FILE) {
       return createFile(at, entry, data);
     }
@@ -191,13 +192,13 @@ final class EntryWriter {
     requireReplaceable();
     // The same name in every run, so that a resumed restore removes what an interrupted one left.
     String temporary = ".sandstore-restore-%x-%x".formatted(old.inode(), at.name.hashCode());
-    unlinkIfExists(at.directory, temporary);
+    Attempts.run(() -> at.directory.unlink(temporary), Errno.ENOENT);
     FileStat created = creator.create(temporary);
     try {
       displaceIfDirectory(at, old);
       at.directory.rename(temporary, at.directory, at.name, false);
     } catch (PosixException e) {
-      unlinkIfExists(at.directory, temporary);
+      Attempts.run(() -> at.directory.unlink(temporary), Errno.ENOENT);
       throw e;
     }
     return created;
@@ -210,27 +211,12 @@ final class EntryWriter {
     }
   }
 
-  private static void unlinkIfExists(SandDirectory directory, String name) throws IOException {
-    try {
-      directory.unlink(name);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-    }
-  }
-
   /** Removes an empty directory, or renames one with contents that the backup does not have. */
   private void displaceIfDirectory(Location at, @Nullable FileStat old) throws IOException {
     if (old == null || !old.isDirectory()) {
       return;
     }
-    try {
-      at.directory.rmdir(at.name);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOTEMPTY) {
-        throw e;
-      }
+    if (!Attempts.run(() -> at.directory.rmdir(at.name), Errno.ENOTEMPTY)) {
       int kept = Math.min(DISPLACED_CODE_POINTS, at.name.codePointCount(0, at.name.length()));
       String name =
           at.name.substring(0, at.name.offsetByCodePoints(0, kept)) + ".displaced-" + old.inode();
@@ -243,14 +229,7 @@ final class EntryWriter {
     if (emptyTarget) {
       return null;
     }
-    try {
-      return at.directory.lstat(at.name);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-      return null;
-    }
+    return Attempts.get(() -> at.directory.lstat(at.name), Errno.ENOENT).orElse(null);
   }
 
   /**
@@ -287,40 +266,20 @@ final class EntryWriter {
 
   /** Changes attributes unless the caller lacks permission. */
   private static void tryChange(SandInode file, AttributeChange change) throws IOException {
-    try {
-      file.setattr(change);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EPERM && e.errno() != Errno.EACCES) {
-        throw e;
-      }
-    }
+    Attempts.run(() -> file.setattr(change), Errno.EPERM, Errno.EACCES);
   }
 
   private static AttributeChange modeAndTimes(Attributes attributes, int mode) {
-    AttributeChange times =
-        AttributeChange.NONE.withAtime(atime(attributes)).withMtime(mtime(attributes));
+    FileStat stat = FromWire.stat(attributes);
+    AttributeChange times = AttributeChange.NONE.withAtime(stat.atime()).withMtime(stat.mtime());
     return attributes.getType() == FileType.SYMLINK ? times : times.withMode(mode);
   }
 
-  private static FileStat.Type type(Attributes attributes) throws PosixException {
-    return switch (attributes.getType()) {
-      case REGULAR -> FileStat.Type.FILE;
-      case DIRECTORY -> FileStat.Type.DIRECTORY;
-      case SYMLINK -> FileStat.Type.SYMLINK;
-      case FIFO -> FileStat.Type.FIFO;
-      case SOCKET -> FileStat.Type.SOCKET;
-      case CHARACTER_DEVICE -> FileStat.Type.CHARACTER_DEVICE;
-      case BLOCK_DEVICE -> FileStat.Type.BLOCK_DEVICE;
-      case FILE_TYPE_UNKNOWN, UNRECOGNIZED ->
-          throw new PosixException(Errno.EOPNOTSUPP, "this release does not support its file type");
-    };
-  }
-
-  private static Instant mtime(Attributes a) {
-    return Instant.ofEpochMilli(a.getMtimeMs()).plusNanos(a.getMtimeNs());
-  }
-
-  private static Instant atime(Attributes a) {
-    return Instant.ofEpochMilli(a.getAtimeMs()).plusNanos(a.getAtimeNs());
+  private static FileStat stat(DirectoryEntry entry) throws PosixException {
+    FileType type = entry.getAttributes().getType();
+    if (type == FileType.FILE_TYPE_UNKNOWN || type == FileType.UNRECOGNIZED) {
+      throw new PosixException(Errno.EOPNOTSUPP, "this release does not support its file type");
+    }
+    return FromWire.stat(entry.getAttributes());
   }
 }

@@ -111,7 +111,7 @@ public final class Restore {
       throws IOException, InterruptedException {
     client.ping(); // Read nothing if the cluster is unreachable.
     Catalog catalog = new Catalog(place);
-    Optional<RestoreMarker> earlier = readMarker(target);
+    Optional<RestoreMarker> earlier = RestoreMarker.read(client.xattrs(target));
     String name =
         catalog.find(
             earlier
@@ -161,17 +161,6 @@ public final class Restore {
     }
     return new Report(
         name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
-  }
-
-  private Optional<RestoreMarker> readMarker(String target) throws IOException {
-    try {
-      return RestoreMarker.read(client.xattrs(target));
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-      return Optional.empty();
-    }
   }
 
   /** Returns the time by the clock that dates the restored files. */

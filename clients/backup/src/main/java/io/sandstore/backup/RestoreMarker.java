@@ -3,7 +3,10 @@ package io.sandstore.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -21,7 +24,7 @@ record RestoreMarker(String backup, long startMs, boolean finished) {
   private static final Pattern VALUE = Pattern.compile("(.+) (\\d{1,18})( incomplete)?");
 
   static Optional<RestoreMarker> read(ExtendedAttributes target) throws IOException {
-    if (!target.list().contains(XATTR)) {
+    if (!Attempts.get(target::list, Errno.ENOENT).orElse(List.of()).contains(XATTR)) {
       return Optional.empty();
     }
     Matcher value = VALUE.matcher(new String(target.get(XATTR), UTF_8));

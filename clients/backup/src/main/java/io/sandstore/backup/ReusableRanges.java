@@ -20,12 +20,6 @@ final class ReusableRanges {
 
   private final Map<Long, List<StoredRange>> byBlock = new HashMap<>();
 
-  private ReusableRanges() {}
-
-  static ReusableRanges none() {
-    return new ReusableRanges();
-  }
-
   /**
    * Reads the latest manifests back to the last backup of the same path, and the indexes of later
    * packs, such as those of an interrupted backup. Skips corrupt files.

@@ -1,7 +1,6 @@
 package io.sandstore.backup;
 
 import io.sandstore.wire.BackupBlock;
-import java.io.IOException;
 
 /**
  * A range of a cluster's block, and its location in a pack.
@@ -28,18 +27,5 @@ record StoredRange(long block, int start, int length, String pack, long offset, 
     BackupBlock.Builder record =
         BackupBlock.newBuilder().setBlock(id).setOffset((int) offset).setLength(length).setCrc(crc);
     return id == block ? record : record.setSourceBlock(block).setSourceOffset(start);
-  }
-
-  /**
-   * Reads the range and verifies its checksum.
-   *
-   * @throws DamagedBackupException if it is corrupt or missing
-   */
-  byte[] read(BackupPlace place) throws IOException {
-    byte[] bytes = place.read(pack, offset, length);
-    if (BackupFiles.crc(bytes, 0, length) != crc) {
-      throw new DamagedBackupException(pack, "checksum mismatch at offset " + offset);
-    }
-    return bytes;
   }
 }

@@ -33,10 +33,15 @@ final class SuspectPacks {
     return packs;
   }
 
-  /** Like {@link StoredRange#read}, and remembers a failing pack for {@link #markFound}. */
+  /** Reads and verifies a range. Records a corrupt or missing pack for {@link #markFound}. */
   byte[] read(StoredRange range) throws IOException {
     try {
-      return range.read(place);
+      byte[] bytes = place.read(range.pack(), range.offset(), range.length());
+      if (BackupFiles.crc(bytes, 0, range.length()) != range.crc()) {
+        throw new DamagedBackupException(
+            range.pack(), "checksum mismatch at offset " + range.offset());
+      }
+      return bytes;
     } catch (DamagedBackupException e) {
       found.add(range.pack());
       throw e;

@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.host.Clock;
 import io.sandstore.rpc.PosixException;
@@ -108,15 +109,8 @@ public final class ChangeFeed {
 
   /** True if the directory was removed: nothing will change in it any more. */
   public boolean isGone() throws IOException {
-    try {
-      metadata.lookup(io.sandstore.wire.Lookup.newBuilder().setInode(directory));
-      return false;
-    } catch (PosixException e) {
-      if (e.errno() == Errno.ESTALE) {
-        return true;
-      }
-      throw e;
-    }
+    var lookup = io.sandstore.wire.Lookup.newBuilder().setInode(directory);
+    return !Attempts.run(() -> metadata.lookup(lookup), Errno.ESTALE);
   }
 
   /** Behind the last change that was returned; another feed of the cluster goes on from there. */

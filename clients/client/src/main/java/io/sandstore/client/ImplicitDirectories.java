@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
@@ -42,13 +43,9 @@ public final class ImplicitDirectories {
     Outcome outcome = client.metadata().mutate(Command.newBuilder().setMkdir(op));
     if (outcome.getValue() == 0) {
       FileStat created = FromWire.stat(outcome.getAttributes());
-      try {
-        client.inode(created.inode()).xattrs().set(MARK, mark(created));
-      } catch (PosixException e) {
-        if (e.errno() != Errno.ESTALE) { // otherwise another client has removed it already
-          throw e;
-        }
-      }
+      // Another client may have removed it already.
+      Attempts.run(
+          () -> client.inode(created.inode()).xattrs().set(MARK, mark(created)), Errno.ESTALE);
     }
   }
 
@@ -59,15 +56,9 @@ public final class ImplicitDirectories {
    */
   public boolean isImplicit(FileStat directory) throws IOException {
     ExtendedAttributes xattrs = client.inode(directory.inode()).xattrs();
-    try {
-      return xattrs.list().equals(List.of(MARK))
-          && Arrays.equals(xattrs.get(MARK), mark(directory));
-    } catch (PosixException e) {
-      if (e.errno() == Errno.ENODATA) {
-        return false;
-      }
-      throw e;
-    }
+    return xattrs.list().equals(List.of(MARK))
+        && Attempts.get(() -> Arrays.equals(xattrs.get(MARK), mark(directory)), Errno.ENODATA)
+            .orElse(false);
   }
 
   /**

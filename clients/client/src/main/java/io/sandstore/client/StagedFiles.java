@@ -1,11 +1,12 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Mkdir;
 import java.io.IOException;
+import java.util.Optional;
 
 /**
  * Lets a gateway keep unfinished files away from their destination while they count toward its
@@ -31,12 +32,7 @@ public final class StagedFiles {
             .setLocation(MetadataClient.location(path))
             .setMode(metadata.applyUmask(mode))
             .setQuotaOf(destination);
-    try {
-      metadata.mutate(Command.newBuilder().setMkdir(op));
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EACCES) {
-        throw e;
-      }
+    if (!Attempts.run(() -> metadata.mutate(Command.newBuilder().setMkdir(op)), Errno.EACCES)) {
       metadata.mutate(Command.newBuilder().setMkdir(op.clearQuotaOf()));
     }
   }
@@ -49,13 +45,8 @@ public final class StagedFiles {
    */
   public static long copyPrepaid(SandFile source, SandFile target, long offset, long length)
       throws IOException {
-    try {
-      return target.copyFrom(source, 0, offset, length, true);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EACCES) {
-        throw e;
-      }
-      return target.copyFrom(source, 0, offset, length);
-    }
+    Optional<Long> copied =
+        Attempts.get(() -> target.copyFrom(source, 0, offset, length, true), Errno.EACCES);
+    return copied.isPresent() ? copied.get() : target.copyFrom(source, 0, offset, length);
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterClient;
@@ -83,22 +84,13 @@ public final class TreeRemoval {
       if (running.size() == AT_ONCE) {
         await(running.removeFirst());
       }
-      running.addLast(beginUnlink(level.directory, entry.name()));
+      Attempts.Task unlink = () -> level.directory.unlink(entry.name());
+      running.addLast(Uninterrupted.start(host, "unlink", unlink.asAction()));
     }
     for (CompletableFuture<Boolean> unlink : running) {
       await(unlink);
     }
     return page.more();
-  }
-
-  private CompletableFuture<Boolean> beginUnlink(SandDirectory directory, String name) {
-    return Uninterrupted.start(
-        host,
-        "unlink",
-        () -> {
-          directory.unlink(name);
-          return true;
-        });
   }
 
   private void await(CompletableFuture<Boolean> unlink) throws IOException {

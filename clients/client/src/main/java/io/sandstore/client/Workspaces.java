@@ -3,6 +3,7 @@ package io.sandstore.client;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
@@ -195,12 +196,7 @@ public final class Workspaces {
     var command =
         Command.newBuilder()
             .setDiscardClone(DiscardClone.newBuilder().setWorkspace(location(workspace)));
-    try {
-      metadata.mutate(command);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.E2BIG) {
-        throw e;
-      }
+    if (!Attempts.run(() -> metadata.mutate(command), Errno.E2BIG)) {
       Snapshots snapshots = new Snapshots(client);
       for (Snapshots.Snapshot snapshot : snapshots.list(workspace)) {
         snapshots.delete(workspace, snapshot.name());

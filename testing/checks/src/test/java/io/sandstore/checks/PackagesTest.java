@@ -19,11 +19,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Checks the layers inside the large packages, which ARCHITECTURE.md lists. */
 class PackagesTest {
 
-  /**
-   * The cycle in client.nio, where the JDK has paths, file systems and providers refer to each
-   * other.
-   */
-  private static final int CYCLE_MAX = 14;
+  private static final int CYCLE_MAX = 10;
 
   /**
    * Released types cannot leave the root package, so a layer may use some of them. Dependencies are

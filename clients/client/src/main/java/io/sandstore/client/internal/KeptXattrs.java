@@ -3,7 +3,6 @@ package io.sandstore.client.internal;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.ExtendedAttributes;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.Arrays;
@@ -15,6 +14,11 @@ import java.util.TreeMap;
 public final class KeptXattrs {
   private static final String CACHE_MARK = "user.sandstore.cache";
 
+  /** The file may be unreadable or gone, and the oldest nodes do not know the query. */
+  private static final Errno[] UNAVAILABLE = {
+    Errno.EACCES, Errno.ENODATA, Errno.ENOENT, Errno.EINVAL, Errno.EPROTO
+  };
+
   private KeptXattrs() {}
 
   /**
@@ -23,37 +27,15 @@ public final class KeptXattrs {
    */
   public static Map<String, byte[]> of(ExtendedAttributes old) throws IOException {
     Map<String, byte[]> kept = new TreeMap<>();
-    for (String name : namesOf(old)) {
+    for (String name : Attempts.get(old::list, UNAVAILABLE).orElse(List.of())) {
       boolean mark = name.equals(CACHE_MARK);
       if (mark || isOfUser(name)) {
-        try {
-          byte[] value = old.get(name);
-          if (!mark || isPin(new String(value, UTF_8))) {
-            kept.put(name, value);
-          }
-        } catch (PosixException e) {
-          requireUnavailable(e);
-        }
+        Attempts.get(() -> old.get(name), UNAVAILABLE)
+            .filter(value -> !mark || isPin(new String(value, UTF_8)))
+            .ifPresent(value -> kept.put(name, value));
       }
     }
     return kept;
-  }
-
-  private static List<String> namesOf(ExtendedAttributes old) throws IOException {
-    try {
-      return old.list();
-    } catch (PosixException e) {
-      requireUnavailable(e);
-      return List.of();
-    }
-  }
-
-  /** The file may be unreadable or gone, and the oldest nodes do not know the query. */
-  private static void requireUnavailable(PosixException e) throws PosixException {
-    if (!List.of(Errno.EACCES, Errno.ENODATA, Errno.ENOENT, Errno.EINVAL, Errno.EPROTO)
-        .contains(e.errno())) {
-      throw e;
-    }
   }
 
   private static boolean isOfUser(String name) {

@@ -34,6 +34,10 @@ public final class Uninterrupted {
     return done;
   }
 
+  public static void finish(Host host, Attempts.Task task) throws IOException {
+    run(host, task.asAction());
+  }
+
   public static <T> T run(Host host, Action<T> action) throws IOException {
     try {
       return start(host, "uninterrupted", action).join();

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -94,23 +95,20 @@ final class ChannelLocks {
 
   /** It was given up, or never came. */
   void drop(Lock lock) {
-    synchronized (byInode) {
-      byInode.computeIfPresent(
-          lock.file.inode(),
-          (inode, locks) -> {
-            locks.remove(lock);
-            return locks.isEmpty() ? null : locks;
-          });
-    }
+    dropIf(lock.file.inode(), lock::equals);
   }
 
   /** A channel is closed. */
   void dropAllOf(SandFileChannel owner, long inode) {
+    dropIf(inode, lock -> lock.owner == owner);
+  }
+
+  private void dropIf(long inode, Predicate<Lock> selected) {
     synchronized (byInode) {
       byInode.computeIfPresent(
           inode,
           (key, locks) -> {
-            locks.removeIf(lock -> lock.owner == owner);
+            locks.removeIf(selected);
             return locks.isEmpty() ? null : locks;
           });
     }

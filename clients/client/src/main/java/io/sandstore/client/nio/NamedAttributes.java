@@ -9,6 +9,7 @@ import java.nio.file.attribute.UserPrincipal;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +50,7 @@ final class NamedAttributes {
               "nlink", a -> a.stat().links(),
               "uid", a -> a.stat().uid(),
               "gid", a -> a.stat().gid(),
-              "ctime", SandAttributes::changed));
+              "ctime", SandAttributes::creationTime));
 
   private NamedAttributes() {}
 
@@ -163,9 +164,6 @@ final class NamedAttributes {
   }
 
   private static Object given(@Nullable Object value) {
-    if (value == null) {
-      throw new NullPointerException("the attribute value is null");
-    }
-    return value;
+    return Objects.requireNonNull(value, "the attribute value is null");
   }
 }

@@ -1,7 +1,6 @@
 package io.sandstore.client.nio;
 
 import io.sandstore.rpc.PosixException;
-import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
@@ -14,19 +13,6 @@ import org.jspecify.annotations.Nullable;
 final class NioErrors {
 
   private NioErrors() {}
-
-  interface Action<T> {
-    T run() throws IOException;
-  }
-
-  /** Runs an action on a path and translates its {@link PosixException}, if any. */
-  static <T> T translated(SandPath path, Action<T> action) throws IOException {
-    try {
-      return path.sand().call(action);
-    } catch (PosixException e) {
-      throw translate(path.toString(), e);
-    }
-  }
 
   static FileSystemException translate(String path, PosixException e) {
     return translate(path, null, e);

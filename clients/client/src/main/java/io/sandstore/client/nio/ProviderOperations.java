@@ -1,13 +1,14 @@
 package io.sandstore.client.nio;
 
 import static io.sandstore.client.nio.NioErrors.translate;
-import static io.sandstore.client.nio.NioErrors.translated;
+import static io.sandstore.client.nio.SandPath.cast;
 
 import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -32,7 +33,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.NotLinkException;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
-import java.nio.file.ProviderMismatchException;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.BasicFileAttributes;
@@ -69,6 +69,13 @@ public final class ProviderOperations {
   public static final String SCHEME = "sand";
 
   private static final String AS = "as";
+
+  static final Map<Class<?>, String> VIEW_NAMES =
+      Map.of(
+          BasicFileAttributeView.class, "basic",
+          PosixFileAttributeView.class, "posix",
+          FileOwnerAttributeView.class, "owner",
+          UserDefinedFileAttributeView.class, "user");
 
   /** The operations of one client that a file system needs and the client's public API lacks. */
   public interface ClientAccess {
@@ -164,17 +171,6 @@ public final class ProviderOperations {
     return new SandPath(fileSystem, path == null || path.isEmpty() ? "/" : path);
   }
 
-  static SandPath cast(Path path) {
-    if (path instanceof SandPath sand) {
-      return sand;
-    }
-    throw new ProviderMismatchException("not a Sand Store path: " + path);
-  }
-
-  private static SandstoreClient client(SandPath path) {
-    return path.client();
-  }
-
   // --- Files ---
 
   public SeekableByteChannel newByteChannel(
@@ -207,10 +203,8 @@ public final class ProviderOperations {
     boolean append = options.contains(StandardOpenOption.APPEND);
     boolean write = append || options.contains(StandardOpenOption.WRITE);
     boolean read = options.contains(StandardOpenOption.READ) || !write;
-    Set<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDONLY);
-    if (write) {
-      flags = EnumSet.of(read ? OpenFlag.O_RDWR : OpenFlag.O_WRONLY);
-    }
+    Set<OpenFlag> flags =
+        EnumSet.of(!write ? OpenFlag.O_RDONLY : read ? OpenFlag.O_RDWR : OpenFlag.O_WRONLY);
     if (append) {
       flags.add(OpenFlag.O_APPEND);
     }
@@ -227,14 +221,16 @@ public final class ProviderOperations {
     if (options.contains(LinkOption.NOFOLLOW_LINKS)) {
       flags.add(OpenFlag.O_NOFOLLOW);
     }
-    Set<OpenFlag> all = flags;
-    Opened opened = translated(sand, () -> open(sand.sand(), at, all, mode));
+    Opened opened = sand.call(() -> open(sand.sand(), at, flags, mode));
+    opened.connection.access().cacheSmallReads(opened.file);
     SandFileChannel channel =
-        new SandFileChannel(sand.sand(), opened.connection, opened.file, read, write, append, sync);
+        new SandFileChannel(
+            opened.file, opened.connection.locks(), read, sync, sand.sand()::closed);
+    sand.sand().opened(channel);
     if (options.contains(StandardOpenOption.DELETE_ON_CLOSE)) {
       try {
         // The channel stays readable and writable until it is closed.
-        translated(sand, () -> unlink(opened.place));
+        sand.run(() -> opened.place.directory().unlink(opened.place.path()));
       } catch (IOException e) {
         channel.close();
         throw e;
@@ -270,11 +266,6 @@ public final class ProviderOperations {
       directory.add(OpenFlag.O_DIRECTORY);
       return place.directory().open(place.path(), directory, mode);
     }
-  }
-
-  private static boolean unlink(Place place) throws IOException {
-    place.directory().unlink(place.path());
-    return true;
   }
 
   public AsynchronousFileChannel newAsynchronousFileChannel(
@@ -355,12 +346,7 @@ public final class ProviderOperations {
   public void createDirectory(Path path, FileAttribute<?>... attributes) throws IOException {
     SandPath sand = cast(path);
     int mode = mode(attributes, 0755);
-    translated(
-        sand,
-        () -> {
-          client(sand).mkdir(sand.inCluster(), mode);
-          return true;
-        });
+    sand.run(() -> sand.client().mkdir(sand.inCluster(), mode));
   }
 
   public void createSymbolicLink(Path link, Path target, FileAttribute<?>... attributes)
@@ -371,12 +357,7 @@ public final class ProviderOperations {
       throw new UnsupportedOperationException(
           "Initial file attributes not supported when creating symbolic link");
     }
-    translated(
-        sand,
-        () -> {
-          client(sand).symlink(text, sand.inCluster());
-          return true;
-        });
+    sand.run(() -> sand.client().symlink(text, sand.inCluster()));
   }
 
   public void createLink(Path link, Path existing) throws IOException {
@@ -386,13 +367,9 @@ public final class ProviderOperations {
       throw new FileSystemException(
           link.toString(), existing.toString(), "EXDEV: cannot link across clusters");
     }
+    Attempts.Task create = () -> sand.client().link(sand.inCluster(), name.inCluster());
     try {
-      sand.sand()
-          .call(
-              () -> {
-                client(sand).link(sand.inCluster(), name.inCluster());
-                return true;
-              });
+      sand.sand().call(create.asAction());
     } catch (PosixException e) {
       boolean taken = e.errno() == Errno.EEXIST;
       throw translate(name.toString(), taken ? null : sand.toString(), e);
@@ -407,7 +384,7 @@ public final class ProviderOperations {
   /** Returns the target of a symbolic link exactly as it was created. */
   static String target(SandPath link) throws IOException {
     try {
-      return link.sand().call(() -> client(link).readlink(link.inCluster()));
+      return link.sand().call(() -> link.client().readlink(link.inCluster()));
     } catch (PosixException e) {
       if (e.errno() == Errno.EINVAL) {
         throw new NotLinkException(link.toString());
@@ -425,26 +402,19 @@ public final class ProviderOperations {
       throw new FileSystemException(
           path.toString(), null, "cannot delete a path that ends in '.' or '..'");
     }
-    translated(
-        path,
+    path.run(
         () -> {
           String inCluster = path.inCluster();
-          try {
-            client(path).unlink(inCluster);
-          } catch (PosixException e) {
-            if (e.errno() != Errno.EISDIR) {
-              throw e;
-            }
-            client(path).rmdir(inCluster);
+          if (!Attempts.run(() -> path.client().unlink(inCluster), Errno.EISDIR)) {
+            path.client().rmdir(inCluster);
           }
-          return true;
         });
   }
 
   public DirectoryStream<Path> newDirectoryStream(
       Path directory, DirectoryStream.Filter<? super Path> filter) throws IOException {
     SandPath sand = cast(directory);
-    SandDirectory opened = translated(sand, () -> client(sand).openDirectory(sand.inCluster()));
+    SandDirectory opened = sand.call(() -> sand.client().openDirectory(sand.inCluster()));
     return new SandDirectoryStream(sand, opened, filter);
   }
 
@@ -482,12 +452,7 @@ public final class ProviderOperations {
     SandPath sand = cast(path);
     if (modes.length > 0) {
       int mask = mask(modes);
-      translated(
-          sand,
-          () -> {
-            client(sand).access(sand.inCluster(), mask);
-            return true;
-          });
+      sand.run(() -> sand.client().access(sand.inCluster(), mask));
     }
     SandAttributes attributes = attributes(sand, true);
     boolean executable = attributes.isDirectory() || (attributes.stat().mode() & 0111) != 0;
@@ -512,7 +477,7 @@ public final class ProviderOperations {
   // --- Attributes ---
 
   static SandAttributes attributes(SandPath path, boolean follow) throws IOException {
-    return translated(path, () -> new SandAttributes(path.place().stat(follow)));
+    return path.call(() -> new SandAttributes(path.place().stat(follow)));
   }
 
   static boolean follow(LinkOption[] options) {
@@ -528,26 +493,17 @@ public final class ProviderOperations {
   /** Returns an attribute view, or null if the type is not supported. */
   static <V extends FileAttributeView> @Nullable V view(
       SandPath called, Place.Finder at, Class<V> type, LinkOption... options) {
-    if (type == UserDefinedFileAttributeView.class) {
-      return type.cast(new UserAttributes(view("user", called, at, options)));
+    String name = VIEW_NAMES.get(type);
+    if (name == null) {
+      return null;
     }
-    String name =
-        type == BasicFileAttributeView.class
-            ? "basic"
-            : type == PosixFileAttributeView.class
-                ? "posix"
-                : type == FileOwnerAttributeView.class ? "owner" : null;
-    return name == null ? null : type.cast(view(name, called, at, options));
-  }
-
-  private static SandAttributes.View view(
-      String name, SandPath called, Place.Finder at, LinkOption... options) {
-    return new SandAttributes.View(name, called, at, follow(options));
+    var view = new SandAttributes.View(name, called, at, follow(options));
+    return type.cast(name.equals("user") ? new UserAttributes(view) : view);
   }
 
   private static SandAttributes.View unixView(Path path, LinkOption... options) {
     SandPath sand = cast(path);
-    return view("unix", sand, sand::place, options);
+    return new SandAttributes.View("unix", sand, sand::place, follow(options));
   }
 
   public <A extends BasicFileAttributes> A readAttributes(

@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A channel whose reads and writes are calls of another, on threads of an executor. */
@@ -30,45 +31,36 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
       Uninterrupted.Action<T> action,
       @Nullable A attachment,
       CompletionHandler<T, ? super A> handler) {
+    execute(
+        action,
+        result -> handler.completed(result, attachment),
+        e -> handler.failed(e, attachment));
+  }
+
+  private <T> void execute(
+      Uninterrupted.Action<T> action, Consumer<T> completed, Consumer<Throwable> failed) {
     executor.execute(
         () -> {
           T result;
           try {
             result = action.run();
           } catch (IOException | RuntimeException e) {
-            handler.failed(e, attachment);
+            failed.accept(e);
             return;
           }
-          handler.completed(result, attachment);
+          completed.accept(result);
         });
   }
 
   private <T> Future<T> begin(Uninterrupted.Action<T> action) {
     CompletableFuture<T> done = new CompletableFuture<>();
-    begin(
-        action,
-        null,
-        new CompletionHandler<T, Object>() {
-          @Override
-          public void completed(T result, @Nullable Object attachment) {
-            done.complete(result);
-          }
-
-          @Override
-          public void failed(Throwable failure, @Nullable Object attachment) {
-            done.completeExceptionally(failure);
-          }
-        });
+    execute(action, done::complete, done::completeExceptionally);
     return done;
   }
 
   private void checkRead(ByteBuffer into, long position) {
-    if (position < 0) {
-      throw new IllegalArgumentException("Negative position");
-    }
-    if (into.isReadOnly()) {
-      throw new IllegalArgumentException("Read-only buffer");
-    }
+    SandFileChannel.checkNotNegative(position, "position");
+    SandFileChannel.checkTakes(into);
     if (!channel.isReadable()) {
       throw new NonReadableChannelException();
     }
@@ -76,9 +68,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
 
   private void checkWrite(ByteBuffer from, long position) {
     Objects.requireNonNull(from, "buffer");
-    if (position < 0) {
-      throw new IllegalArgumentException("Negative position");
-    }
+    SandFileChannel.checkNotNegative(position, "position");
     if (!channel.isWritable()) {
       throw new NonWritableChannelException();
     }

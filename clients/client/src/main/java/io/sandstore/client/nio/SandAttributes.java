@@ -110,10 +110,6 @@ record SandAttributes(FileStat stat) implements PosixFileAttributes {
     return kind | stat.mode();
   }
 
-  FileTime changed() {
-    return FileTime.from(stat.ctime());
-  }
-
   /**
    * Reads and changes the attributes of one path, or of what it leads to.
    *
@@ -125,11 +121,11 @@ record SandAttributes(FileStat stat) implements PosixFileAttributes {
 
     @Override
     public SandAttributes readAttributes() throws IOException {
-      return NioErrors.translated(called, () -> new SandAttributes(at.find().stat(follow)));
+      return called.call(() -> new SandAttributes(at.find().stat(follow)));
     }
 
     private void change(AttributeChange change) throws IOException {
-      NioErrors.translated(called, () -> at.find().setattr(change, follow));
+      called.call(() -> at.find().setattr(change, follow));
     }
 
     ExtendedAttributes xattrs() throws IOException {

@@ -48,7 +48,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
     this.path = path;
     this.directory = directory;
     this.filter = filter;
-    this.page = NioErrors.translated(path, () -> directory.readdir("", PAGE));
+    this.page = path.call(() -> directory.readdir("", PAGE));
   }
 
   // --- Names ---
@@ -82,7 +82,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
       }
       checkFileSystemOpen();
       String after = entries.getLast().name();
-      page = NioErrors.translated(path, () -> directory.readdir(after, PAGE));
+      page = path.call(() -> directory.readdir(after, PAGE));
       next = 0;
       return true;
     }
@@ -95,10 +95,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
 
   @Override
   public Path next() {
-    if (!hasNext()) {
-      throw new NoSuchElementException();
-    }
-    Path found = ahead;
+    Path found = hasNext() ? ahead : null;
     ahead = null;
     if (found == null) {
       throw new NoSuchElementException();
@@ -126,7 +123,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
 
   private Place place(Path inside) {
     checkOpen();
-    return new Place(directory, ProviderOperations.cast(inside).toString());
+    return new Place(directory, SandPath.cast(inside).toString());
   }
 
   private SandPath called(Path inside) {
@@ -139,8 +136,8 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
     Place place = place(inside);
     boolean noFollow = !ProviderOperations.follow(options);
     SandDirectory opened =
-        NioErrors.translated(
-            called(inside), () -> path.sand().openDirectory(directory, place.path(), noFollow));
+        called(inside)
+            .call(() -> path.sand().access().openDirectory(directory, place.path(), noFollow));
     return new SandDirectoryStream(called(inside), opened, any -> true);
   }
 
@@ -155,23 +152,13 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
   @Override
   public void deleteFile(Path inside) throws IOException {
     Place place = place(inside);
-    NioErrors.translated(
-        called(inside),
-        () -> {
-          directory.unlink(place.path());
-          return true;
-        });
+    called(inside).run(() -> directory.unlink(place.path()));
   }
 
   @Override
   public void deleteDirectory(Path inside) throws IOException {
     Place place = place(inside);
-    NioErrors.translated(
-        called(inside),
-        () -> {
-          directory.rmdir(place.path());
-          return true;
-        });
+    called(inside).run(() -> directory.rmdir(place.path()));
   }
 
   /** As rename(2): atomic, and what is there is replaced. */
@@ -187,12 +174,7 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
       throw new FileSystemException(
           source.toString(), target.toString(), "EXDEV: cannot move across clusters");
     }
-    NioErrors.translated(
-        called(source),
-        () -> {
-          directory.rename(from.path(), other.directory, to.path(), false);
-          return true;
-        });
+    called(source).run(() -> directory.rename(from.path(), other.directory, to.path(), false));
   }
 
   @Override

@@ -1,6 +1,8 @@
 package io.sandstore.client.nio;
 
 import io.sandstore.client.SandFile;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -24,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Objects;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,11 +51,9 @@ final class SandFileChannel extends FileChannel {
   /** As on Linux, a program's locks are its own, and not a channel's, to whoever waits for them. */
   private static final long PROGRAM = -1;
 
-  private final SandFileSystem fileSystem;
+  private final Consumer<SandFileChannel> onClose;
   private final SandFile file;
   private final boolean readable;
-  private final boolean writable;
-  private final boolean append;
   private final boolean sync;
   private final ChannelLocks locks;
 
@@ -60,33 +61,27 @@ final class SandFileChannel extends FileChannel {
    * @param sync every write is forced
    */
   SandFileChannel(
-      SandFileSystem fileSystem,
-      SandFileSystem.Connection connection,
       SandFile file,
+      ChannelLocks locks,
       boolean readable,
-      boolean writable,
-      boolean append,
-      boolean sync) {
-    this.fileSystem = fileSystem;
+      boolean sync,
+      Consumer<SandFileChannel> onClose) {
     this.file = file;
+    this.locks = locks;
     this.readable = readable;
-    this.writable = writable;
-    this.append = append;
     this.sync = sync;
-    this.locks = connection.locks();
+    this.onClose = onClose;
     file.finishDespiteInterrupts();
     file.waitForLocksAs(PROGRAM);
-    connection.access().cacheSmallReads(file);
-    fileSystem.opened(this);
   }
 
   // --- Calls and interrupts ---
 
-  private interface Call<T> {
-    T run() throws IOException;
+  private void run(Attempts.Task task) throws IOException {
+    call(task.asAction());
   }
 
-  private <T> T call(Call<T> call) throws IOException {
+  private <T> T call(Uninterrupted.Action<T> call) throws IOException {
     checkOpen();
     checkNotInterrupted();
     try {
@@ -138,7 +133,7 @@ final class SandFileChannel extends FileChannel {
 
   private void checkWritable() throws ClosedChannelException {
     checkOpen();
-    if (!writable) {
+    if (!isWritable()) {
       throw new NonWritableChannelException();
     }
   }
@@ -148,16 +143,16 @@ final class SandFileChannel extends FileChannel {
   }
 
   boolean isWritable() {
-    return writable;
+    return file.isWritable();
   }
 
-  private static void checkNotNegative(long value, String what) {
+  static void checkNotNegative(long value, String what) {
     if (value < 0) {
       throw new IllegalArgumentException("Negative " + what);
     }
   }
 
-  private static void checkTakes(ByteBuffer buffer) {
+  static void checkTakes(ByteBuffer buffer) {
     if (buffer.isReadOnly()) {
       throw new IllegalArgumentException("Read-only buffer");
     }
@@ -228,7 +223,7 @@ final class SandFileChannel extends FileChannel {
   public long write(ByteBuffer[] from, int offset, int length) throws IOException {
     Objects.checkFromIndexSize(offset, length, from.length);
     checkWritable();
-    if (append) {
+    if (file.appends()) {
       return gather(from, offset, length);
     }
     long count = 0;
@@ -263,11 +258,7 @@ final class SandFileChannel extends FileChannel {
    */
   @Override
   public void force(boolean metaData) throws IOException {
-    call(
-        () -> {
-          file.fsync();
-          return true;
-        });
+    run(file::fsync);
   }
 
   // --- Place and size ---
@@ -275,18 +266,14 @@ final class SandFileChannel extends FileChannel {
   /** Of a channel that appends: the end of the file. */
   @Override
   public long position() throws IOException {
-    return append ? size() : call(file::position);
+    return file.appends() ? size() : call(file::position);
   }
 
   @Override
   public FileChannel position(long newPosition) throws IOException {
     checkOpen();
     checkNotNegative(newPosition, "position");
-    call(
-        () -> {
-          file.seek(newPosition);
-          return true;
-        });
+    run(() -> file.seek(newPosition));
     return this;
   }
 
@@ -301,7 +288,7 @@ final class SandFileChannel extends FileChannel {
     checkOpen();
     checkNotNegative(size, "size");
     checkWritable();
-    call(
+    run(
         () -> {
           if (size < file.stat().size()) {
             file.truncate(size);
@@ -309,7 +296,6 @@ final class SandFileChannel extends FileChannel {
           if (file.position() > size) {
             file.seek(size);
           }
-          return true;
         });
     return this;
   }
@@ -441,14 +427,10 @@ final class SandFileChannel extends FileChannel {
               + ": a mapping is a private copy, so its changes would not reach the file");
     }
     if (size() < position + size) {
-      if (!writable) {
+      if (!isWritable()) {
         throw new IOException("Channel not open for writing - cannot extend file to required size");
       }
-      call(
-          () -> {
-            file.allocate(position + size - 1, 1, false); // others may have made it longer still
-            return true;
-          });
+      run(() -> file.allocate(position + size - 1, 1, false)); // others may have extended it
     }
   }
 
@@ -519,7 +501,7 @@ final class SandFileChannel extends FileChannel {
 
   @Override
   protected void implCloseChannel() throws IOException {
-    fileSystem.closed(this);
+    onClose.accept(this);
     try {
       file.close();
     } finally {

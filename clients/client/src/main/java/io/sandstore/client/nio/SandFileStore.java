@@ -2,12 +2,8 @@ package io.sandstore.client.nio;
 
 import java.io.IOException;
 import java.nio.file.FileStore;
-import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.FileAttributeView;
-import java.nio.file.attribute.FileOwnerAttributeView;
 import java.nio.file.attribute.FileStoreAttributeView;
-import java.nio.file.attribute.PosixFileAttributeView;
-import java.nio.file.attribute.UserDefinedFileAttributeView;
 import org.jspecify.annotations.Nullable;
 
 /** Space in a cluster. */
@@ -51,10 +47,7 @@ final class SandFileStore extends FileStore {
 
   @Override
   public boolean supportsFileAttributeView(Class<? extends FileAttributeView> type) {
-    return type == BasicFileAttributeView.class
-        || type == PosixFileAttributeView.class
-        || type == FileOwnerAttributeView.class
-        || type == UserDefinedFileAttributeView.class;
+    return ProviderOperations.VIEW_NAMES.containsKey(type);
   }
 
   @Override

@@ -1,9 +1,8 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.ClusterTracker;
-import io.sandstore.host.Host;
+import io.sandstore.client.internal.Uninterrupted;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.ClosedFileSystemException;
@@ -64,7 +63,7 @@ final class SandFileSystem extends FileSystem {
   }
 
   /** Runs an action, in the new cluster if the old one was replaced. */
-  <T> T call(NioErrors.Action<T> action) throws IOException {
+  <T> T call(Uninterrupted.Action<T> action) throws IOException {
     return cluster.call(_ -> action.run());
   }
 
@@ -79,18 +78,9 @@ final class SandFileSystem extends FileSystem {
   /**
    * @throws ClosedFileSystemException if this file system was closed
    */
-  Host host() {
+  ProviderOperations.ClientAccess access() {
     client();
-    return connection().access.host();
-  }
-
-  /**
-   * @throws ClosedFileSystemException if this file system was closed
-   */
-  SandDirectory openDirectory(SandDirectory parent, String path, boolean noFollow)
-      throws IOException {
-    client();
-    return connection().access.openDirectory(parent, path, noFollow);
+    return connection().access;
   }
 
   /** What ends with this file system, unless it is closed before. */

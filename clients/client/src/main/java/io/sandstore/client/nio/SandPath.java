@@ -2,6 +2,8 @@ package io.sandstore.client.nio;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -83,7 +85,20 @@ final class SandPath implements Path {
     return new SandPath(fileSystem, isAbsolute, empty ? List.of("") : List.copyOf(newNames));
   }
 
-  private static SandPath cast(Path path) {
+  /** Runs an operation on this path, and translates its {@link PosixException}, if any. */
+  <T> T call(Uninterrupted.Action<T> action) throws IOException {
+    try {
+      return fileSystem.call(action);
+    } catch (PosixException e) {
+      throw NioErrors.translate(toString(), e);
+    }
+  }
+
+  void run(Attempts.Task task) throws IOException {
+    call(task.asAction());
+  }
+
+  static SandPath cast(Path path) {
     if (path instanceof SandPath sand) {
       return sand;
     }
@@ -120,13 +135,6 @@ final class SandPath implements Path {
 
   SandPath empty() {
     return with(false, List.of());
-  }
-
-  /** Another name in the same directory. */
-  SandPath sibling(String name) {
-    List<String> beside = new ArrayList<>(names.subList(0, names.size() - 1));
-    beside.add(name);
-    return with(absolute, beside);
   }
 
   /** True if the last name is one that can be neither made nor removed. */
@@ -338,8 +346,7 @@ final class SandPath implements Path {
 
   @Override
   public Path toRealPath(LinkOption... options) throws IOException {
-    return NioErrors.translated(
-        this,
+    return call(
         () ->
             ProviderOperations.follow(options)
                 ? new SandPath(fileSystem, true, List.copyOf(real(names)))
@@ -358,9 +365,7 @@ final class SandPath implements Path {
         result = result.with(true, above);
         continue;
       }
-      List<String> longer = new ArrayList<>(result.names);
-      longer.add(name);
-      result = result.with(true, longer);
+      result = cast(result.resolve(name));
     }
     client().lstat(result.inCluster()); // it must exist
     return result;

@@ -75,15 +75,15 @@ final class SandWatchService implements WatchService {
     if (wanted.isEmpty()) {
       throw new IllegalArgumentException("no event kinds to register");
     }
-    Host host = system.host();
-    String path = NioErrors.translated(directory, directory::inCluster);
-    FileStat stat = NioErrors.translated(directory, () -> system.client().stat(path));
+    Host host = system.access().host();
+    String path = directory.call(directory::inCluster);
+    FileStat stat = directory.call(() -> system.client().stat(path));
     if (!stat.isDirectory()) {
       throw new NotDirectoryException(directory.toString());
     }
     SandstoreClient client = system.client();
     // What changes from here on is told.
-    ChangeFeed feed = NioErrors.translated(directory, () -> client.watch(path, false));
+    ChangeFeed feed = directory.call(() -> client.watch(path, false));
     DirectoryId id = new DirectoryId(client.clusterId(), stat.inode());
     synchronized (keys) {
       checkOpen();

@@ -22,7 +22,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.StandardCopyOption;
 import java.util.EnumSet;
-import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -35,63 +35,39 @@ final class Transfer {
 
   private Transfer() {}
 
-  /** What the options of a copy or a move ask for. */
-  private record Wishes(boolean replace, boolean atomic, boolean keepAttributes, boolean follow) {
-
-    /** A move to another cluster. */
-    static final Wishes ALL_OF_IT = new Wishes(true, false, true, false);
-
-    static Wishes ofCopy(CopyOption[] options) {
-      Wishes wishes = of(options);
-      if (wishes.atomic) {
-        throw new UnsupportedOperationException("copy does not support " + ATOMIC_MOVE);
+  private static Set<CopyOption> checked(
+      String operation, CopyOption[] options, CopyOption unsupported) {
+    for (CopyOption option : options) {
+      if (!(option instanceof StandardCopyOption) && option != LinkOption.NOFOLLOW_LINKS) {
+        throw new UnsupportedOperationException(
+            "unsupported option " + Objects.requireNonNull(option, "option"));
       }
-      return wishes;
     }
-
-    static Wishes ofMove(CopyOption[] options) {
-      Wishes wishes = of(options);
-      if (wishes.keepAttributes) {
-        throw new UnsupportedOperationException("move does not support " + COPY_ATTRIBUTES);
-      }
-      return wishes;
+    Set<CopyOption> all = Set.copyOf(List.of(options));
+    if (all.contains(unsupported)) {
+      throw new UnsupportedOperationException(operation + " does not support " + unsupported);
     }
-
-    private static Wishes of(CopyOption[] options) {
-      Set<CopyOption> all = new HashSet<>();
-      for (CopyOption option : options) {
-        boolean known = option instanceof StandardCopyOption || option == LinkOption.NOFOLLOW_LINKS;
-        if (!known) {
-          throw new UnsupportedOperationException(
-              "unsupported option " + Objects.requireNonNull(option, "option"));
-        }
-        all.add(option);
-      }
-      return new Wishes(
-          all.contains(REPLACE_EXISTING),
-          all.contains(ATOMIC_MOVE),
-          all.contains(COPY_ATTRIBUTES),
-          !all.contains(LinkOption.NOFOLLOW_LINKS));
-    }
+    return all;
   }
 
-  static void copy(SandPath from, SandPath to, CopyOption[] options) throws IOException {
-    copy(from, to, Wishes.ofCopy(options));
-  }
-
-  private static void copy(SandPath from, SandPath to, Wishes wishes) throws IOException {
-    SandAttributes source = ProviderOperations.attributes(from, wishes.follow);
+  static void copy(SandPath from, SandPath to, CopyOption... given) throws IOException {
+    Set<CopyOption> options = checked("copy", given, ATOMIC_MOVE);
+    boolean follow = !options.contains(LinkOption.NOFOLLOW_LINKS);
+    SandAttributes source = ProviderOperations.attributes(from, follow);
     Optional<SandAttributes> old = existing(to);
     if (old.isPresent()) {
       if (from.equals(to) || sameFile(from, source, to, old.get())) {
         return; // onto itself: there is nothing to do, and above all nothing to remove
       }
-      checkReplaceable(to, old.get(), wishes);
+      checkReplaceable(to, old.get(), options);
     }
     SandPath made = beside(to);
     boolean placed = false;
     try {
-      make(from, source, made, to, wishes);
+      make(from, source.stat(), made, to);
+      if (options.contains(COPY_ATTRIBUTES)) {
+        to.run(() -> copyAttributes(from, source.stat(), made, follow));
+      }
       place(made, source.isDirectory(), to, old);
       placed = true;
     } finally {
@@ -101,11 +77,11 @@ final class Transfer {
     }
   }
 
-  static void move(SandPath from, SandPath to, CopyOption[] options) throws IOException {
-    Wishes wishes = Wishes.ofMove(options);
+  static void move(SandPath from, SandPath to, CopyOption[] given) throws IOException {
+    Set<CopyOption> options = checked("move", given, COPY_ATTRIBUTES);
     SandAttributes source = ProviderOperations.attributes(from, false); // before the target
     checkHasName(from);
-    if (wishes.atomic) {
+    if (options.contains(ATOMIC_MOVE)) {
       // Asks something of the other cluster, too: which one it is, is known after an answer.
       existing(to);
       if (!from.sand().sameCluster(to.sand())) {
@@ -120,7 +96,7 @@ final class Transfer {
       if (sameFile(from, source, to, old.get())) {
         return;
       }
-      checkReplaceable(to, old.get(), wishes);
+      checkReplaceable(to, old.get(), options);
     }
     if (from.sand().sameCluster(to.sand())) {
       place(from, source.isDirectory(), to, old);
@@ -129,7 +105,7 @@ final class Transfer {
     if (source.isDirectory()) {
       checkEmpty(from, from);
     }
-    copy(from, to, Wishes.ALL_OF_IT);
+    copy(from, to, REPLACE_EXISTING, COPY_ATTRIBUTES, LinkOption.NOFOLLOW_LINKS);
     ProviderOperations.delete(from);
   }
 
@@ -147,9 +123,9 @@ final class Transfer {
     return source.fileKey().equals(target.fileKey()) && from.sand().sameCluster(to.sand());
   }
 
-  private static void checkReplaceable(SandPath to, SandAttributes old, Wishes wishes)
+  private static void checkReplaceable(SandPath to, SandAttributes old, Set<CopyOption> options)
       throws IOException {
-    if (!wishes.replace) {
+    if (!options.contains(REPLACE_EXISTING)) {
       throw new FileAlreadyExistsException(to.toString());
     }
     if (old.isDirectory()) {
@@ -159,9 +135,7 @@ final class Transfer {
 
   private static void checkEmpty(SandPath directory, SandPath called) throws IOException {
     String path = directory.inCluster();
-    if (!NioErrors.translated(called, () -> directory.client().readdir(path, "", 1))
-        .entries()
-        .isEmpty()) {
+    if (!called.call(() -> directory.client().readdir(path, "", 1)).entries().isEmpty()) {
       throw new DirectoryNotEmptyException(called.toString());
     }
   }
@@ -176,73 +150,37 @@ final class Transfer {
   /** A name in the same directory that nobody uses. */
   private static SandPath beside(SandPath path) throws FileSystemException {
     checkHasName(path);
-    long random = path.sand().host().random().nextLong();
-    return path.sibling(".sandstore-copy-%016x".formatted(random));
+    long random = path.sand().access().host().random().nextLong();
+    return SandPath.cast(path.resolveSibling(".sandstore-copy-%016x".formatted(random)));
   }
 
   /** Makes a copy, whole and durable. */
-  private static void make(
-      SandPath from, SandAttributes source, SandPath made, SandPath to, Wishes wishes)
+  private static void make(SandPath from, FileStat source, SandPath made, SandPath to)
       throws IOException {
     SandstoreClient client = made.client();
-    String path = NioErrors.translated(to, made::inCluster);
-    switch (source.stat().type()) {
-      case DIRECTORY ->
-          NioErrors.translated(
-              to,
-              () -> {
-                client.mkdir(path, source.stat().mode());
-                copyAttributes(from, source, made, wishes);
-                return true;
-              });
+    String path = to.call(made::inCluster);
+    switch (source.type()) {
+      case DIRECTORY -> to.run(() -> client.mkdir(path, source.mode()));
       case SYMLINK -> {
         String target = ProviderOperations.target(from);
-        NioErrors.translated(
-            to,
-            () -> {
-              client.symlink(target, path);
-              copyAttributes(from, source, made, wishes);
-              return true;
-            });
+        to.run(() -> client.symlink(target, path));
       }
       case FILE -> {
-        try (SandFile in = open(from, from.inCluster(), from, EnumSet.of(OpenFlag.O_RDONLY), 0);
-            SandFile out =
-                open(
-                    made,
-                    path,
-                    to,
-                    EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL),
-                    source.stat().mode())) {
+        Set<OpenFlag> read = EnumSet.of(OpenFlag.O_RDONLY);
+        Set<OpenFlag> create = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
+        try (SandFile in = from.call(() -> from.client().open(from.inCluster(), read, 0));
+            SandFile out = to.call(() -> made.client().open(path, create, source.mode()))) {
           out.copyFrom(in);
         }
-        copyAttributes(from, source, made, wishes); // writing dated the file
       }
       case FIFO, SOCKET, CHARACTER_DEVICE, BLOCK_DEVICE ->
-          NioErrors.translated(
-              to,
-              () -> {
-                FileStat stat = source.stat();
-                client.makeNode(path, stat.type(), stat.mode(), stat.device());
-                copyAttributes(from, source, made, wishes);
-                return true;
-              });
+          to.run(() -> client.makeNode(path, source.type(), source.mode(), source.device()));
     }
   }
 
-  private static SandFile open(
-      SandPath path, String inCluster, SandPath called, Set<OpenFlag> flags, int mode)
+  /** Copies the owner, the mode, the extended attributes of users, and last the times. */
+  private static void copyAttributes(SandPath from, FileStat stat, SandPath made, boolean follow)
       throws IOException {
-    return NioErrors.translated(called, () -> path.client().open(inCluster, flags, mode));
-  }
-
-  /** If it is wished: owner, mode, extended attributes of users, and last the times. */
-  private static void copyAttributes(
-      SandPath from, SandAttributes source, SandPath made, Wishes wishes) throws IOException {
-    if (!wishes.keepAttributes) {
-      return;
-    }
-    FileStat stat = source.stat();
     AttributeChange change =
         AttributeChange.NONE
             .withOwner(stat.uid(), stat.gid())
@@ -252,7 +190,7 @@ final class Transfer {
       made.place().setattr(change, false);
       return;
     }
-    UserAttributes old = new UserAttributes(view(from, wishes.follow));
+    UserAttributes old = new UserAttributes(view(from, follow));
     UserAttributes copied = new UserAttributes(view(made, false));
     for (String name : old.list()) {
       copied.write(name, ByteBuffer.wrap(old.get(name)));
@@ -284,12 +222,7 @@ final class Transfer {
       placed = true;
     } finally {
       if (!placed) {
-        Uninterrupted.run(
-            to.sand().host(),
-            () -> {
-              rename(aside, to, true);
-              return true;
-            });
+        Uninterrupted.finish(to.sand().access().host(), () -> rename(aside, to, true));
       }
     }
     discard(aside);
@@ -306,12 +239,7 @@ final class Transfer {
   /** Removes what nobody has seen; what cannot be removed now is no reason to fail. */
   private static void discard(SandPath path) {
     try {
-      Uninterrupted.run(
-          path.sand().host(),
-          () -> {
-            ProviderOperations.delete(path);
-            return true;
-          });
+      Uninterrupted.finish(path.sand().access().host(), () -> ProviderOperations.delete(path));
     } catch (IOException e) {
       // It was never made, or stays under a name that says what it is.
     }

@@ -19,20 +19,16 @@ record UserAttributes(SandAttributes.View view) implements UserDefinedFileAttrib
     return "user";
   }
 
-  private <T> T translated(NioErrors.Action<T> action) throws IOException {
-    return NioErrors.translated(view.called(), action);
-  }
-
   @Override
   public List<String> list() throws IOException {
-    return translated(() -> view.xattrs().list()).stream()
+    return view.called().call(() -> view.xattrs().list()).stream()
         .filter(name -> name.startsWith(PREFIX))
         .map(name -> name.substring(PREFIX.length()))
         .toList();
   }
 
   byte[] get(String name) throws IOException {
-    return translated(() -> view.xattrs().get(PREFIX + name));
+    return view.called().call(() -> view.xattrs().get(PREFIX + name));
   }
 
   @Override
@@ -60,21 +56,13 @@ record UserAttributes(SandAttributes.View view) implements UserDefinedFileAttrib
   public int write(String name, ByteBuffer from) throws IOException {
     byte[] value = new byte[from.remaining()];
     from.duplicate().get(value);
-    translated(
-        () -> {
-          view.xattrs().set(PREFIX + name, value);
-          return true;
-        });
+    view.called().run(() -> view.xattrs().set(PREFIX + name, value));
     from.position(from.limit());
     return value.length;
   }
 
   @Override
   public void delete(String name) throws IOException {
-    translated(
-        () -> {
-          view.xattrs().remove(PREFIX + name);
-          return true;
-        });
+    view.called().run(() -> view.xattrs().remove(PREFIX + name));
   }
 }

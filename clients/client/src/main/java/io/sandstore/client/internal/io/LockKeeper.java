@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.Session;
@@ -11,6 +12,7 @@ import io.sandstore.wire.KeepSession;
 import io.sandstore.wire.LockFile;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -40,19 +42,13 @@ public final class LockKeeper {
   private final Set<HandleLocks> handles = ConcurrentHashMap.newKeySet();
 
   /** Locks to be given up, by their handle, and whose session they are. */
-  private final Map<Release, Long> releases = new ConcurrentSkipListMap<>();
+  private final Map<LockFile, Long> releases =
+      new ConcurrentSkipListMap<>(
+          Comparator.comparingLong(LockFile::getOwner).thenComparingLong(LockFile::getInode));
 
   private final Semaphore polls = new Semaphore(POLLS_MAX, true);
   private final AtomicBoolean keeping = new AtomicBoolean();
   private final AtomicLong tickets;
-
-  private record Release(long owner, long inode) implements Comparable<Release> {
-    @Override
-    public int compareTo(Release other) {
-      int byOwner = Long.compare(owner, other.owner);
-      return byOwner != 0 ? byOwner : Long.compare(inode, other.inode);
-    }
-  }
 
   /**
    * @param lastTicket no earlier lock wait of this session has a higher ticket
@@ -132,16 +128,7 @@ public final class LockKeeper {
         handles.removeIf(handle -> handle.session() == session); // they find out when used
       }
     }
-    releases.forEach(
-        (release, session) -> {
-          LockFile op =
-              LockFile.newBuilder()
-                  .setInode(release.inode)
-                  .setOwner(release.owner)
-                  .setHow(LockFile.How.RELEASE)
-                  .build();
-          release(op, session, EVERY);
-        });
+    releases.forEach((op, session) -> release(op, session, EVERY));
   }
 
   /**
@@ -158,30 +145,16 @@ public final class LockKeeper {
 
   /** Gives up what a handle has; later, if it cannot be said within this time. */
   void release(LockFile op, long session, Duration limit) {
-    Release release = new Release(op.getOwner(), op.getInode());
     if (closing.getAsBoolean()) {
       return; // all goes with the session
     }
+    Command.Builder command = Command.newBuilder().setLockFile(op);
+    Attempts.Task send = () -> metadata.mutate(command, session, host.clock().deadline(limit));
     try {
-      Uninterrupted.run(
-          host,
-          () ->
-              metadata.mutate(
-                  Command.newBuilder().setLockFile(op), session, host.clock().deadline(limit)));
-      releases.remove(release);
-    } catch (PosixException e) {
-      boolean gone = e.errno() == Errno.ESTALE;
-      note(release, session, gone);
+      Uninterrupted.run(host, () -> Attempts.run(send, Errno.ESTALE)); // Gone with its session.
+      releases.remove(op);
     } catch (IOException e) {
-      note(release, session, false);
-    }
-  }
-
-  private void note(Release release, long session, boolean gone) {
-    if (gone) {
-      releases.remove(release);
-    } else {
-      releases.put(release, session);
+      releases.put(op, session);
       start();
     }
   }

@@ -2,8 +2,8 @@ package io.sandstore.client.internal.metadata;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.FromWire;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Outcome;
@@ -50,12 +50,9 @@ public final class PermissionKeeper {
     for (String candidate : other.isEmpty() ? List.of(path) : List.of(path, otherPath)) {
       Lookup.Builder lookup =
           Lookup.newBuilder().setLocation(MetadataClient.location(candidate)).setNoFollow(true);
-      try {
-        return Optional.of(client.lookup(lookup)).filter(FileStat::isFile);
-      } catch (PosixException e) {
-        if (e.errno() != Errno.ENOENT) {
-          throw e;
-        }
+      Optional<FileStat> found = Attempts.get(() -> client.lookup(lookup), Errno.ENOENT);
+      if (found.isPresent()) {
+        return found.filter(FileStat::isFile);
       }
     }
     return Optional.empty();
@@ -87,12 +84,10 @@ public final class PermissionKeeper {
     }
     AttributeChange group = AttributeChange.NONE.withMode(mode).withGid(old.gid());
     for (AttributeChange change : List.of(group.withUid(old.uid()), group)) {
-      try {
-        return client.setattr(SetAttributes.newBuilder().setInode(file.inode()), change);
-      } catch (PosixException e) {
-        if (e.errno() != Errno.EPERM && e.errno() != Errno.ESTALE) {
-          throw e;
-        }
+      var op = SetAttributes.newBuilder().setInode(file.inode());
+      var changed = Attempts.get(() -> client.setattr(op, change), Errno.EPERM, Errno.ESTALE);
+      if (changed.isPresent()) {
+        return changed.get();
       }
     }
     return file;

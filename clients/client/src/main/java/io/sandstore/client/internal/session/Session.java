@@ -97,23 +97,14 @@ public final class Session {
   }
 
   /**
-   * Has a command applied exactly once.
-   *
-   * @param request with the command, and on whose behalf
-   * @throws PosixException the command's refusal; ETIMEDOUT if the outcome is unknown
-   */
-  public Outcome apply(Mutate.Builder request, Deadline deadline)
-      throws IOException, InterruptedException {
-    return apply(request, ANY, null, 0, deadline);
-  }
-
-  /**
    * Has a command applied exactly once, under this very session.
    *
+   * @param request with the command, and on whose behalf
    * @param only the session; {@link #ANY}: whichever there is
    * @param file whose bytes it stores, if that is noted
    * @param bytes of them
-   * @throws PosixException as above; {@link #lost} if that session is gone
+   * @throws PosixException the command's refusal; ETIMEDOUT if the outcome is unknown; {@link
+   *     #lost} if that session is gone
    */
   public Outcome apply(
       Mutate.Builder request,

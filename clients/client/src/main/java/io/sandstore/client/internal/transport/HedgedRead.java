@@ -63,7 +63,7 @@ public final class HedgedRead {
     List<Attempt> attempts = new ArrayList<>(List.of(first));
     @Nullable Attempt winner = null;
     try {
-      if (first.arrivesWithin(untilHedge())) {
+      if (Waits.succeeds(host.clock(), first.arrival, untilHedge())) {
         winner = first;
       } else {
         if (hedges.mayHedge()) {
@@ -172,16 +172,6 @@ public final class HedgedRead {
         arrival.complete(begun);
       } else {
         arrival.completeExceptionally(failure);
-      }
-    }
-
-    /** False if it is late, or failed. */
-    boolean arrivesWithin(Duration patience) throws InterruptedException {
-      try {
-        host.clock().await(arrival, patience);
-        return true;
-      } catch (ExecutionException | TimeoutException e) {
-        return false;
       }
     }
 

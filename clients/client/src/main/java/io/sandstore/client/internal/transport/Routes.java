@@ -15,8 +15,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -92,13 +90,15 @@ final class Routes implements Closeable {
       CompletableFuture<Boolean> failed = new CompletableFuture<>();
       failures.add(failed);
       host.threads().start("greet " + seed.address(), () -> greet(seed, met, failed));
-      settles(CompletableFuture.anyOf(met, failed), deadline.leftAtMost(GREET_PATIENCE));
+      Waits.succeeds(
+          host.clock(), CompletableFuture.anyOf(met, failed), deadline.leftAtMost(GREET_PATIENCE));
       if (met.isDone()) {
         return;
       }
     }
     CompletableFuture<?> all = CompletableFuture.allOf(failures.toArray(CompletableFuture[]::new));
-    settles(CompletableFuture.anyOf(met, all), deadline.leftAtMost(GREET_LIMIT));
+    Waits.succeeds(
+        host.clock(), CompletableFuture.anyOf(met, all), deadline.leftAtMost(GREET_LIMIT));
   }
 
   private void greet(
@@ -111,16 +111,6 @@ final class Routes implements Closeable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       failed.complete(true);
-    }
-  }
-
-  private void settles(CompletableFuture<?> one, Duration limit) throws InterruptedException {
-    try {
-      host.clock().await(one, limit);
-    } catch (TimeoutException e) {
-      // Whoever waits looks for itself.
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e); // nothing here fails a future
     }
   }
 

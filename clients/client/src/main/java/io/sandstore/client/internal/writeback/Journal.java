@@ -6,6 +6,7 @@ import io.sandstore.client.internal.commit.CommitQueue;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
@@ -27,8 +28,6 @@ import java.util.SequencedSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
@@ -221,11 +220,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   private void await(CompletableFuture<Boolean> event, Duration limit) throws IOException {
     try {
-      host.clock().await(event, limit);
-    } catch (TimeoutException e) {
-      // The caller checks the state again.
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e); // These futures never fail.
+      Waits.succeeds(host.clock(), event, limit); // The caller checks the state again.
     } catch (InterruptedException e) {
       throw ClusterClient.interrupted(e);
     }

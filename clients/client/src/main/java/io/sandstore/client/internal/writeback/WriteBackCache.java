@@ -414,12 +414,7 @@ public final class WriteBackCache implements CacheSession.Owner {
 
   /** Returns the leases on another thread, since an interrupt must not leave that half done. */
   private void end(long tenure) throws IOException {
-    Uninterrupted.run(
-        host,
-        () -> {
-          endQuietly(tenure);
-          return true;
-        });
+    Uninterrupted.finish(host, () -> endQuietly(tenure));
   }
 
   private void returnLeases(long tenure) throws IOException {

@@ -135,7 +135,8 @@ class SessionTest {
   }
 
   private Outcome apply() throws IOException, InterruptedException {
-    return session.apply(Mutate.newBuilder().setCommand(MKDIR), clock.deadline(LIMIT));
+    return session.apply(
+        Mutate.newBuilder().setCommand(MKDIR), Session.ANY, null, 0, clock.deadline(LIMIT));
   }
 
   /** Session and number of every command that is not about sessions. */
@@ -231,7 +232,11 @@ class SessionTest {
     assertThatThrownBy(
             () ->
                 session.apply(
-                    Mutate.newBuilder().setCommand(MKDIR), clock.deadline(Duration.ofMinutes(5))))
+                    Mutate.newBuilder().setCommand(MKDIR),
+                    Session.ANY,
+                    null,
+                    0,
+                    clock.deadline(Duration.ofMinutes(5))))
         .isInstanceOfSatisfying(
             PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ETIMEDOUT))
         .hasMessageContaining("the operation may have been applied");
@@ -294,7 +299,11 @@ class SessionTest {
   private void applied() {
     try {
       session.apply(
-          Mutate.newBuilder().setCommand(MKDIR.clone()), clock.deadline(Duration.ofMinutes(5)));
+          Mutate.newBuilder().setCommand(MKDIR.clone()),
+          Session.ANY,
+          null,
+          0,
+          clock.deadline(Duration.ofMinutes(5)));
     } catch (IOException | InterruptedException e) {
       throw new AssertionError(e);
     }
