@@ -1,7 +1,8 @@
 package io.sandstore.client;
 
 import io.sandstore.client.internal.cache.CacheView;
-import io.sandstore.client.internal.cache.KeptFiles;
+import io.sandstore.client.internal.cache.CachedInode;
+import io.sandstore.client.internal.cache.LeasePolicy;
 import io.sandstore.client.internal.io.AsOpened;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
@@ -22,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
@@ -32,12 +34,12 @@ import java.util.function.Consumer;
  */
 final class FileOpener {
 
-  private final KeptFiles keptFiles;
+  private final LeasePolicy policy;
   private final Semaphore readAheadPermits;
   private final OpenFileTable openFiles;
 
-  FileOpener(KeptFiles keptFiles, Semaphore readAheadPermits, OpenFileTable openFiles) {
-    this.keptFiles = keptFiles;
+  FileOpener(LeasePolicy policy, Semaphore readAheadPermits, OpenFileTable openFiles) {
+    this.policy = policy;
     this.readAheadPermits = readAheadPermits;
     this.openFiles = openFiles;
   }
@@ -46,14 +48,10 @@ final class FileOpener {
       throws IOException {
     String name = location.getPath();
     checkFlags(name, flags);
-    if (flags.contains(OpenFlag.O_AS_OPENED)) {
-      return openWithContents(metadata, location, flags, Optional.empty(), List.of(), _ -> {});
-    }
-    if (flags.contains(OpenFlag.O_RDONLY) && !flags.contains(OpenFlag.O_CREAT)) {
-      Optional<KeptFiles.Asked> lease = keptFiles.askAtOnce();
-      if (lease.isPresent()) {
-        return openWithContents(metadata, location, flags, lease, List.of(), _ -> {});
-      }
+    boolean readsOnly = flags.contains(OpenFlag.O_RDONLY) && !flags.contains(OpenFlag.O_CREAT);
+    if (flags.contains(OpenFlag.O_AS_OPENED) || (readsOnly && policy.leasesFile(false))) {
+      boolean lease = !flags.contains(OpenFlag.O_AS_OPENED);
+      return openWithContents(metadata, location, flags, lease, List.of(), _ -> {});
     }
     return openFiles.open(
         metadata,
@@ -100,7 +98,7 @@ final class FileOpener {
   /**
    * Opens a file for reading. The contents of a small file arrive in the same response.
    *
-   * @param lease if present, those contents are valid while the lease is; if empty, they are valid
+   * @param lease if true, those contents are valid only under a lease; if false, they are valid
    *     until the file is closed
    * @param xattrNames the extended attributes to fetch as well
    * @param onFound receives the response, with those of them that the file has
@@ -109,12 +107,12 @@ final class FileOpener {
       MetadataClient metadata,
       Location location,
       Set<OpenFlag> flags,
-      Optional<KeptFiles.Asked> lease,
+      boolean lease,
       List<String> xattrNames,
       Consumer<Answer> onFound)
       throws IOException {
     AtomicReference<AsOpened> contents = new AtomicReference<>();
-    AtomicReference<KeptFiles.Kept> cacheEntry = new AtomicReference<>();
+    AtomicLong version = new AtomicLong();
     boolean noFollow = flags.contains(OpenFlag.O_NOFOLLOW);
     String name = location.getPath();
     try {
@@ -127,15 +125,15 @@ final class FileOpener {
                 Frame response = metadata.lookupWithContents(location, noFollow, xattrNames, lease);
                 Answer found = response.header().getAnswer();
                 onFound.accept(found);
-                lease.flatMap(request -> metadata.cache(request, found)).ifPresent(cacheEntry::set);
-                if (hasAllContents(response) && (lease.isEmpty() || cacheEntry.get() != null)) {
+                if (hasAllContents(response)) {
+                  version.set(lease ? CachedInode.versionOf(found) : 0);
                   contents.set(AsOpened.of(response, readAheadPermits));
                 } else {
                   response.close();
                 }
                 return checkType(name, flags, FromWire.stat(found.getAttributes()));
               });
-      file.useContents(contents.get(), cacheEntry.get());
+      file.useContents(contents.get(), version.get());
       return file;
     } catch (IOException e) {
       Optional.ofNullable(contents.get()).ifPresent(AsOpened::close);
@@ -146,8 +144,7 @@ final class FileOpener {
   /** Reads a whole file. A small file takes one request and no handle. */
   byte[] readAll(MetadataClient metadata, Location location) throws IOException {
     Set<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDONLY);
-    try (Frame response =
-        metadata.lookupWithContents(location, false, List.of(), Optional.empty())) {
+    try (Frame response = metadata.lookupWithContents(location, false, List.of(), false)) {
       checkType(
           location.getPath(), flags, FromWire.stat(response.header().getAnswer().getAttributes()));
       if (hasAllContents(response)) {

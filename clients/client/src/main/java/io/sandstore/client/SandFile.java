@@ -1,6 +1,5 @@
 package io.sandstore.client;
 
-import io.sandstore.client.internal.cache.KeptFiles;
 import io.sandstore.client.internal.io.AsOpened;
 import io.sandstore.client.internal.io.HandleLocks;
 import io.sandstore.client.internal.io.HandleReader;
@@ -180,8 +179,8 @@ public final class SandFile implements Closeable {
   }
 
   /** See {@link HandleReader#useContents}. */
-  void useContents(@Nullable AsOpened bytes, KeptFiles.@Nullable Kept lease) {
-    reader.useContents(bytes, lease);
+  void useContents(@Nullable AsOpened bytes, long version) {
+    reader.useContents(bytes, version);
   }
 
   /** Returns an ID that is unique among the handles of this client and of its successors. */

@@ -3,7 +3,6 @@ package io.sandstore.client;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.internal.cache.CacheSession;
-import io.sandstore.client.internal.cache.KeptFiles;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.client.internal.io.HandleLocks;
@@ -94,7 +93,6 @@ public final class SandstoreClient implements Closeable {
   private final @Nullable HandoverState handover;
   private final ClusterWatch watch;
   private final Session session;
-  private final KeptFiles keptFiles;
   private final AtomicReference<@Nullable WriteBackCache> writeBack;
   private final OpenFileTable openFiles;
   private final FileOpener opener;
@@ -135,14 +133,13 @@ public final class SandstoreClient implements Closeable {
     watch = new ClusterWatch(host, config, cluster);
     admin = new AdminClient(host.clock(), cluster);
     cache = new CacheSession(host, cluster);
-    keptFiles = new KeptFiles(host, cluster);
     session = new Session(host, cluster, cache, handover);
     batchPacker = new CompoundPacker(cluster, config.inlineBytes());
     groupCommit = new GroupCommit(host, level, new CompoundPacker(cluster, config.inlineBytes()));
     writeBack = new AtomicReference<>();
     metadata =
         new MetadataClient(
-            host.clock(), cluster, session, keptFiles, cache, writeBack::get, Optional.empty(), 0);
+            host.clock(), cluster, session, cache, writeBack::get, Optional.empty(), 0);
     shardIndexes = new ShardIndexes(ShardIndexes.BYTES_MAX);
     writeBuffers = new WriteBuffers(config.writeBufferBytes(), config.blockBytes());
     readCopyPermits = new Semaphore(ReadAhead.COPIES_MAX);
@@ -155,7 +152,7 @@ public final class SandstoreClient implements Closeable {
     openFiles =
         new OpenFileTable(
             host, cluster, closing::get, writeBuffers, readAheadPermits, files, handover);
-    opener = new FileOpener(keptFiles, readAheadPermits, openFiles);
+    opener = new FileOpener(cache.policy(), readAheadPermits, openFiles);
     watch.start();
   }
 
@@ -179,7 +176,6 @@ public final class SandstoreClient implements Closeable {
     this.handover = base.handover;
     this.watch = base.watch;
     this.session = base.session;
-    this.keptFiles = base.keptFiles;
     this.writeBack = base.writeBack;
     this.openFiles = base.openFiles;
     this.opener = base.opener;
@@ -651,7 +647,6 @@ public final class SandstoreClient implements Closeable {
   /** Returns all leases, closes the session and closes the connections. */
   private void disconnect() {
     try {
-      keptFiles.close();
       cache.close();
       session.close();
     } catch (InterruptedException e) {
@@ -731,9 +726,9 @@ public final class SandstoreClient implements Closeable {
     return (caller, id, stat, readable, writable, append, record) -> {
       long inode = stat.inode();
       var locks = new HandleLocks(host, cluster, session, caller, lockKeeper, inode, id, record);
-      var layouts = new LayoutSource(clock, keptFiles, cache, caller, inode);
+      var layouts = new LayoutSource(clock, cache, caller, inode);
       var ahead = new ReadAhead(clock, cluster, readAheadPermits, readCopyPermits, openFiles, id);
-      var reader = new HandleReader(clock, cluster, keptFiles, layouts, ahead, inode);
+      var reader = new HandleReader(clock, cluster, layouts, ahead);
       var writer =
           new HandleWriter(
               host,

@@ -271,12 +271,7 @@ public final class WholeFiles {
         client
             .opener()
             .openWithContents(
-                client.metadata(),
-                entry(path),
-                flags,
-                Optional.empty(),
-                stored(xattrs),
-                found::set);
+                client.metadata(), entry(path), flags, false, stored(xattrs), found::set);
     Answer answer = requireNonNull(found.get());
     return new Opened(file, map(answer.getAttributes(), answer.getXattrsList(), xattrs));
   }

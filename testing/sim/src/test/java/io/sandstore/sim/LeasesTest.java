@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.Identity;
+import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
@@ -16,9 +17,11 @@ import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.wire.Ask;
+import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
+import io.sandstore.wire.KeepLeases;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Query;
@@ -38,6 +41,8 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a client keeps, whom it then asks, and how others get to change it. */
 class LeasesTest {
@@ -155,7 +160,7 @@ class LeasesTest {
     with(
         (host, reader, writer) -> {
           try (SandFile file = reader.open("/f", READ, 0)) {
-            count(header -> header.getAsk().getKeeper() != 0);
+            count(header -> header.getAsk().hasCache());
             for (int i = 0; i < 7; i++) {
               assertThat(read(file)).isEqualTo("first");
             }
@@ -259,12 +264,12 @@ class LeasesTest {
                 Ask.newBuilder()
                     .setQuery(Query.newBuilder().setLookup(op))
                     .setFirstBytes(1000)
-                    .setKeeper(1)
+                    .setCache(CacheRequest.newBuilder().setClient(1).setNarrow(true))
                     .build();
             Header.Builder question = Header.newBuilder().setAsk(ask);
             Deadline deadline = host.clock().deadline(Duration.ofSeconds(10));
             try (Frame answer = silent.call(question, deadline)) {
-              assertThat(answer.header().getAnswer().hasLease()).isTrue();
+              assertThat(answer.header().getCacheUpdate().getInodesList()).hasSize(1);
             }
             assertThat(time(host, () -> write(writer, "/other", "text")))
                 .isLessThan(Duration.ofMillis(60));
@@ -473,6 +478,190 @@ class LeasesTest {
           write(writer, "/f", "again");
           for (SandFile file : files) {
             assertThat(read(file)).isEqualTo("again");
+          }
+        });
+  }
+
+  /** Counts the invalidations that a command waits for. */
+  private List<Long> recalls() {
+    List<Long> inodes = new ArrayList<>();
+    cluster.observe(
+        sent ->
+            sent.header().getCacheUpdate().getInvalidationsList().stream()
+                .filter(invalidation -> !invalidation.getOwn())
+                .forEach(invalidation -> inodes.addAll(invalidation.getInodesList())));
+    return inodes;
+  }
+
+  /** As in an index, whose new segments are written next to those that are searched. */
+  @Test
+  void changesNextToALeasedFileRecallNothingAndChangesOfItRecallOnce() throws Exception {
+    with(
+        (host, reader, writer) -> {
+          try (SandFile file = reader.open("/f", READ, 0)) {
+            long inode = file.stat().inode();
+            List<Long> recalled = recalls();
+            for (SandstoreClient client : List.of(reader, writer)) {
+              write(client, "/new", "text");
+              client.rename("/new", "/newer");
+              client.unlink("/newer");
+            }
+            assertThat(recalled).isEmpty();
+            for (int i = 0; i < 5; i++) {
+              write(writer, "/f", "text");
+            }
+            assertThat(recalled).containsExactly(inode);
+          }
+        });
+  }
+
+  @Test
+  void openLeasesTheWholeLayoutOfAFileWithManyExtents() throws Exception {
+    with(
+        (host, reader, writer) -> {
+          try (SandFile file = writer.open("/large", WRITE, 0644)) {
+            for (int i = 0; i < 40; i++) {
+              file.write(ByteBuffer.wrap(new byte[] {(byte) i}), (long) i << 20);
+              file.fsync();
+            }
+          }
+          count(Header::hasAsk);
+          try (SandFile file = reader.open("/large", READ, 0)) {
+            for (int i = 39; i > 0; i--) {
+              ByteBuffer into = ByteBuffer.allocate(1);
+              file.read(into, (long) i << 20);
+              assertThat(into.get(0)).isEqualTo((byte) i);
+            }
+          }
+          assertThat(asked).isEqualTo(Map.of("ASK", 1));
+        });
+  }
+
+  /** These are the calls of the S3 gateway and of most commands. */
+  @Test
+  void singleReadsTakeOneRequestEachAndNoLease() throws Exception {
+    with(
+        (host, reader, writer) -> {
+          count(header -> header.hasAsk() || header.hasReadBlock() || header.hasKeepLeases());
+          reader.stat("/f");
+          reader.readAll("/f");
+          reader.readdir("/", "", 10);
+          try (SandFile file =
+              reader.open("/f", EnumSet.of(OpenFlag.O_RDONLY, OpenFlag.O_AS_OPENED), 0)) {
+            assertThat(read(file)).isEqualTo("first");
+          }
+          reader.close();
+          assertThat(asked).isEqualTo(Map.of("ASK", 4));
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void closedOrIdleClientReturnsItsLeasesWithOneRequest(boolean closes) throws Exception {
+    with(
+        (host, reader, writer) -> {
+          reader.open("/f", READ, 0).close();
+          count(header -> header.getKeepLeases().getCache().getDone());
+          if (closes) {
+            reader.close();
+          } else {
+            host.clock().sleep(Duration.ofMillis(1300));
+          }
+          assertThat(time(host, () -> write(writer, "/f", "text")))
+              .isLessThan(Duration.ofMillis(60));
+          assertThat(asked).isEqualTo(Map.of("KEEP_LEASES", 1));
+          count(Header::hasKeepLeases);
+          host.clock().sleep(Duration.ofSeconds(2));
+          assertThat(asked).isEmpty();
+        });
+  }
+
+  @Test
+  void listingWithASubdirectoryIsCachedAndShowsItsChanges() throws Exception {
+    with(
+        (host, reader, writer) -> {
+          SandDirectory root = reader.openDirectory("/");
+          SandDirectory below = reader.openDirectory("/met");
+          count(Header::hasAsk);
+          for (int i = 0; i < 10; i++) {
+            root.readdir("", 0);
+            below.readdir("", 0);
+          }
+          assertThat(asked).isEqualTo(Map.of("ASK", 4));
+          writer.mkdir("/met/new", 0755);
+          assertThat(root.readdir("", 0)).isEqualTo(writer.readdir("/", "", 0));
+          assertThat(below.readdir("", 0).entries()).hasSize(1);
+        });
+  }
+
+  /** The primary does not wait for the writer's own cache, and its response may be late. */
+  @Test
+  void ownWriteInFlightIsVisibleToOtherThreadsOnceItIsApplied() throws Exception {
+    with(
+        (host, reader, writer) -> {
+          String primary = cluster.primary(host);
+          try (SandFile file = reader.open("/f", READ, 0);
+              SandFile appended = reader.open("/f", EnumSet.of(OpenFlag.O_WRONLY), 0)) {
+            long inode = file.stat().inode();
+            CompletableFuture<Boolean> done = new CompletableFuture<>();
+            host.threads().start("writer", () -> grow(appended, done));
+            while (!done.isDone()) {
+              long applied = cluster.inspect(primary).namespace().attributesOf(inode).getSize();
+              assertThat(file.stat().size()).isGreaterThanOrEqualTo(applied);
+              read(file);
+              host.clock().sleep(Duration.ofNanos(20_000));
+            }
+            assertThat(done.get()).isTrue();
+          }
+        });
+  }
+
+  private static void grow(SandFile file, CompletableFuture<Boolean> done) {
+    try {
+      for (int size = 6; size < 100; size++) {
+        file.truncate(size);
+      }
+      done.complete(true);
+    } catch (IOException e) {
+      done.completeExceptionally(e);
+    }
+  }
+
+  @Test
+  void enablingTheInodeCacheUnderNarrowLeasesStaysCoherent() throws Exception {
+    with(
+        (host, reader, writer) -> {
+          try (SandFile file = reader.open("/f", READ, 0)) {
+            long inode = file.stat().inode();
+            InodeCache cache = InodeCache.enable(reader, InodeCache.Listener.NONE);
+            assertThat(cache.leased(inode, Duration.ZERO)).isEmpty();
+            assertThat(read(file)).isEqualTo("first");
+            assertThat(cache.leased(inode, Duration.ZERO)).isPresent();
+            write(writer, "/f", "again");
+            assertThat(read(file)).isEqualTo("again");
+          }
+        });
+  }
+
+  @Test
+  void fileLeasesOfOlderClientsAreDeclined() throws Exception {
+    with(
+        (host, reader, writer) -> {
+          Lookup.Builder op = Lookup.newBuilder().setLocation(Location.newBuilder().setPath("/f"));
+          Ask.Builder ask =
+              Ask.newBuilder().setQuery(Query.newBuilder().setLookup(op)).setKeeper(1);
+          KeepLeases.Builder keep = KeepLeases.newBuilder().setKeeper(1).setGrant(3);
+          Deadline deadline = host.clock().deadline(Duration.ofSeconds(10));
+          for (String name : cluster.names()) {
+            try (RpcClient old = new RpcClient(host, name + ":9070", Hello::getDefaultInstance);
+                Frame answer = old.call(Header.newBuilder().setAsk(ask), deadline);
+                Frame renewed = old.call(Header.newBuilder().setKeepLeases(keep), deadline)) {
+              assertThat(old.greeting().getGivesLeases()).isFalse();
+              assertThat(answer.header().getAnswer().getAttributes().getSize()).isEqualTo(5);
+              assertThat(answer.header().getAnswer().hasLease()).isFalse();
+              assertThat(renewed.header().hasKeepLeasesReply()).isTrue();
+              assertThat(renewed.header().getKeepLeasesReply().getGrant()).isZero();
+            }
           }
         });
   }

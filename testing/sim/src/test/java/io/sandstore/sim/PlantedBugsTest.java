@@ -178,7 +178,11 @@ class PlantedBugsTest {
     A_LEASE_OF_WHAT_IS_BEING_CHANGED(
         "read",
         Guests.KEEPING,
-        edit("node", "node/internal/lease/LeaseTable", "if (changes || full", "if (full")),
+        edit(
+            "node",
+            "node/internal/lease/CacheLeaseTable",
+            "return isStable(inode, ticket)",
+            "return true")),
     A_CHANGING_INODE_IS_LEASED_WITH_ITS_DIRECTORY(
         Guests.CACHING,
         edit(
@@ -229,9 +233,9 @@ class PlantedBugsTest {
         Guests.KEEPING,
         edit(
             "node",
-            "node/internal/lease/Leases",
-            "entry -> files.add(entry.getAttributes().getInode())",
-            "entry -> {}"));
+            "node/internal/lease/CacheLeaseTable",
+            "InodeState leased : states)",
+            "InodeState leased : states.subList(0, 1))"));
 
     private final String profile;
     private final int divisor;

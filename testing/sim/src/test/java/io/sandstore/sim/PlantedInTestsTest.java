@@ -467,9 +467,12 @@ class PlantedInTestsTest {
         "sim.LeasesTest",
         edit(
             "node",
-            "node/internal/lease/LeaseTable",
-            "change.awaited.merge(one.keeper, callBack(one.keeper, one.about), Math::max);",
-            "callBack(one.keeper, one.about);")),
+            "node/internal/lease/CacheLeaseTable",
+            "if (!invalidation.getOwn()) {",
+            "if (!invalidation.getOwn() && !holder.narrow) {")),
+    A_FILE_STAYS_CACHED_DURING_ITS_OWN_CHANGE(
+        "sim.LeasesTest",
+        edit("client", "client/internal/cache/CacheSession", "current.store.remove(inode);", "")),
     A_COMMAND_DOES_NOT_WAIT_FOR_CACHES(
         "sim.InodeCacheTest",
         edit(
@@ -484,9 +487,9 @@ class PlantedInTestsTest {
         "sim.LeasesTest",
         edit(
             "client",
-            "client/internal/cache/KeptFiles",
-            "files.get(inode) != kept || untilNanos - now <= 0",
-            "files.get(inode) != kept")),
+            "client/internal/cache/CacheSession",
+            "long until = sent.nanos() + validNanos",
+            "long until = sent.nanos() + 100 * validNanos")),
     A_CLIENTS_LEASE_OUTLASTS_THAT_OF_THE_PRIMARY(
         "sim.LeasesTest",
         edit(

@@ -14,6 +14,7 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -198,6 +199,12 @@ class WriteBackTest extends WriteBackFixture {
         });
   }
 
+  private static boolean isNarrowLeaseOnAFile(Header response) {
+    return response.getAnswer().getExtentsCount() > 0
+        && response.getCacheUpdate().getInodesList().stream()
+            .anyMatch(state -> state.getScope() == response.getAnswer().getAttributes().getInode());
+  }
+
   @Test
   void directoryWithALeasedFileIsWrittenThrough() throws Exception {
     run(
@@ -205,7 +212,7 @@ class WriteBackTest extends WriteBackFixture {
           mount.create("file", 0644, "0");
           try (SandFile file = other.open("/d/file", Set.of(OpenFlag.O_RDONLY), 0)) {
             boolean[] leased = {false};
-            cluster.observe(sent -> leased[0] |= sent.header().getAnswer().hasLease());
+            cluster.observe(sent -> leased[0] |= isNarrowLeaseOnAFile(sent.header()));
             ByteBuffer into = ByteBuffer.allocate(1);
             for (int round = 1; round < 4; round++) {
               leased[0] = false;

@@ -5,15 +5,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -55,6 +59,43 @@ class RollingUpgradeTest {
       roll(cluster, old, Release.CURRENT);
       assertThat(cluster.statuses().values()).allMatch(node -> node.getKnownLevel() == 0);
       verifyOnEveryNode(cluster, data, false);
+    }
+  }
+
+  /** The file has too many extents for a directory lease to include its layout. */
+  @ParameterizedTest
+  @ValueSource(strings = {"0.2.0", "0.3.0"})
+  void leasedReadsAreCurrentUnderAnOldAndANewPrimary(String version) throws Exception {
+    Release old = Release.of(version);
+    try (MixedCluster cluster = MixedCluster.ofThree(directory, "read")) {
+      cluster.startAll(old);
+      cluster.replace("node-0", Release.CURRENT);
+      try (SandstoreClient reader =
+              SandstoreClient.connect(cluster.environmentOf("admin").get("SANDSTORE_SEEDS"));
+          SandFile written =
+              cluster.client().open("/f", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644);
+          SandFile held = reader.open("/f", Set.of(OpenFlag.O_RDONLY), 0)) {
+        long offset = 0;
+        for (String primary : List.of("node-1", "node-0", "node-2", "node-0")) {
+          cluster.makePrimary(primary);
+          for (byte value = 1; value <= 10; value++, offset += 100_000) {
+            written.write(ByteBuffer.wrap(new byte[] {value}), offset);
+            written.fsync();
+            try (SandFile opened = reader.open("/f", Set.of(OpenFlag.O_RDONLY), 0)) {
+              for (SandFile file : List.of(held, opened)) {
+                ByteBuffer into = ByteBuffer.allocate(1);
+                file.read(into, offset);
+                assertThat(into.get(0)).isEqualTo(value);
+              }
+            }
+          }
+        }
+      }
+      Load.spawnProgram(cluster, old, "files").awaitSuccess();
+      verifyFiles(cluster.client());
+      Path copy = directory.resolve("copy");
+      cluster.run(old, "get", "/f", copy.toString());
+      assertThat(copy).hasBinaryContent(cluster.client().readAll("/f"));
     }
   }
 

@@ -3,11 +3,13 @@ package io.sandstore.client.internal.cache;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.Moment;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.CacheRenewal;
 import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.CacheUpdate;
+import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Invalidation;
@@ -26,21 +28,26 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client's side of directory leases (decision 55). Requests leases with each query and command,
- * applies the invalidations and states in each response to the {@link CacheStore}, and renews the
- * leases in the background. Whenever it may have missed an invalidation, it starts a new epoch with
- * an empty store. Thread-safe.
+ * The client's side of leases (decision 55). Applies the invalidations and states in each response
+ * to the {@link CacheStore}, and renews the leases in the background. Whenever it may have missed
+ * an invalidation, it starts a new epoch with an empty store.
+ *
+ * <p>At first only {@link #lease} requests leases, and they are narrow. After {@link #enable},
+ * every query and command requests leases on directories. Thread-safe.
  */
 public final class CacheSession {
 
   /** How much slower than the primary's this client's clock may run. */
   private static final int CLOCK_DRIFT_PERCENT = 10;
 
-  /** The leases are given up when the cache was not used for this long. */
+  /** Directory leases are given up when the cache was not used for this long. */
   private static final Duration IDLE = Duration.ofMinutes(10);
 
   private static final Duration RENEW_LIMIT = Duration.ofSeconds(1);
   private static final Duration CLOSE_LIMIT = Duration.ofMillis(200);
+
+  /** The capacity under narrow leases: about 20 MB. */
+  private static final int NARROW_WEIGHT_MAX = 1 << 16;
 
   /** Of the lists in one renewal. */
   private static final int INODES_MAX = 4096;
@@ -76,6 +83,8 @@ public final class CacheSession {
     final Set<Long> read = new LinkedHashSet<>();
     long received;
     long untilNanos;
+    boolean shared;
+    volatile boolean releasedByClose;
 
     /** When the request was sent that set {@link #untilNanos}. */
     Moment extended;
@@ -91,14 +100,14 @@ public final class CacheSession {
 
   private final Host host;
   private final ClusterClient cluster;
+  private final LeasePolicy policy;
 
-  // Set once, before the cache is enabled.
-  private Listener listener = new Listener() {};
-  private int weightMax;
-  private long client;
+  private volatile Listener listener = new Listener() {};
   private volatile boolean enabled;
 
   // Guarded by this.
+  private int weightMax = NARROW_WEIGHT_MAX;
+  private long client;
   private long epochNumber = 1;
   private @Nullable Epoch epoch;
   private long usedNanos;
@@ -108,10 +117,14 @@ public final class CacheSession {
   private volatile @Nullable Owner owner;
   private volatile boolean acceptsCompounds;
 
-  /** Creates a session that only passes requests on until {@link #enable} is called. */
   public CacheSession(Host host, ClusterClient cluster) {
     this.host = host;
     this.cluster = cluster;
+    this.policy = new LeasePolicy(host.clock(), cluster);
+  }
+
+  public LeasePolicy policy() {
+    return policy;
   }
 
   public synchronized void enable(Listener newListener, int capacity) {
@@ -120,8 +133,14 @@ public final class CacheSession {
     }
     listener = newListener;
     weightMax = capacity;
-    client = host.random().nextLong() | 1;
+    endEpoch(epochNumber); // Its leases are narrow.
+    identify();
     enabled = true;
+  }
+
+  private synchronized long identify() {
+    client = client == 0 ? host.random().nextLong() | 1 : client;
+    return client;
   }
 
   public boolean isEnabled() {
@@ -133,11 +152,14 @@ public final class CacheSession {
   /** Reads from the store. Returns empty unless the leases are valid for at least this long. */
   public synchronized <T> Optional<T> read(
       Duration margin, Function<CacheStore, @Nullable T> reader) {
-    usedNanos = host.clock().nanos();
+    long now = host.clock().nanos();
     Epoch current = current();
-    return current == null || current.untilNanos - usedNanos <= margin.toNanos()
-        ? Optional.empty()
-        : Optional.ofNullable(reader.apply(current.store));
+    T found =
+        current != null && current.untilNanos - now > margin.toNanos()
+            ? reader.apply(current.store)
+            : null;
+    usedNanos = enabled || found != null ? now : usedNanos;
+    return Optional.ofNullable(found);
   }
 
   /** As {@link #read}, but only in the epoch that has this {@link CacheUpdate#getGrant}. */
@@ -208,19 +230,82 @@ public final class CacheSession {
   /** Sends a query or a command, and applies the response to the cache. */
   public Header call(Header.Builder request, Deadline deadline)
       throws IOException, InterruptedException {
-    if (!enabled) {
-      return cluster.call(request, deadline);
+    if (enabled) {
+      return headerOf(lease(request, deadline));
     }
-    CacheRequest.Builder cache = request.getAsk().getCache().toBuilder().setClient(client);
-    boolean leased;
+    long inode = changedInode(request.getMutate().getCommand());
+    Epoch changed = inode == 0 ? null : beginChange(inode);
+    if (changed == null) {
+      return cluster.call(request, deadline); // It waits for this cache as for any other.
+    }
+    try {
+      return headerOf(exchange(request, request(changed), true, false, deadline));
+    } finally {
+      synchronized (this) {
+        changed.store.changing.remove(Long.valueOf(inode));
+      }
+    }
+  }
+
+  private static Header headerOf(Frame response) {
+    try (response) {
+      return response.header();
+    }
+  }
+
+  /** Returns the only inode that a command changes, or 0 if the client cannot know it. */
+  private static long changedInode(Command command) {
+    return switch (command.getOpCase()) {
+      case WRITE -> command.getWrite().getInode();
+      case SET_ATTRIBUTES -> command.getSetAttributes().getInode();
+      case ALLOCATE -> command.getAllocate().getInode();
+      case COPY_RANGE -> command.getCopyRange().getTarget();
+      default -> 0;
+    };
+  }
+
+  /** Stops caching an inode, because other clients may see the change before the response is in. */
+  private synchronized @Nullable Epoch beginChange(long inode) {
+    Epoch current = current();
+    if (current != null) {
+      current.store.changing.add(inode);
+      current.store.remove(inode);
+    }
+    return current;
+  }
+
+  /** As {@link #call}, and always requests leases. The caller must close the response. */
+  public Frame lease(Header.Builder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    CacheRequest.Builder cache = request.getAsk().getCache().toBuilder();
+    Epoch current;
+    boolean anyNode; // It forwards the query, and adds the file's bytes from its own replica.
     synchronized (this) {
-      Epoch current = current();
-      leased = current != null;
+      current = current();
+      anyNode = current != null && current.shared && request.getAsk().getFirstBytes() > 0;
+      usedNanos = enabled ? usedNanos : host.clock().nanos();
       cache
+          .setClient(identify())
+          .setNarrow(!enabled)
           .setEpoch(epochNumber)
           .setTenure(tenure)
           .setReceived(current == null ? 0 : current.received);
     }
+    // A member of release 0.2.0 answers by itself, so a missing update proves nothing there.
+    Frame response = exchange(request, cache, current != null && !anyNode, anyNode, deadline);
+    if (cache.getNarrow()) {
+      policy.record(response.header());
+    }
+    return response;
+  }
+
+  private Frame exchange(
+      Header.Builder request,
+      CacheRequest.Builder cache,
+      boolean leased,
+      boolean anyNode,
+      Deadline deadline)
+      throws IOException, InterruptedException {
     Optional<Credentials> caller;
     if (request.hasMutate()) {
       Mutate.Builder mutate = request.getMutateBuilder().setCache(cache);
@@ -233,12 +318,16 @@ public final class CacheSession {
     // A command's invalidations arrive with its response. Without them the cache is stale.
     boolean stale = request.hasMutate();
     try {
-      Header response = cluster.call(request, deadline);
+      Frame frame = cluster.ask(request, anyNode, deadline);
+      Header response = frame.header();
       stale = (leased || request.hasMutate()) && !response.hasCacheUpdate();
       if (response.hasCacheUpdate()) {
         synchronized (this) {
           Epoch updated = apply(cache.getEpoch(), sent, response.getCacheUpdate());
           if (updated != null) {
+            if (response.getCacheUpdate().getInodesCount() > 0) {
+              updated.shared = response.getCacheUpdate().getShared();
+            }
             updated.store.install(
                 response.getCacheUpdate(),
                 caller,
@@ -248,7 +337,7 @@ public final class CacheSession {
           }
         }
       }
-      return response;
+      return frame;
     } finally {
       if (stale) {
         endEpoch(cache.getEpoch());
@@ -262,15 +351,16 @@ public final class CacheSession {
     if (closed || number != epochNumber) {
       return null;
     }
-    acceptsCompounds = update.getCompounds();
+    acceptsCompounds = enabled && update.getCompounds();
     long validNanos = Integer.toUnsignedLong(update.getValidUs()) * 1000;
     long until = sent.nanos() + validNanos / 100 * (100 - CLOCK_DRIFT_PERCENT);
     if (current == null) {
-      Epoch first = new Epoch(number, update.getGrant(), new CacheStore(weightMax), until, sent);
+      Epoch first =
+          new Epoch(number, update.getGrant(), new CacheStore(weightMax, !enabled), until, sent);
       epoch = first;
       current = first;
       usedNanos = host.clock().nanos();
-      host.threads().start("renew directory leases", () -> renewWhileCurrent(first));
+      host.threads().start("renew leases", () -> renewWhileCurrent(first));
     } else if (current.grant != update.getGrant()) {
       endEpoch(number);
       return null;
@@ -309,7 +399,9 @@ public final class CacheSession {
       if (holder != null) {
         holder.drain();
       }
-      release(renewed, RENEW_LIMIT);
+      if (!renewed.releasedByClose) {
+        release(renewed, RENEW_LIMIT);
+      }
     } catch (IOException e) {
       // Interrupted while draining. The leases expire.
     } catch (InterruptedException e) {
@@ -319,7 +411,7 @@ public final class CacheSession {
 
   private synchronized boolean isWanted(Epoch renewed) {
     return current() == renewed
-        && host.clock().nanos() - usedNanos < IDLE.toNanos()
+        && host.clock().nanos() - usedNanos < (enabled ? IDLE : LeasePolicy.IDLE).toNanos()
         && renewed.store.strayInvalidations() < STRAY_INVALIDATIONS_MAX;
   }
 
@@ -361,6 +453,7 @@ public final class CacheSession {
   private synchronized CacheRequest.Builder request(Epoch of) {
     return CacheRequest.newBuilder()
         .setClient(client)
+        .setNarrow(of.store.narrow)
         .setEpoch(of.number)
         .setReceived(of.received)
         .setTenure(tenure);
@@ -390,6 +483,7 @@ public final class CacheSession {
       endEpoch(epochNumber);
     }
     if (last != null) {
+      last.releasedByClose = true;
       release(last, CLOSE_LIMIT);
     }
   }

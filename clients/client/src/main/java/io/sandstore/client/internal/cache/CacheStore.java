@@ -1,12 +1,16 @@
 package io.sandstore.client.internal.cache;
 
+import io.sandstore.client.DirectoryPage;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.CacheUpdate;
 import io.sandstore.wire.Credentials;
+import io.sandstore.wire.FileType;
 import io.sandstore.wire.InodeState;
 import io.sandstore.wire.Invalidation;
 import io.sandstore.wire.NameState;
 import io.sandstore.wire.Query;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -60,7 +64,14 @@ public final class CacheStore implements CacheView {
 
   private int strayInvalidations;
 
-  CacheStore(int weightMax) {
+  /** Whether the leases are on single inodes, and end with their first invalidation. */
+  final boolean narrow;
+
+  /** Inodes that must not be cached: one element for each own command that is changing one. */
+  final List<Long> changing = new ArrayList<>();
+
+  CacheStore(int weightMax, boolean narrow) {
+    this.narrow = narrow;
     this.weightMax = weightMax;
   }
 
@@ -102,6 +113,18 @@ public final class CacheStore implements CacheView {
     return inode != null && scope != null && inode.allows(caller, mask) ? scope.names : null;
   }
 
+  /** Returns a page of a directory with all attributes, or null if a part is not cached. */
+  public @Nullable DirectoryPage page(
+      long directory, Optional<Credentials> caller, String after, int limit) {
+    CachedNames names = names(directory, caller, READ | EXECUTE);
+    return names == null ? null : names.page(after, limit, this::attributes).orElse(null);
+  }
+
+  private @Nullable Attributes attributes(CachedNames.Target target) {
+    CachedInode inode = inodes.get(target.inode());
+    return inode == null ? null : inode.attributes();
+  }
+
   /**
    * Counts a lookup that missed. Returns the name after which to list, if a page is likely to save
    * requests. In a cache that is nearly full it would be evicted before that.
@@ -135,6 +158,10 @@ public final class CacheStore implements CacheView {
     if (inode != null && scope != null) {
       weight -= inode.weight();
       scope.inodes.remove(id);
+      if (narrow && inode.scope == id && scope.inodes.isEmpty()) {
+        scopes.remove(id); // No invalidation will arrive for its names.
+        weight -= 1 + scope.names.size();
+      }
     }
   }
 
@@ -162,6 +189,7 @@ public final class CacheStore implements CacheView {
     for (InodeState state : update.getInodesList()) {
       long id = state.getAnswer().getAttributes().getInode();
       if (update.getNumber() >= Math.max(releasedAt, invalidatedAt[stripe(id)])
+          && !changing.contains(id)
           && !releasing.contains(state.getScope())) {
         install(id, state).setAllowed(caller, state.getAllowed());
         installed.add(id);
@@ -177,12 +205,17 @@ public final class CacheStore implements CacheView {
     CachedInode inode = installed.contains(subject) ? inodes.get(subject) : null;
     if (inode != null && query.hasReadDirectory()) {
       changeNames(subject, names -> names.putPage(query.getReadDirectory().getAfter(), answer));
-    } else if (inode != null && isWholeLayout(query)) {
+    } else if (inode != null && (isWholeLayout(query) || isNarrowFile(inode))) {
       weight -= inode.weight();
       inode.setLayout(answer, nowNanos);
       weight += inode.weight();
     }
     evict();
+  }
+
+  /** A primary of release 0.3.0 leases the file's directory instead, and sends fewer extents. */
+  private static boolean isNarrowFile(CachedInode inode) {
+    return inode.scope == inode.id() && inode.attributes().getType() == FileType.REGULAR;
   }
 
   private void evict() {

@@ -118,7 +118,7 @@ public final class CachedInode {
   void setAllowed(Optional<Credentials> caller, int mask) {
     if (allowed.isEmpty() || allowed.size() == CALLERS_MAX) {
       allowed = Map.of(caller, mask);
-    } else if (!allowed.containsKey(caller)) {
+    } else if (!allows(caller, mask)) {
       Map<Optional<Credentials>, Integer> more = new HashMap<>(allowed);
       more.put(caller, mask);
       allowed = Map.copyOf(more);

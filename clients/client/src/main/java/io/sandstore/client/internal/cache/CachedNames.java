@@ -13,6 +13,7 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -113,17 +114,22 @@ public final class CachedNames {
 
   /** Returns a page whose entries have only inode and type, or empty if a part is not cached. */
   public Optional<DirectoryPage> page(String after, int limit) {
+    return page(
+        after, limit, to -> Attributes.newBuilder().setInode(to.inode).setType(to.type).build());
+  }
+
+  Optional<DirectoryPage> page(
+      String after, int limit, Function<Target, @Nullable Attributes> attributes) {
     List<DirectoryPage.Entry> entries = new ArrayList<>();
     for (Map.Entry<String, Target> entry : names.tailMap(after, false).entrySet()) {
       Target target = entry.getValue();
       if (entries.size() == limit) {
         return Optional.of(new DirectoryPage(entries, true));
       }
-      if (target.inode < 0 || !isListed(entry.getKey())) {
+      Attributes known = attributes.apply(target);
+      if (known == null || target.inode < 0 || !isListed(entry.getKey())) {
         return Optional.empty();
       }
-      Attributes known =
-          Attributes.newBuilder().setInode(target.inode).setType(target.type).build();
       entries.add(new DirectoryPage.Entry(entry.getKey(), FromWire.stat(known)));
     }
     boolean complete = listedThrough == null;

@@ -1,4 +1,4 @@
-/** Metadata that the client caches under file leases or directory leases. */
+/** Metadata that the client caches under leases. */
 @NullMarked
 package io.sandstore.client.internal.cache;
 

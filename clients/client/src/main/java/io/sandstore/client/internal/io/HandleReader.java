@@ -2,7 +2,6 @@ package io.sandstore.client.internal.io;
 
 import static io.sandstore.client.internal.transport.ClusterClient.interrupted;
 
-import io.sandstore.client.internal.cache.KeptFiles;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
@@ -38,10 +37,8 @@ public final class HandleReader {
 
   private final Clock clock;
   private final ClusterClient cluster;
-  private final KeptFiles keptFiles;
   private final LayoutSource layouts;
   private final ReadAhead readAhead;
-  private final long inode;
 
   /** The end of the last read. A read that starts here is sequential. */
   private long nextOffset = -1;
@@ -58,22 +55,15 @@ public final class HandleReader {
   /** The whole file as it was when it was opened, or null. */
   private volatile @Nullable AsOpened contents;
 
-  /** {@link #contents} is valid while this cache entry is. Null means until the file is closed. */
-  private KeptFiles.@Nullable Kept contentsLease;
+  /** {@link #contents} is valid while this version is leased. 0 means until the file is closed. */
+  private long contentsVersion;
 
   public HandleReader(
-      Clock clock,
-      ClusterClient cluster,
-      KeptFiles keptFiles,
-      LayoutSource layouts,
-      ReadAhead readAhead,
-      long inode) {
+      Clock clock, ClusterClient cluster, LayoutSource layouts, ReadAhead readAhead) {
     this.clock = clock;
     this.cluster = cluster;
-    this.keptFiles = keptFiles;
     this.layouts = layouts;
     this.readAhead = readAhead;
-    this.inode = inode;
   }
 
   /** Serves small reads from a shared cache. Call this before the first read. */
@@ -85,11 +75,11 @@ public final class HandleReader {
    * Serves reads from the contents that arrived with the open. Call this before the first read.
    *
    * @param bytes null if no contents arrived
-   * @param lease the cache entry that keeps them valid; null if they never expire
+   * @param version of their layout; 0 if they never expire
    */
-  public void useContents(@Nullable AsOpened bytes, KeptFiles.@Nullable Kept lease) {
+  public void useContents(@Nullable AsOpened bytes, long version) {
     contents = bytes;
-    contentsLease = lease;
+    contentsVersion = version;
   }
 
   /** See {@code SandFile.willRead}. */
@@ -104,8 +94,7 @@ public final class HandleReader {
     }
     AsOpened cached = contents;
     if (cached != null) {
-      KeptFiles.Kept lease = contentsLease;
-      if (lease == null || keptFiles.isTrue(inode, lease)) {
+      if (contentsVersion == 0 || layouts.isLeasedAt(contentsVersion)) {
         return cached.read(into, offset);
       }
       contents = null;

@@ -2,7 +2,8 @@ package io.sandstore.client.internal.io;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.cache.CacheSession;
-import io.sandstore.client.internal.cache.KeptFiles;
+import io.sandstore.client.internal.cache.CachedInode;
+import io.sandstore.client.internal.cache.LeasePolicy;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Clock;
@@ -43,7 +44,6 @@ public final class LayoutSource {
   private record Shared(Answer layout, long start, long end, Deadline expiry) {}
 
   private final Clock clock;
-  private final KeptFiles keptFiles;
   private final CacheSession cache;
   private final MetadataClient metadata;
   private final long inode;
@@ -62,10 +62,8 @@ public final class LayoutSource {
   private int recentQueries;
   private long lastQueryNanos;
 
-  public LayoutSource(
-      Clock clock, KeptFiles keptFiles, CacheSession cache, MetadataClient metadata, long inode) {
+  public LayoutSource(Clock clock, CacheSession cache, MetadataClient metadata, long inode) {
     this.clock = clock;
-    this.keptFiles = keptFiles;
     this.cache = cache;
     this.metadata = metadata;
     this.inode = inode;
@@ -124,7 +122,7 @@ public final class LayoutSource {
   }
 
   private Answer current(long offset, long length) throws IOException {
-    Optional<Answer> full = cache.isEnabled() ? underDirectoryLease() : underFileLease();
+    Optional<Answer> full = whole();
     if (full.isPresent() && !full.get().getMore()) {
       return full.get();
     }
@@ -133,29 +131,24 @@ public final class LayoutSource {
             .setLayout(Layout.newBuilder().setInode(inode).setOffset(offset).setLength(length)));
   }
 
-  private Optional<Answer> underFileLease() throws IOException {
-    Optional<Answer> full = keptFiles.find(inode);
-    if (full.isEmpty() && !uncacheable) {
-      full = metadata.leaseLayout(inode, countQuery());
-      uncacheable = full.isPresent() && !KeptFiles.mayBeKept(full.get());
-    }
-    return full;
-  }
-
-  private Optional<Answer> underDirectoryLease() throws IOException {
+  /** Returns the whole layout, if it is cached or worth a lease. */
+  private Optional<Answer> whole() throws IOException {
     cache.reportRead(inode);
     Optional<Answer> full = metadata.cached(MetadataClient.wholeLayoutQuery(inode).build());
     if (full.isPresent() || uncacheable) {
       return full;
     }
     // A long layout of a file that keeps changing is not worth sending for every read.
-    if (lastExtents > SHORT_LAYOUT_EXTENTS && !countQuery()) {
+    boolean narrow = !cache.isEnabled();
+    if (narrow
+        ? !cache.policy().leasesFile(countQuery())
+        : lastExtents > SHORT_LAYOUT_EXTENTS && !countQuery()) {
       return Optional.empty();
     }
-    recentQueries = 0;
-    Answer layout = metadata.wholeLayout(inode);
+    recentQueries = narrow ? recentQueries : 0;
+    Answer layout = metadata.queryAndLease(MetadataClient.wholeLayoutQuery(inode));
     lastExtents = layout.getExtentsCount();
-    uncacheable = layout.getMore();
+    uncacheable = narrow ? !LeasePolicy.isLeasableFile(layout) : layout.getMore();
     return Optional.of(layout);
   }
 
@@ -174,16 +167,26 @@ public final class LayoutSource {
 
   /** Returns the file's current attributes. */
   public FileStat stat() throws IOException {
-    Optional<Answer> cached = keptFiles.find(inode);
-    return cached.isPresent()
-        ? FromWire.stat(cached.get().getAttributes())
-        : metadata.lookup(Lookup.newBuilder().setInode(inode));
+    Lookup.Builder op = Lookup.newBuilder().setInode(inode);
+    Optional<Answer> cached = metadata.cached(Query.newBuilder().setLookup(op).build());
+    return cached.isPresent() ? FromWire.stat(cached.get().getAttributes()) : metadata.lookup(op);
+  }
+
+  /** Returns true if a lease shows that the file still has this {@link CachedInode#version}. */
+  boolean isLeasedAt(long version) {
+    return metadata
+        .readCache(
+            Duration.ZERO,
+            view -> {
+              CachedInode file = view.inode(inode);
+              return file != null && file.version() == version;
+            })
+        .orElse(false);
   }
 
   /** Drops the cached layout. */
   void invalidate() {
     shared = null;
-    keptFiles.drop(inode);
     cache.drop(inode);
   }
 

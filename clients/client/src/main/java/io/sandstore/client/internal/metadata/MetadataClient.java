@@ -8,7 +8,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheView;
 import io.sandstore.client.internal.cache.CachedQueries;
-import io.sandstore.client.internal.cache.KeptFiles;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
@@ -62,12 +61,12 @@ public final class MetadataClient implements Requester {
   /** The largest file whose contents {@link #lookupWithContents} returns. */
   private static final int CONTENTS_BYTES_MAX = 128 << 10;
 
+  private static final int PAGE_MAX = 1000;
   private static final long TREE_HEAP_BYTES_MAX = 64 << 20;
 
   private final Clock clock;
   private final ClusterClient cluster;
   private final Session session;
-  private final KeptFiles keptFiles;
   private final CacheSession cache;
   private final Supplier<@Nullable WriteBackCache> enabledWriteBack;
   private final Optional<Credentials> credentials;
@@ -80,7 +79,6 @@ public final class MetadataClient implements Requester {
       Clock clock,
       ClusterClient cluster,
       Session session,
-      KeptFiles keptFiles,
       CacheSession cache,
       Supplier<@Nullable WriteBackCache> enabledWriteBack,
       Optional<Credentials> credentials,
@@ -88,7 +86,6 @@ public final class MetadataClient implements Requester {
     this.clock = clock;
     this.cluster = cluster;
     this.session = session;
-    this.keptFiles = keptFiles;
     this.cache = cache;
     this.enabledWriteBack = enabledWriteBack;
     this.credentials = credentials;
@@ -101,7 +98,6 @@ public final class MetadataClient implements Requester {
         clock,
         cluster,
         session,
-        keptFiles,
         cache,
         enabledWriteBack,
         Optional.of(otherCredentials),
@@ -138,11 +134,10 @@ public final class MetadataClient implements Requester {
    * The caller must close the response.
    *
    * @param xattrs names of the extended attributes to return as well
-   * @param lease the lease to request with the lookup, if any
+   * @param lease whether to request a lease on the file
    */
   public Frame lookupWithContents(
-      Location location, boolean noFollow, List<String> xattrs, Optional<KeptFiles.Asked> lease)
-      throws IOException {
+      Location location, boolean noFollow, List<String> xattrs, boolean lease) throws IOException {
     Lookup.Builder op =
         Lookup.newBuilder()
             .setLocation(location)
@@ -153,18 +148,16 @@ public final class MetadataClient implements Requester {
         Ask.newBuilder()
             .setQuery(Query.newBuilder().setLookup(op))
             .setFirstBytes(CONTENTS_BYTES_MAX);
-    lease.ifPresent(request -> ask.setKeeper(request.keeper()));
-    if (lease.filter(KeptFiles.Asked::shared).isPresent()) {
-      ask.setLeaseFrom(cluster.primary());
-    }
-    credentials.ifPresent(ask::setCredentials);
     WriteBackCache writeBack = enabledWriteBack.get();
     if (writeBack != null) {
       writeBack.drain();
     }
     try {
-      session.settle(cluster.deadline());
-      Frame response = cluster.ask(Header.newBuilder().setAsk(ask), cluster.deadline());
+      Header.Builder request = prepare(ask);
+      Frame response =
+          lease
+              ? cache.lease(request, cluster.deadline())
+              : cluster.ask(request, cluster.deadline());
       if (response.header().getAnswer().hasFault()) {
         response.close();
       }
@@ -212,20 +205,21 @@ public final class MetadataClient implements Requester {
 
   /** Returns a page of a directory, from the metadata cache if its listing is or can be leased. */
   public DirectoryPage readdirCached(long inode, String after, int limit) throws IOException {
-    Optional<Answer> cached = keptFiles.find(inode, credentials);
-    if (cached.isEmpty() && after.isEmpty()) {
-      cached = leaseListing(inode);
+    int count = limit <= 0 ? PAGE_MAX : Math.min(limit, PAGE_MAX);
+    if (cluster.isForReaders()) { // Such a cluster allows no local changes.
+      Optional<DirectoryPage> cached =
+          cache.read(Duration.ZERO, store -> store.page(inode, credentials, after, count));
+      if (cached.isPresent()) {
+        return cached.get();
+      }
     }
-    Optional<DirectoryPage> page = cached.flatMap(list -> FromWire.page(list, after, limit));
-    return page.isPresent() ? page.get() : readdir(location(inode), after, limit);
-  }
-
-  /** Fetches and caches a full listing. Returns empty if a single page is the better request. */
-  private Optional<Answer> leaseListing(long inode) throws IOException {
-    Optional<KeptFiles.Asked> lease = keptFiles.askAgain(inode);
-    return lease.isEmpty()
-        ? Optional.empty()
-        : Optional.of(queryAndCache(listing(location(inode), "", 0), lease.get()));
+    if (!after.isEmpty() || !cache.policy().leasesListing(inode)) {
+      return readdir(location(inode), after, limit);
+    }
+    DirectoryPage all = FromWire.page(queryAndLease(listing(location(inode), "", 0)));
+    return all.entries().size() <= count
+        ? all
+        : new DirectoryPage(all.entries().subList(0, count), true);
   }
 
   /** Returns the location of an inode itself. */
@@ -239,20 +233,6 @@ public final class MetadataClient implements Requester {
             ReadDirectory.newBuilder().setLocation(location).setAfter(after).setLimit(limit));
   }
 
-  /**
-   * Fetches the full layout of a file and caches it if the cluster grants a lease. Returns empty if
-   * the caller should query only the range that it needs.
-   *
-   * @param frequent whether the caller has been querying this layout at a high rate
-   */
-  public Optional<Answer> leaseLayout(long inode, boolean frequent) throws IOException {
-    Optional<KeptFiles.Asked> lease = frequent ? keptFiles.ask() : keptFiles.askAtOnce();
-    if (lease.isEmpty()) {
-      return Optional.empty();
-    }
-    return Optional.of(queryAndCache(wholeLayoutQuery(inode), lease.get()));
-  }
-
   /** Returns the layout of a file, or its first part if the response has {@code more} set. */
   public Answer wholeLayout(long inode) throws IOException {
     return query(wholeLayoutQuery(inode));
@@ -263,19 +243,17 @@ public final class MetadataClient implements Requester {
         .setLayout(Layout.newBuilder().setInode(inode).setLength(Long.MAX_VALUE));
   }
 
-  private Answer queryAndCache(Query.Builder query, KeptFiles.Asked lease) throws IOException {
-    try {
-      Answer response = send(query, lease.keeper());
-      cache(lease, response);
-      return response;
+  /** Sends a query for a whole layout or listing, and caches the answer if it gets a lease. */
+  public Answer queryAndLease(Query.Builder query) throws IOException {
+    if (cache.isEnabled()) {
+      return query(query);
+    }
+    try (Frame response =
+        cache.lease(prepare(Ask.newBuilder().setQuery(query)), cluster.deadline())) {
+      return throwIfFault(response.header().getAnswer());
     } catch (InterruptedException e) {
       throw interrupted(e);
     }
-  }
-
-  /** Caches the response to a lease request. Returns the cache entry, if one was created. */
-  public Optional<KeptFiles.Kept> cache(KeptFiles.Asked lease, Answer response) {
-    return keptFiles.take(lease, response, credentials);
   }
 
   public Answer query(Query.Builder query) throws IOException {
@@ -287,37 +265,36 @@ public final class MetadataClient implements Requester {
   }
 
   public Answer queryInterruptibly(Query.Builder query) throws IOException, InterruptedException {
-    return send(query, 0);
-  }
-
-  private Answer send(Query.Builder query, long leaseHolder)
-      throws IOException, InterruptedException {
     Query built = query.build();
-    Optional<Answer> cached = cached(built);
+    Optional<Answer> cached = cache.isEnabled() ? cached(built) : Optional.empty();
     if (cached.isPresent()) {
       return cached.get();
     }
     WriteBackCache writeBack = enabledWriteBack.get();
     if (writeBack == null) {
-      return throwIfFault(ask(built, leaseHolder));
+      return throwIfFault(ask(built));
     }
     return throwIfFault(
         writeBack.query(
             built,
             () -> {
               try {
-                return ask(built, leaseHolder);
+                return ask(built);
               } catch (InterruptedException e) {
                 throw interrupted(e);
               }
             }));
   }
 
-  private Answer ask(Query built, long leaseHolder) throws IOException, InterruptedException {
+  /** Adds the credentials, and waits for commands whose outcome the query must reflect. */
+  private Header.Builder prepare(Ask.Builder ask) throws IOException, InterruptedException {
     session.settle(cluster.deadline());
-    Ask.Builder ask = Ask.newBuilder().setQuery(built).setKeeper(leaseHolder);
     credentials.ifPresent(ask::setCredentials);
-    Header.Builder request = Header.newBuilder().setAsk(ask);
+    return Header.newBuilder().setAsk(ask);
+  }
+
+  private Answer ask(Query built) throws IOException, InterruptedException {
+    Header.Builder request = prepare(Ask.newBuilder().setQuery(built));
     Header response =
         built.hasWatch()
             ? cluster.call(request, cluster.deadline())
@@ -325,7 +302,7 @@ public final class MetadataClient implements Requester {
     return response.getAnswer();
   }
 
-  /** Returns the answer to a query if the {@code InodeCache} has it. */
+  /** Returns a query's cached answer. Narrow leases cover only attributes and layouts by inode. */
   public Optional<Answer> cached(Query query) throws PosixException {
     Optional<Answer> answer =
         readCache(
@@ -339,7 +316,7 @@ public final class MetadataClient implements Requester {
     if (writeBack != null) {
       return writeBack.read(margin, reader);
     }
-    return cache.isEnabled() ? cache.read(margin, reader::apply) : Optional.empty();
+    return cache.read(margin, reader::apply);
   }
 
   private static Answer throwIfFault(Answer response) throws PosixException {
@@ -533,21 +510,9 @@ public final class MetadataClient implements Requester {
     try {
       Mutate.Builder request = Mutate.newBuilder().setCommand(command);
       credentials.ifPresent(request::setCredentials);
-      keptFiles.letGo(changedInode(command)).ifPresent(request::setLetGo);
       return session.apply(request, requiredSession, file, bytes, deadline);
     } catch (InterruptedException e) {
       throw interrupted(e);
     }
-  }
-
-  /** Returns the inode that a command changes, or 0 if there is none or it is given by path. */
-  private static long changedInode(Command.Builder command) {
-    return switch (command.getOpCase()) {
-      case WRITE -> command.getWrite().getInode();
-      case SET_ATTRIBUTES -> command.getSetAttributes().getInode();
-      case ALLOCATE -> command.getAllocate().getInode();
-      case COPY_RANGE -> command.getCopyRange().getTarget();
-      default -> 0;
-    };
   }
 }

@@ -214,7 +214,15 @@ public final class ClusterClient implements Closeable {
   /** Likewise, with the payload that came with the answer; the caller releases it. */
   public Frame ask(Header.Builder request, Deadline deadline)
       throws IOException, InterruptedException {
-    Frame answer = call(request, Frame.NO_PAYLOAD, deadline, first(request), false);
+    return ask(request, request.hasAsk() && !request.getAsk().hasCache(), deadline);
+  }
+
+  /**
+   * @param anyNode whether to prefer this client's chosen node, where every node answers queries
+   */
+  public Frame ask(Header.Builder request, boolean anyNode, Deadline deadline)
+      throws IOException, InterruptedException {
+    Frame answer = call(request, Frame.NO_PAYLOAD, deadline, first(anyNode), false);
     if (!answer.header().getRoute().isEmpty()) {
       follow(answer.header().getRoute());
     }
@@ -239,11 +247,6 @@ public final class ClusterClient implements Closeable {
     }
   }
 
-  /** The name of who orders commands, as far as is known; empty before it greeted. */
-  public String primary() {
-    return Readers.name(preferred);
-  }
-
   /** True if who orders commands, as far as is known, lets clients keep answers. */
   public boolean givesLeases() {
     return Readers.givesLeases(preferred);
@@ -254,13 +257,8 @@ public final class ClusterClient implements Closeable {
     return Readers.answers(preferred);
   }
 
-  private RpcClient first(Header.Builder request) {
-    Ask ask = request.getAsk();
-    boolean anyone =
-        request.hasAsk()
-            && !ask.hasCache()
-            && (ask.getKeeper() == 0 || !ask.getLeaseFrom().isEmpty());
-    if (!anyone || !Readers.answers(preferred)) {
+  private RpcClient first(boolean anyNode) {
+    if (!anyNode || !Readers.answers(preferred)) {
       return preferred;
     }
     routes.seek();

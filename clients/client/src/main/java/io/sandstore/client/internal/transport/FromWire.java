@@ -9,7 +9,6 @@ import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.FileLock;
 import io.sandstore.wire.FileType;
 import java.util.List;
-import java.util.Optional;
 
 /** Converts the messages of the protocol to the values of the API. */
 public final class FromWire {
@@ -51,29 +50,6 @@ public final class FromWire {
     return entries.stream()
         .map(e -> new DirectoryPage.Entry(e.getName(), stat(e.getAttributes())))
         .toList();
-  }
-
-  /**
-   * A page of a list that begins with the first name; empty if the name is not in it behind which
-   * the page begins.
-   *
-   * @param limit 0: all that there are
-   */
-  public static Optional<DirectoryPage> page(Answer list, String after, int limit) {
-    List<DirectoryEntry> all = list.getEntriesList();
-    int from = 0;
-    if (!after.isEmpty()) {
-      while (from < all.size() && !all.get(from).getName().equals(after)) {
-        from++;
-      }
-      from++;
-    }
-    if (from > all.size()) {
-      return Optional.empty();
-    }
-    int to = limit <= 0 ? all.size() : Math.min(all.size(), from + limit);
-    boolean more = to < all.size() || list.getMore();
-    return Optional.of(new DirectoryPage(stats(all.subList(from, to)), more));
   }
 
   public static LockHolder holder(FileLock lock, boolean own) {

@@ -24,7 +24,7 @@ class CacheStoreTest {
   private static final int FILES = 50_000;
   private static final long DIRECTORY = 1 << 20;
 
-  private final CacheStore store = new CacheStore(CAPACITY);
+  private final CacheStore store = new CacheStore(CAPACITY, false);
 
   private static InodeState state(long inode, long scope) {
     return InodeState.newBuilder()
@@ -105,5 +105,26 @@ class CacheStoreTest {
       most = Math.max(most, names(DIRECTORY));
     }
     assertThat(most).isEqualTo(CAPACITY - 2);
+  }
+
+  /** A primary of release 0.3.0 leases the directory, and sends only the first extents. */
+  @ParameterizedTest
+  @ValueSource(longs = {7, DIRECTORY})
+  void lookupIsAWholeLayoutOnlyUnderANarrowLease(long scope) {
+    CacheStore narrow = new CacheStore(CAPACITY, true);
+    Answer file =
+        Answer.newBuilder()
+            .setAttributes(Attributes.newBuilder().setInode(7).setType(FileType.REGULAR))
+            .build();
+    CacheUpdate update =
+        CacheUpdate.newBuilder()
+            .addInodes(InodeState.newBuilder().setAnswer(file).setScope(scope))
+            .build();
+    narrow.changing.add(7L);
+    narrow.install(update, Optional.empty(), Query.getDefaultInstance(), file, 0);
+    assertThat(narrow.inode(7)).as("during an own command").isNull();
+    narrow.changing.clear();
+    narrow.install(update, Optional.empty(), Query.getDefaultInstance(), file, 0);
+    assertThat(narrow.inode(7).hasLayout(0)).isEqualTo(scope == 7);
   }
 }

@@ -93,7 +93,7 @@ public final class Queries {
 
   private Answer withHoles(Ask ask, Answer answer) {
     long holes =
-        ask.hasCache()
+        ask.hasCache() && !ask.getCache().getNarrow()
             ? namespace.extents.holeBytes(
                 namespace.tree.inode(answer.getAttributes().getInode()), 1)
             : 0;
@@ -115,11 +115,10 @@ public final class Queries {
     if (!opensDirectory) { // which the client refuses
       caller.require(inode, op.getMask() & (Access.READ | Access.WRITE), name);
     }
-    long first = Integer.toUnsignedLong(ask.getFirstBytes());
+    long first =
+        ask.getCache().getNarrow() ? Long.MAX_VALUE : Integer.toUnsignedLong(ask.getFirstBytes());
     boolean reads = inode.isRegular() && (op.getMask() & Access.READ) != 0;
-    boolean keeps = ask.getKeeper() != 0; // and will want to know where the rest is
-    Answer answer =
-        first > 0 && reads ? extents(inode, 0, keeps ? Long.MAX_VALUE : first) : attributes(inode);
+    Answer answer = first > 0 && reads ? extents(inode, 0, first) : attributes(inode);
     if (op.getXattrsCount() == 0) {
       return answer;
     }

@@ -3,10 +3,13 @@ package io.sandstore.node.internal.lease;
 import io.sandstore.wire.CacheUpdate;
 import io.sandstore.wire.Invalidation;
 import java.util.ArrayDeque;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /**
  * The primary's record of one epoch of a client's cache: its leases, and the invalidations that it
@@ -16,6 +19,8 @@ final class CacheHolder {
 
   /** A client with more unacknowledged invalidations than this loses its leases. */
   static final int QUEUE_BYTES_MAX = 512 << 10;
+
+  private static final int NARROW_QUEUE_BYTES_MAX = 32 << 10;
 
   record Id(long client, long epoch) {}
 
@@ -33,8 +38,14 @@ final class CacheHolder {
   /** A user or reader, who gets neither subtrees nor the names that others change. */
   final boolean confined;
 
+  /** See {@code CacheRequest.narrow}. */
+  final boolean narrow;
+
   final Set<Long> directories = new LinkedHashSet<>();
   final Set<Long> subtrees = new LinkedHashSet<>();
+
+  /** The narrow leases, oldest first, each with the number of the last invalidation before it. */
+  final SequencedMap<Long, Long> inodes = new LinkedHashMap<>();
 
   /** The newest tenure of exclusive leases that the client has named. */
   long tenure;
@@ -49,9 +60,10 @@ final class CacheHolder {
   private long lastRenewal;
   private boolean revoked;
 
-  CacheHolder(Id id, boolean confined, long grant, long until) {
+  CacheHolder(Id id, boolean confined, boolean narrow, long grant, long until) {
     this.id = id;
     this.confined = confined;
+    this.narrow = narrow;
     this.grant = grant;
     this.until = until;
   }
@@ -78,7 +90,8 @@ final class CacheHolder {
 
   Wait invalidate(Invalidation.Builder builder) {
     Invalidation invalidation = builder.setNumber(++number).build();
-    if (revoked || queuedBytes + invalidation.getSerializedSize() > QUEUE_BYTES_MAX) {
+    int limit = narrow ? NARROW_QUEUE_BYTES_MAX : QUEUE_BYTES_MAX;
+    if (revoked || queuedBytes + invalidation.getSerializedSize() > limit) {
       return revoke();
     }
     Wait wait = new Wait(new CompletableFuture<>(), until);
@@ -90,10 +103,11 @@ final class CacheHolder {
     return wait;
   }
 
-  void acknowledge(long upTo) {
+  void acknowledge(long upTo, Consumer<Invalidation> acknowledged) {
     while (!queue.isEmpty() && queue.getFirst().invalidation.getNumber() <= upTo) {
       Queued first = queue.removeFirst();
       queuedBytes -= first.invalidation.getSerializedSize();
+      acknowledged.accept(first.invalidation);
       first.waiter.acknowledged.complete(true);
     }
     if (news.isDone() && !revoked && queue.stream().allMatch(q -> q.invalidation.getOwn())) {
@@ -128,7 +142,7 @@ final class CacheHolder {
 
   void end() {
     revoke();
-    acknowledge(Long.MAX_VALUE);
+    acknowledge(Long.MAX_VALUE, _ -> {});
     ended.complete(true);
   }
 

@@ -20,20 +20,22 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Leases on directories and subtrees. A lease is a subscription: before a command changes anything
- * under it, the holder gets an invalidation, and the command waits for the acknowledgement or for
- * the lease to expire. The table therefore does not grow with the number of files. Times are
+ * Leases on inodes, directories and subtrees. Before a command changes anything under a lease, the
+ * holder gets an invalidation, and the command waits for the acknowledgement or for the lease to
+ * expire. A narrow lease, on one inode, ends with that; the others are subscriptions. Times are
  * arguments, from one monotonic clock. Thread-safe.
  */
 public final class CacheLeaseTable {
 
   static final int HOLDERS_MAX = 4096;
+  static final int NARROW_HOLDERS_MAX = 16_384;
 
   /** Of all holders together: about 100 MB. */
   static final int LEASES_MAX = 1 << 19;
@@ -43,6 +45,15 @@ public final class CacheLeaseTable {
 
   /** After each this many subtrees, new ones start a level higher. */
   static final int SUBTREES_PER_LEVEL = 256;
+
+  /** A holder with more narrow leases must return the oldest, and gets at most twice as many. */
+  static final int NARROW_PER_HOLDER = 4096;
+
+  /** In addition to {@link #LEASES_MAX}, so that readers of many files leave room for mounts. */
+  static final int NARROW_MAX = 1 << 19;
+
+  /** With narrow leases on more inodes than this, no exclusive lease is granted. */
+  private static final int NARROW_CHECKED = 16_384;
 
   private static final int STRIPES = 1 << 12;
 
@@ -69,10 +80,13 @@ public final class CacheLeaseTable {
   private final Scopes scopes;
   private final LongSupplier random;
   private final Map<CacheHolder.Id, CacheHolder> holders = new LinkedHashMap<>();
+  private final Map<Long, Set<CacheHolder>> byInode = new HashMap<>();
   private final Map<Long, Set<CacheHolder>> byDirectory = new HashMap<>();
   private final Map<Long, Set<CacheHolder>> bySubtree = new HashMap<>();
   private final DirectoryOwners owners = new DirectoryOwners();
   private int leases;
+  private int narrowLeases;
+  private int narrowHolders;
   private long nextSweep = Long.MIN_VALUE;
 
   // Commands in flight: per inode, those that move a directory, and those that touch everything.
@@ -117,13 +131,17 @@ public final class CacheLeaseTable {
     Map<CacheHolder, Invalidation.Builder> invalidations = new LinkedHashMap<>();
     Map<Long, List<Touched.Name>> names =
         touched.changed().stream().collect(Collectors.groupingBy(Touched.Name::directory));
+    Function<CacheHolder, Invalidation.Builder> empty =
+        to ->
+            Invalidation.newBuilder()
+                .setOwn(to.id.client() == from.getClient() && to.id.epoch() <= from.getEpoch());
     for (long inode : touched.inodes()) {
+      for (CacheHolder holder : byInode.getOrDefault(inode, Set.of())) {
+        invalidations.computeIfAbsent(holder, empty).addInodes(inode);
+      }
       List<Long> chain = scopes.of(inode, bySubtree.isEmpty() ? 1 : Integer.MAX_VALUE);
       for (CacheHolder holder : holdersOf(chain)) {
-        boolean own =
-            holder.id.client() == from.getClient() && holder.id.epoch() <= from.getEpoch();
-        Invalidation.Builder invalidation =
-            invalidations.computeIfAbsent(holder, _ -> Invalidation.newBuilder().setOwn(own));
+        Invalidation.Builder invalidation = invalidations.computeIfAbsent(holder, empty);
         invalidation.addInodes(inode).addScopes(chain.getFirst());
         if (chain.getFirst() == inode) {
           addDirectory(
@@ -231,14 +249,22 @@ public final class CacheLeaseTable {
     }
     CacheHolder holder = find(request, at);
     if (holder == null) {
-      if (holders.size() >= HOLDERS_MAX || ticket.until - at <= 0) {
+      boolean narrow = request.getNarrow();
+      boolean full =
+          narrow
+              ? narrowHolders >= NARROW_HOLDERS_MAX
+              : holders.size() - narrowHolders >= HOLDERS_MAX;
+      if (full || ticket.until - at <= 0) {
         return Optional.empty();
       }
-      holder = new CacheHolder(id(request), confined, random.getAsLong() | 1, ticket.until);
+      holder = new CacheHolder(id(request), confined, narrow, random.getAsLong() | 1, ticket.until);
+      narrowHolders += narrow ? 1 : 0;
       holders.put(holder.id, holder);
     }
     Optional<CacheUpdate.Builder> update = holder.update(request.getReceived(), at);
-    if (update.isPresent()) {
+    if (update.isPresent() && holder.narrow) {
+      grantNarrow(holder, states.inodes(), ticket, update.get());
+    } else if (update.isPresent()) {
       Set<Long> granted = new LinkedHashSet<>();
       for (InodeState state : states.inodes()) {
         long inode = state.getAnswer().getAttributes().getInode();
@@ -292,13 +318,67 @@ public final class CacheLeaseTable {
 
   private void remove(CacheHolder holder, Map<Long, Set<CacheHolder>> index, long directory) {
     leases--;
-    index.computeIfPresent(directory, (_, all) -> all.remove(holder) && all.isEmpty() ? null : all);
+    unindex(holder, index, directory);
+  }
+
+  private static void unindex(CacheHolder holder, Map<Long, Set<CacheHolder>> index, long inode) {
+    index.computeIfPresent(inode, (_, all) -> all.remove(holder) && all.isEmpty() ? null : all);
+  }
+
+  // --- Narrow leases ---
+
+  /** Leases all states or none, because a listing is useless without one of its entries. */
+  private void grantNarrow(
+      CacheHolder holder, List<InodeState> states, Ticket ticket, CacheUpdate.Builder update) {
+    if (narrowLeases + states.size() <= NARROW_MAX
+        && holder.inodes.size() + states.size() <= 2 * NARROW_PER_HOLDER
+        && states.stream().allMatch(state -> isLeasable(state.getScope(), ticket))) {
+      for (InodeState leased : states) {
+        if (holder.inodes.putLast(leased.getScope(), update.getNumber()) == null) {
+          narrowLeases++;
+          byInode.computeIfAbsent(leased.getScope(), _ -> new LinkedHashSet<>(2)).add(holder);
+        }
+      }
+      update.addAllInodes(states).setShared(narrowHolders > 1);
+    }
+    if (holder.inodes.size() > NARROW_PER_HOLDER && !holder.news().isDone()) {
+      List<Long> oldest = holder.inodes.keySet().stream().limit(NARROW_PER_HOLDER / 4).toList();
+      holder.invalidate(Invalidation.newBuilder().addAllInodes(oldest));
+    }
+  }
+
+  private boolean isLeasable(long inode, Ticket ticket) {
+    return isStable(inode, ticket)
+        && (!owners.anyForeign(0)
+            || Collections.disjoint(owners.directories(), scopes.of(inode, 1)));
+  }
+
+  /** Ends the narrow leases on these inodes that were granted before an invalidation. */
+  private void endNarrow(CacheHolder holder, List<Long> inodes, long invalidation) {
+    for (long inode : inodes) {
+      if (holder.inodes.getOrDefault(inode, invalidation) < invalidation) {
+        holder.inodes.remove(inode);
+        narrowLeases--;
+        unindex(holder, byInode, inode);
+      }
+    }
+    assert narrowLeases >= byInode.size() : "every indexed inode has a lease";
+  }
+
+  /** Returns false only if neither the directory nor a file in it has a narrow lease. */
+  private boolean mayHaveNarrowLeaseIn(long directory) {
+    return byInode.size() > NARROW_CHECKED
+        || byInode.keySet().stream().anyMatch(inode -> scopes.of(inode, 1).contains(directory));
   }
 
   // --- Exclusive leases ---
 
   /** Grants an exclusive lease on a directory that only this client has a lease on. */
   synchronized boolean own(CacheRequest request, long directory, long at) {
+    return !mayHaveNarrowLeaseIn(directory) && ownIfSoleHolder(request, directory, at);
+  }
+
+  private boolean ownIfSoleHolder(CacheRequest request, long directory, long at) {
     CacheHolder holder = find(request, at);
     List<Long> chain = scopes.of(directory, bySubtree.isEmpty() ? 1 : Integer.MAX_VALUE);
     Set<CacheHolder> covering = holdersOf(chain);
@@ -314,7 +394,9 @@ public final class CacheLeaseTable {
   synchronized void ownCreated(CacheRequest request, List<Long> directories, long at) {
     CacheHolder holder = find(request, at);
     for (long directory : directories) {
-      if (holder != null && !scopes.of(directory, 1).isEmpty() && !own(request, directory, at)) {
+      if (holder != null
+          && !scopes.of(directory, 1).isEmpty()
+          && (byInode.containsKey(directory) || !ownIfSoleHolder(request, directory, at))) {
         owners.recall(holder, at);
       }
     }
@@ -328,12 +410,6 @@ public final class CacheLeaseTable {
   /** See {@link DirectoryOwners#countExcept}. */
   public synchronized int ownersExcept(long client, long at) {
     return owners.countExcept(client, at);
-  }
-
-  /** Returns true if any of these files is under an exclusive lease. */
-  synchronized boolean isOwned(Collection<Long> inodes) {
-    return owners.anyForeign(0)
-        && scopesOf(inodes).stream().anyMatch(scope -> owners.isForeign(scope, 0));
   }
 
   /** Returns the directories, and those with an exclusive lease in one of the trees. */
@@ -366,16 +442,11 @@ public final class CacheLeaseTable {
     if (touched.everything()) {
       return owners.recallAll(from.getClient(), at);
     }
-    Set<Long> directories = scopesOf(touched.inodes());
+    Set<Long> directories = new LinkedHashSet<>();
+    touched.inodes().forEach(inode -> directories.addAll(scopes.of(inode, 1)));
     directories.addAll(consulted);
     touched.looked().forEach(name -> directories.add(name.directory()));
     return recall(directories, from, at);
-  }
-
-  private Set<Long> scopesOf(Collection<Long> inodes) {
-    Set<Long> directories = new LinkedHashSet<>();
-    inodes.forEach(inode -> directories.addAll(scopes.of(inode, 1)));
-    return directories;
   }
 
   // --- Renewals ---
@@ -390,10 +461,13 @@ public final class CacheLeaseTable {
     if (holder == null) {
       return CompletableFuture.completedFuture(true);
     }
-    holder.acknowledge(renewal.getAcknowledged());
+    holder.acknowledge(
+        renewal.getAcknowledged(),
+        done -> endNarrow(holder, done.getInodesList(), done.getNumber()));
     if (renewal.getDone()) {
       forget(holder);
     } else if (renewal.getReleasedCount() > 0 && holder.beginRelease(renewal.getSequence())) {
+      endNarrow(holder, renewal.getReleasedList(), Long.MAX_VALUE);
       for (long directory : renewal.getReleasedList()) {
         if (holder.directories.remove(directory)) {
           remove(holder, byDirectory, directory);
@@ -445,9 +519,11 @@ public final class CacheLeaseTable {
 
   private void forget(CacheHolder holder) {
     holders.remove(holder.id);
+    narrowHolders -= holder.narrow ? 1 : 0;
     owners.end(holder);
     holder.directories.forEach(directory -> remove(holder, byDirectory, directory));
     holder.subtrees.forEach(directory -> remove(holder, bySubtree, directory));
+    endNarrow(holder, List.copyOf(holder.inodes.keySet()), Long.MAX_VALUE);
     holder.end();
   }
 
@@ -463,6 +539,6 @@ public final class CacheLeaseTable {
 
   /** Returns the number of leases of all holders. */
   synchronized int size() {
-    return leases;
+    return leases + narrowLeases;
   }
 }

@@ -9,6 +9,7 @@ import io.sandstore.namespace.Touched;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.CacheRenewal;
 import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.CacheUpdate;
@@ -19,15 +20,17 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.ExclusiveLease;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.InodeState;
 import io.sandstore.wire.KeepLeasesReply;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Query;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -35,8 +38,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
 /**
- * Serves clients that cache under directory leases: adds leased states and pending invalidations to
- * the responses of their queries and commands, and renews their leases. Thread-safe.
+ * Serves clients that cache under leases: adds leased states and pending invalidations to the
+ * responses of their queries and commands, and renews their leases. Thread-safe.
  */
 public final class CacheLeases {
 
@@ -44,6 +47,7 @@ public final class CacheLeases {
   private static final Duration POLL = Duration.ofMillis(250);
 
   private static final int WRITE_AND_SEARCH = 3;
+  private static final int READ_AND_SEARCH = 5;
 
   private final Clock clock;
   private final Namespace namespace;
@@ -64,8 +68,16 @@ public final class CacheLeases {
 
   /** Runs a query, and leases the inodes and names that it is about. */
   public Header.Builder answer(Ask ask, Supplier<Answer> query) {
-    Optional<CacheLeaseTable.Ticket> ticket = ticket();
+    Optional<CacheLeaseTable.Ticket> ticket = leases.ticket();
     Answer answer = query.get();
+    if (ask.getCache().getNarrow()) {
+      CacheStates states = narrowStates(ask.getQuery(), answer);
+      return with(
+          Header.newBuilder().setAnswer(answer),
+          ticket.isPresent()
+              ? table.grant(ask.getCache(), true, states, ticket.get(), clock.nanos())
+              : table.update(ask.getCache(), clock.nanos()));
+    }
     Set<Long> inodes = new LinkedHashSet<>();
     Set<Touched.Name> names = new LinkedHashSet<>();
     Location location = ask.getQuery().getLookup().getLocation();
@@ -92,12 +104,37 @@ public final class CacheLeases {
         ask.getCache().getExclusive() && mayOwn ? own(ask) : Optional.empty();
     if (writer.isPresent()) {
       // Again, to include the invalidation of any command that began before the exclusive lease.
-      update = grant(ask.getCache(), caller, ticket(), inodes, names);
+      update = grant(ask.getCache(), caller, leases.ticket(), inodes, names);
       ExclusiveLease.Builder lease =
           ExclusiveLease.newBuilder().setWriter(writer.get()).setNowMs(clock.millis());
       update.ifPresent(granted -> granted.setExclusive(lease));
     }
     return with(Header.newBuilder().setAnswer(answer), update);
+  }
+
+  /**
+   * Returns the inodes in a complete layout or listing, which reveal no more than the answer does.
+   * Links are 0 after an error, for a file without a name, and if the caller may not search.
+   */
+  private static CacheStates narrowStates(Query query, Answer answer) {
+    Attributes subject = answer.getAttributes();
+    boolean listing = query.hasReadDirectory() && query.getReadDirectory().getAfter().isEmpty();
+    List<InodeState> states = new ArrayList<>();
+    states.add(narrowState(subject, listing ? READ_AND_SEARCH : 0));
+    answer.getEntriesList().forEach(entry -> states.add(narrowState(entry.getAttributes(), 0)));
+    return (listing || subject.getType() == FileType.REGULAR)
+            && !answer.getMore()
+            && states.stream().allMatch(state -> state.getAnswer().getAttributes().getLinks() > 0)
+        ? new CacheStates(states, List.of())
+        : CacheStates.NONE;
+  }
+
+  private static InodeState narrowState(Attributes inode, int allowed) {
+    return InodeState.newBuilder()
+        .setAnswer(Answer.newBuilder().setAttributes(inode))
+        .setScope(inode.getInode())
+        .setAllowed(allowed)
+        .build();
   }
 
   /** Grants an exclusive lease if possible, and returns the identity that applies to the caller. */
@@ -125,6 +162,10 @@ public final class CacheLeases {
 
   /** Returns the response to a command, with the new states of what it touched. */
   public Header.Builder outcome(Mutate mutate, Outcome outcome, Touched touched) {
+    if (mutate.getCache().getNarrow()) {
+      return with(
+          Header.newBuilder().setOutcome(outcome), table.update(mutate.getCache(), clock.nanos()));
+    }
     Set<Long> inodes = new LinkedHashSet<>(touched.inodes());
     inodes.add(outcome.getAttributes().getInode());
     List<Touched.Name> names =
@@ -132,7 +173,7 @@ public final class CacheLeases {
     Optional<Credentials> caller =
         Optional.of(mutate.getCredentials()).filter(_ -> mutate.hasCredentials());
     Optional<CacheUpdate.Builder> update =
-        grant(mutate.getCache(), caller, ticket(), inodes, new LinkedHashSet<>(names));
+        grant(mutate.getCache(), caller, leases.ticket(), inodes, new LinkedHashSet<>(names));
     List<Long> created =
         mutate.getCommand().getCompound().getStepsList().stream()
             .limit(outcome.getValue())
@@ -143,11 +184,6 @@ public final class CacheLeases {
       table.ownCreated(mutate.getCache(), created, clock.nanos());
     }
     return with(Header.newBuilder().setOutcome(outcome), update);
-  }
-
-  private Optional<CacheLeaseTable.Ticket> ticket() {
-    OptionalLong until = leases.grantableUntil();
-    return until.isPresent() ? Optional.of(table.ticket(until.getAsLong())) : Optional.empty();
   }
 
   private Optional<CacheUpdate.Builder> grant(

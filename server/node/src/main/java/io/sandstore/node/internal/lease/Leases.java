@@ -12,22 +12,13 @@ import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Route;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.AllocateBlocks;
-import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
-import io.sandstore.wire.Attributes;
 import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.FileType;
-import io.sandstore.wire.Header;
-import io.sandstore.wire.KeepLeases;
-import io.sandstore.wire.KeepLeasesReply;
-import io.sandstore.wire.Lease;
-import io.sandstore.wire.LetGo;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
-import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -47,20 +38,15 @@ import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 
 /**
- * Lets clients keep what they were answered about files, and calls it back before that changes: a
- * command that touches a leased file is proposed when nobody relies on the file any more. Only the
- * member that orders commands gives leases, none beyond what its log promises ({@link
- * CommandLog#promise}), so that another one never has to know of them.
+ * Proposes each command once no other client caches what it may change. Only the primary grants
+ * leases, and none beyond {@link CommandLog#promise}, so the next primary need not know of them.
  *
- * <p>What a command touches is found out before it is proposed, and holds only if nothing is
- * applied in between that was not looked at, or was when the state was another one. So there are
- * periods: one begins when leases are wanted after nobody did, or with another epoch of the log. In
- * a new one no command is looked at, and no lease given, before all have ended that began earlier.
+ * <p>A command's footprint is computed before it is proposed. It holds only if every command that
+ * is applied in between passed through the {@link CommandOrder} in the same period. A period starts
+ * when leases are requested after an idle time, or with a new epoch of the log. No command begins
+ * and no lease is granted until the commands of earlier periods have ended. Thread-safe.
  */
 public final class Leases {
-
-  /** Longest time that the answer to {@link #keep} is held back: clients ask again in time. */
-  private static final Duration HELD = Duration.ofMillis(250);
 
   /** Without leases for so long, commands are not looked at any more. */
   private static final Duration IDLE = Duration.ofSeconds(5);
@@ -72,9 +58,6 @@ public final class Leases {
 
   /** Longer, because each attempt of a tree command walks the tree. */
   private static final Duration TREE_PAUSE = Duration.ofMillis(250);
-
-  /** With more file leases than this, no exclusive lease is granted. */
-  private static final int FILE_LEASES_CHECKED = 16_384;
 
   private final Host host;
   private final Clock clock;
@@ -93,7 +76,7 @@ public final class Leases {
   private final ReentrantLock lock = new ReentrantLock();
 
   // Guarded by the lock.
-  private final LeaseTable table = new LeaseTable();
+  private final CommandOrder order = new CommandOrder();
   private long wantedAt;
   private long epoch;
 
@@ -144,8 +127,7 @@ public final class Leases {
   }
 
   /** A command under way, and when it was looked at. */
-  private record Begun(
-      LeaseTable.Change change, CacheLeaseTable.Change cached, long period, List<Long> redefined) {}
+  private record Begun(CacheLeaseTable.Change cached, long period, List<Long> redefined) {}
 
   // --- Changes ---
 
@@ -199,8 +181,7 @@ public final class Leases {
     Begun begun = begin(command, from, deadline);
     boolean over = true;
     try {
-      touched.accept(begun.change.touched);
-      awaitLeases(begun.change, deadline);
+      touched.accept(begun.cached.touched());
       awaitCaches(begun.cached, deadline);
       over = false; // from here on it may be in the log
       Outcome outcome = log.propose(command, deadline);
@@ -257,12 +238,8 @@ public final class Leases {
       lock.lock();
       try {
         long at = clock.nanos();
-        if (from.hasLetGo()) {
-          LetGo own = from.getLetGo();
-          table.letGo(own.getKeeper(), own.getGrant(), own.getFile(), own.getNumber(), at);
-        }
         Optional<CacheHolder.Wait> recalled = Optional.empty();
-        if (isClear() && !(onTree && table.anyChangeIn(fence))) {
+        if (isClear() && !(onTree && order.anyChangeIn(fence))) {
           Touched touched = namespace.touched(command);
           // A user's command touches everything only if it names a directory that does not exist
           // yet.
@@ -277,22 +254,16 @@ public final class Leases {
           }
           boolean fenced =
               onTree
-                  ? table.anyChangeIn(fence)
-                  : LeaseTable.anyIn(fence, touched.looked(), touched.changed());
-          Optional<LeaseTable.Change> change =
-              guessed || recalled.isPresent() || fenced
-                  ? Optional.empty()
-                  : table.begin(touched, at);
-          if (change.isPresent()) {
-            watching =
-                at - wantedAt < IDLE.toNanos() || table.anyLive(at) || cacheTable.anyLive(at);
+                  ? order.anyChangeIn(fence)
+                  : CommandOrder.anyIn(fence, touched.looked(), touched.changed());
+          if (!guessed && recalled.isEmpty() && !fenced && order.tryBegin(touched)) {
+            watching = at - wantedAt < IDLE.toNanos() || cacheTable.anyLive(at);
             current++;
             CacheLeaseTable.Change cached =
-                cacheTable.begin(
-                    change.get().touched, permissionsChangedBy(command), from.getCache(), at);
+                cacheTable.begin(touched, permissionsChangedBy(command), from.getCache(), at);
             List<Long> redefined = redefinedTrees(command, touched);
             redefining.addAll(redefined);
-            return new Begun(change.get(), cached, period, redefined);
+            return new Begun(cached, period, redefined);
           }
         }
         next = recalled.map(CacheHolder.Wait::acknowledged).orElseGet(this::next);
@@ -372,27 +343,6 @@ public final class Leases {
     current = 0;
   }
 
-  private void awaitLeases(LeaseTable.Change change, Deadline deadline)
-      throws IOException, InterruptedException {
-    while (true) {
-      CompletableFuture<Boolean> next;
-      Duration left;
-      lock.lock();
-      try {
-        long at = clock.nanos();
-        Optional<Long> until = table.waitsUntil(change, at);
-        if (until.isEmpty()) {
-          return;
-        }
-        left = Duration.ofNanos(until.get() - at);
-        next = next();
-      } finally {
-        lock.unlock();
-      }
-      await(next, deadline, left);
-    }
-  }
-
   private void awaitCaches(CacheLeaseTable.Change change, Deadline deadline)
       throws IOException, InterruptedException {
     for (CacheHolder.Wait wait : change.waits()) {
@@ -406,7 +356,7 @@ public final class Leases {
     lock.lock();
     try {
       lost += over ? 0 : 1;
-      table.end(begun.change);
+      order.end(begun.cached.touched());
       cacheTable.end(begun.cached);
       begun.redefined.forEach(redefining::remove);
       if (begun.period == period) {
@@ -414,7 +364,7 @@ public final class Leases {
       } else {
         early--;
       }
-      if (begun.change.touched.everything()) {
+      if (begun.cached.touched().everything()) {
         beginPeriod(); // those under way were looked at when names led elsewhere, perhaps
       }
       move();
@@ -423,7 +373,7 @@ public final class Leases {
     }
   }
 
-  /** Completed when a change has ended or a lease was returned. The caller has the lock. */
+  /** Completed when a change has ended. The caller has the lock. */
   private CompletableFuture<Boolean> next() {
     awaited = true;
     return moved;
@@ -488,15 +438,26 @@ public final class Leases {
   // --- Leases ---
 
   /**
-   * Returns until when a directory lease may be granted, or empty if none may be. From now on every
-   * command passes through the {@link #cacheTable}.
+   * Returns a ticket for leasing states that are read after this call, or empty if none may be
+   * leased. From now on every command passes through the {@link #cacheTable}.
    */
-  OptionalLong grantableUntil() {
-    if (!namespace.level().includes(firstLevel)) {
-      return OptionalLong.empty();
+  Optional<CacheLeaseTable.Ticket> ticket() {
+    OptionalLong until =
+        namespace.level().includes(firstLevel) ? log.promise() : OptionalLong.empty();
+    if (until.isEmpty()) {
+      return Optional.empty();
     }
-    OptionalLong until = log.promise();
-    return until.isPresent() && watch().isPresent() ? until : OptionalLong.empty();
+    lock.lock();
+    try {
+      wantedAt = clock.nanos();
+      if (!watching) {
+        watching = true;
+        beginPeriod();
+      }
+      return isClear() ? Optional.of(cacheTable.ticket(until.getAsLong())) : Optional.empty();
+    } finally {
+      lock.unlock();
+    }
   }
 
   /** Grants an exclusive lease on a directory in which no other client has cached anything. */
@@ -508,8 +469,6 @@ public final class Leases {
           && (redefining.isEmpty()
               || Collections.disjoint(redefining, namespace.scopes(directory, Integer.MAX_VALUE)))
           && namespace.allowsWriteBack(directory, uid)
-          && !table.mayHaveLeased(
-              file -> namespace.scopes(file, 1).equals(List.of(directory)), FILE_LEASES_CHECKED, at)
           && cacheTable.own(request, directory, at);
     } finally {
       lock.unlock();
@@ -532,161 +491,13 @@ public final class Leases {
     }
   }
 
-  /** Returns until when existing directory leases may be extended. */
+  /** Returns until when existing leases may be extended. */
   OptionalLong renewableUntil() {
     OptionalLong until = log.promise();
     lock.lock();
     try {
       wantedAt = clock.nanos();
       return until;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  /** Answers a question, under a lease if one is asked for and can be given. */
-  public Answer answer(Ask ask) {
-    if (ask.getKeeper() == 0 || !namespace.level().includes(firstLevel)) {
-      return namespace.ask(ask);
-    }
-    long came = clock.nanos();
-    OptionalLong until = log.promise();
-    OptionalLong since = until.isPresent() ? watch() : OptionalLong.empty();
-    Answer answer = namespace.ask(ask);
-    Set<Long> files = since.isEmpty() ? Set.of() : restsOn(ask.getQuery(), answer);
-    if (files.isEmpty()) {
-      return answer;
-    }
-    long about = answer.getAttributes().getInode();
-    Optional<LeaseTable.Granted> granted =
-        grant(ask.getKeeper(), about, files, since.getAsLong(), until.getAsLong());
-    if (granted.isEmpty()) {
-      return answer;
-    }
-    Lease lease =
-        Lease.newBuilder()
-            .setGrant(granted.get().grant())
-            .setNumber(granted.get().number())
-            .setShared(granted.get().shared())
-            .setValidUs(micros(until.getAsLong() - came))
-            .build();
-    return answer.toBuilder().setLease(lease).build();
-  }
-
-  /**
-   * What must not change while an answer is kept; nothing if it cannot be. A file without a name is
-   * removed without a word.
-   */
-  private static Set<Long> restsOn(Query query, Answer answer) {
-    Attributes file = answer.getAttributes();
-    if (answer.hasFault() || answer.getMore() || file.getLinks() == 0) {
-      return Set.of();
-    }
-    return switch (query.getOpCase()) {
-      case LOOKUP, LAYOUT ->
-          file.getType() == FileType.REGULAR ? Set.of(file.getInode()) : Set.of();
-      case READ_DIRECTORY ->
-          query.getReadDirectory().getAfter().isEmpty() ? listed(answer) : Set.of();
-      default -> Set.of();
-    };
-  }
-
-  /** A directory, and of what it tells the attributes. */
-  private static Set<Long> listed(Answer answer) {
-    Set<Long> files = new HashSet<>();
-    files.add(answer.getAttributes().getInode());
-    answer.getEntriesList().forEach(entry -> files.add(entry.getAttributes().getInode()));
-    return files;
-  }
-
-  /**
-   * Has commands looked at from now on, for longer than what was promised before.
-   *
-   * @return how many changes have ended; empty if something may change that was not looked at
-   */
-  private OptionalLong watch() {
-    lock.lock();
-    try {
-      wantedAt = clock.nanos();
-      if (!watching) {
-        watching = true;
-        beginPeriod();
-      }
-      if (!isClear()) {
-        return OptionalLong.empty();
-      }
-      return OptionalLong.of(table.ended());
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  private Optional<LeaseTable.Granted> grant(
-      long keeper, long about, Set<Long> files, long since, long until) {
-    long fresh = host.random().nextLong() | 1;
-    lock.lock();
-    try {
-      if (cacheTable.isOwned(files)) {
-        return Optional.empty();
-      }
-      return table.grant(keeper, about, files, since, until, fresh, clock.nanos());
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  private static int micros(long nanos) {
-    return Math.toIntExact(Math.max(0, nanos / 1000));
-  }
-
-  /** Goes on with a client's leases; returns when there is something to call back, or soon. */
-  public Header.Builder keep(KeepLeases ask, Deadline deadline) throws InterruptedException {
-    long came = clock.nanos();
-    Duration wanted = Duration.ofMillis(Integer.toUnsignedLong(ask.getWaitMs()));
-    Duration held = wanted.compareTo(HELD) < 0 ? wanted : HELD;
-    Deadline limit = clock.deadline(deadline.leftAtMost(held));
-    takeBack(ask, came);
-    while (true) {
-      LeaseTable.Told told = renew(ask);
-      if (told.call().isDone() || limit.passed()) {
-        return Header.newBuilder()
-            .setKeepLeasesReply(
-                KeepLeasesReply.newBuilder()
-                    .setGrant(told.grant())
-                    .setValidUs(micros(told.until() - came))
-                    .addAllCalledBack(told.files())
-                    .setNumber(told.number()));
-      }
-      try {
-        clock.await(told.call(), limit.left());
-      } catch (TimeoutException e) {
-        // Then there is more time for what it has.
-      } catch (ExecutionException e) {
-        throw new IllegalStateException(e); // nobody fails it
-      }
-    }
-  }
-
-  private void takeBack(KeepLeases ask, long at) {
-    lock.lock();
-    try {
-      table.returned(ask.getKeeper(), ask.getGrant(), ask.getReturned(), at);
-      if (ask.getDone()) {
-        table.end(ask.getKeeper(), ask.getGrant());
-      }
-      move();
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  private LeaseTable.Told renew(KeepLeases ask) {
-    OptionalLong until = log.promise();
-    lock.lock();
-    try {
-      long at = clock.nanos();
-      wantedAt = at;
-      return table.renew(ask.getKeeper(), ask.getGrant(), until.orElse(Long.MIN_VALUE), at);
     } finally {
       lock.unlock();
     }

@@ -50,7 +50,7 @@ public record Handshake(
     HelloReply.Builder reply =
         describeSelf()
             .setReadsEverywhere(config.profile().readsEverywhere())
-            .setGivesLeases(config.profile().givesLeases());
+            .setNarrowLeases(config.profile().givesLeases());
     return caller instanceof Caller.Node
         ? reply.setStateBytesMax(host.memory().stateBytesMax()).build()
         : withNodes(reply).build();

@@ -101,10 +101,7 @@ public record RequestDispatcher(
         yield done();
       }
       case KEEP_LEASES ->
-          Reply.of(
-              request.getKeepLeases().hasCache()
-                  ? node.serving().router().renew(request.getKeepLeases().getCache(), deadline)
-                  : node.serving().leases().keep(request.getKeepLeases(), deadline));
+          Reply.of(node.serving().router().renew(request.getKeepLeases().getCache(), deadline));
       case PING ->
           request.getPing().getListNodes()
               ? Reply.of(Header.newBuilder().setHelloReply(handshake.nodes()))

@@ -162,8 +162,7 @@ public final class Router implements Cluster {
 
   /** The answer to a client, which is not built before all is in it. */
   Header.Builder askRouted(Ask ask, Deadline deadline) throws IOException, InterruptedException {
-    boolean leased =
-        ask.hasCache() || (!ask.getLeaseFrom().isEmpty() && ask.getLeaseFrom().equals(elsewhere()));
+    boolean leased = ask.hasCache();
     Supplier<Header.Builder> forward =
         () -> {
           Ask.Builder on = ask.toBuilder().setForwarded(true);
@@ -176,7 +175,7 @@ public final class Router implements Cluster {
     return route(leased ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);
   }
 
-  /** Renews a client's directory leases on the primary. */
+  /** Renews a client's leases on the primary. */
   Header.Builder renew(CacheRenewal renewal, Deadline deadline)
       throws IOException, InterruptedException {
     Local local =
@@ -324,7 +323,7 @@ public final class Router implements Cluster {
   }
 
   private Answer answer(Ask ask) {
-    Answer answer = leases.answer(ask);
+    Answer answer = namespace.ask(ask);
     for (Answer file : answer.getFilesList()) {
       uses.read(file.getAttributes().getInode());
     }

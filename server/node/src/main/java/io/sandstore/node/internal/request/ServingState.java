@@ -3,7 +3,6 @@ package io.sandstore.node.internal.request;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.eviction.Evictor;
 import io.sandstore.node.internal.extent.ExtentRewriter;
-import io.sandstore.node.internal.lease.Leases;
 import io.sandstore.node.internal.maintenance.LevelRaise;
 import io.sandstore.node.internal.membership.MemberChanges;
 import io.sandstore.replication.BlockPlane;
@@ -21,7 +20,6 @@ public final class ServingState {
       Namespace namespace,
       BlockPlane blocks,
       Router router,
-      Leases leases,
       FileRequests files,
       MemberChanges members,
       LevelRaise level,

@@ -17,7 +17,7 @@ class DirectoryOwnersTest {
   private final CacheHolder mount = holder(1, 100 * SECOND);
 
   private CacheHolder holder(long client, long until) {
-    CacheHolder holder = new CacheHolder(new CacheHolder.Id(client, 1), false, 1, until);
+    CacheHolder holder = new CacheHolder(new CacheHolder.Id(client, 1), false, false, 1, until);
     startTenure(holder, 1);
     return holder;
   }

@@ -2,8 +2,17 @@ package io.sandstore.node.internal.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.CacheStates;
 import io.sandstore.namespace.Touched;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Attributes;
+import io.sandstore.wire.CacheRenewal;
+import io.sandstore.wire.CacheRequest;
+import io.sandstore.wire.CacheUpdate;
+import io.sandstore.wire.InodeState;
+import io.sandstore.wire.Invalidation;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -11,13 +20,20 @@ import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Who gets a lease, and who waits for whom. */
+/** Narrow leases and the order of commands. All files are in one directory. */
 class LeaseTableTest {
 
   private static final long FILE = 7;
   private static final long OTHER = 8;
 
-  private final LeaseTable table = new LeaseTable();
+  private static final long DIRECTORY = 1 << 30;
+  private static final CacheRequest NO_CACHE = CacheRequest.getDefaultInstance();
+
+  private final CacheLeaseTable table = newTable();
+
+  private static CacheLeaseTable newTable() {
+    return new CacheLeaseTable((_, _) -> List.of(DIRECTORY), new Random(1)::nextLong);
+  }
 
   private static Touched touches(long... files) {
     Set<Long> all = new HashSet<>();
@@ -37,125 +53,159 @@ class LeaseTableTest {
     return all;
   }
 
-  private Optional<LeaseTable.Granted> grant(long client, long file, long until, long at) {
-    return table.grant(client, file, Set.of(file), table.ended(), until, 100 + client, at);
+  private static CacheRequest request(long client) {
+    return CacheRequest.newBuilder().setClient(client).setNarrow(true).build();
+  }
+
+  private static CacheStates states(long inode) {
+    Answer.Builder answer =
+        Answer.newBuilder().setAttributes(Attributes.newBuilder().setInode(inode));
+    return new CacheStates(
+        List.of(InodeState.newBuilder().setAnswer(answer).setScope(inode).build()), List.of());
+  }
+
+  private Optional<CacheUpdate.Builder> grant(long client, long file, long until, long at) {
+    return table
+        .grant(request(client), true, states(file), table.ticket(until), at)
+        .filter(update -> update.getInodesCount() > 0);
+  }
+
+  private CacheLeaseTable.Change begin(Touched touched, long at) {
+    return table.begin(touched, _ -> false, NO_CACHE, at);
+  }
+
+  private void acknowledge(long client, long number) {
+    var _ =
+        table.receive(
+            CacheRenewal.newBuilder().setRequest(request(client)).setAcknowledged(number).build(),
+            0);
+  }
+
+  /** Returns when the leases end that a change still waits for. */
+  private static List<Long> awaited(CacheLeaseTable.Change change, long at) {
+    return change.waits().stream()
+        .filter(wait -> !wait.acknowledged().isDone() && wait.until() > at)
+        .map(CacheHolder.Wait::until)
+        .toList();
   }
 
   @Test
-  void aChangeWaitsUntilEverybodyReturnedTheFileOrRanOut() {
-    LeaseTable.Granted one = grant(1, FILE, 500, 0).orElseThrow();
+  void changeWaitsUntilEveryHolderAcknowledgesOrExpires() {
+    grant(1, FILE, 500, 0).orElseThrow();
     grant(2, FILE, 600, 0).orElseThrow();
-    LeaseTable.Change change = table.begin(touches(FILE), 10).orElseThrow();
-    assertThat(table.waitsUntil(change, 10)).contains(600L);
-    LeaseTable.Told told = table.renew(1, one.grant(), 900, 20);
-    assertThat(told.files()).containsExactly(FILE);
-    assertThat(told.until()).as("no more time before it returned it").isEqualTo(500);
-    table.returned(1, one.grant(), told.number(), 30);
-    assertThat(table.waitsUntil(change, 30)).contains(600L);
-    assertThat(table.waitsUntil(change, 600)).isEmpty();
-    table.end(change);
-    assertThat(table.anyLive(600)).isFalse();
-    assertThat(table.sizes()).containsOnly(0);
+    assertThat(begin(touches(OTHER, DIRECTORY), 0).waits()).isEmpty();
+    CacheLeaseTable.Change change = begin(touches(FILE), 0);
+    table.extend(request(1), 900, 0);
+    assertThat(awaited(change, 0)).containsExactly(500L, 600L);
+    acknowledge(1, 1);
+    assertThat(awaited(change, 0)).containsExactly(600L);
+    assertThat(awaited(begin(touches(FILE), 0), 0)).as("a second change").containsExactly(600L);
+    assertThat(table.update(request(2), 600)).isEmpty();
+    assertThat(table.size()).isZero();
   }
 
   @Test
-  void nobodyGetsALeaseOfWhatIsBeingChangedOrWasSinceItWasLookedAt() {
-    long since = table.ended();
-    LeaseTable.Change change = table.begin(touches(FILE), 0).orElseThrow();
+  void fileIsNotLeasedIfACommandTouchedItSinceItWasRead() {
+    CacheLeaseTable.Ticket before = table.ticket(500);
+    CacheLeaseTable.Change change = begin(touches(FILE), 0);
     assertThat(grant(1, FILE, 500, 0)).isEmpty();
     assertThat(grant(1, OTHER, 500, 0)).isPresent();
     table.end(change);
-    assertThat(table.grant(2, FILE, Set.of(FILE), since, 500, 102, 0)).isEmpty();
+    assertThat(table.grant(request(2), true, states(FILE), before, 0).orElseThrow().getInodesList())
+        .isEmpty();
     assertThat(grant(2, FILE, 500, 0)).isPresent();
   }
 
   @Test
-  void whoHasSomethingToReturnGetsNothingNew() {
+  void listingWithAChangingEntryIsNotLeasedInPart() {
+    List<InodeState> listing =
+        List.of(states(DIRECTORY).inodes().getFirst(), states(FILE).inodes().getFirst());
+    CacheLeaseTable.Change change = begin(touches(FILE), 0);
+    table
+        .grant(request(1), true, new CacheStates(listing, List.of()), table.ticket(500), 0)
+        .orElseThrow();
+    assertThat(table.size()).isZero();
+    table.end(change);
+    table
+        .grant(request(1), true, new CacheStates(listing, List.of()), table.ticket(500), 0)
+        .orElseThrow();
+    assertThat(table.size()).isEqualTo(2);
+  }
+
+  @Test
+  void newLeaseCarriesThePendingInvalidations() {
     grant(1, FILE, 500, 0).orElseThrow();
-    table.begin(touches(FILE), 0).orElseThrow();
-    assertThat(grant(1, OTHER, 900, 0)).isEmpty();
-    assertThat(grant(2, OTHER, 900, 0)).isPresent();
+    begin(touches(FILE), 0);
+    assertThat(grant(1, OTHER, 900, 0).orElseThrow().getInvalidations(0).getInodesList())
+        .containsExactly(FILE);
   }
 
   @Test
-  void whatIsLetGoLateIsNotTheLeaseThatCameAfterIt() {
-    LeaseTable.Granted first = grant(1, FILE, 500, 0).orElseThrow();
-    LeaseTable.Granted second = grant(1, FILE, 500, 0).orElseThrow();
-    table.letGo(1, first.grant(), FILE, first.number(), 0);
-    LeaseTable.Change change = table.begin(touches(FILE), 0).orElseThrow();
-    assertThat(table.waitsUntil(change, 0)).isPresent();
-    table.letGo(1, second.grant(), FILE, second.number(), 0);
-    assertThat(table.waitsUntil(change, 0)).isEmpty();
+  void lateAcknowledgementDoesNotEndALaterLease() {
+    grant(1, FILE, 500, 0).orElseThrow();
+    table.end(table.begin(touches(FILE), _ -> false, request(1), 0));
+    grant(1, FILE, 500, 0).orElseThrow();
+    acknowledge(1, 1);
+    assertThat(begin(touches(FILE), 0).waits()).hasSize(1);
   }
 
   @Test
-  void aClientWhoseLeasesRanOutGetsThemUnderAnotherName() {
-    LeaseTable.Granted first = grant(1, FILE, 500, 0).orElseThrow();
-    assertThat(table.grant(1, OTHER, Set.of(OTHER), table.ended(), 900, 999, 500))
-        .get()
-        .isNotEqualTo(first);
-    assertThat(table.renew(1, first.grant(), 900, 500)).isEqualTo(LeaseTable.Told.NOTHING);
-    LeaseTable.Change change = table.begin(touches(FILE), 500).orElseThrow();
-    assertThat(table.waitsUntil(change, 500)).isEmpty();
+  void expiredClientGetsAnotherGrant() {
+    long first = grant(1, FILE, 500, 0).orElseThrow().getGrant();
+    assertThat(grant(1, OTHER, 900, 500).orElseThrow().getGrant()).isNotEqualTo(first);
+    assertThat(begin(touches(FILE), 500).waits()).isEmpty();
   }
 
   @Test
-  void aChangeOfANameWaitsForThoseThatRestOnItAndTheOtherWayRound() {
-    LeaseTable.Change looks = table.begin(names(Set.of("a"), Set.of()), 0).orElseThrow();
-    assertThat(table.begin(names(Set.of("a"), Set.of("b")), 0)).isPresent();
-    assertThat(table.begin(names(Set.of(), Set.of("a")), 0)).isEmpty();
-    assertThat(table.begin(names(Set.of("b"), Set.of()), 0)).isEmpty();
-    table.end(looks);
+  void changeOfANameExcludesCommandsThatResolveIt() {
+    CommandOrder order = new CommandOrder();
+    assertThat(order.tryBegin(names(Set.of("a"), Set.of()))).isTrue();
+    assertThat(order.tryBegin(names(Set.of("a"), Set.of("b")))).isTrue();
+    assertThat(order.tryBegin(names(Set.of("b"), Set.of()))).isFalse();
+    order.end(names(Set.of("a"), Set.of("b")));
+    assertThat(order.tryBegin(names(Set.of(), Set.of("a")))).isFalse();
+    order.end(names(Set.of("a"), Set.of()));
+    assertThat(order.anyChangeIn(Set.of(1L))).isFalse();
   }
 
   @Test
-  void whatChangesAnythingWaitsForAllToRunOut() {
-    LeaseTable.Granted granted = grant(1, FILE, 500, 0).orElseThrow();
-    Touched everything = new Touched(true, Set.of(), Set.of(), Set.of());
-    LeaseTable.Change change = table.begin(everything, 0).orElseThrow();
-    assertThat(table.renew(1, granted.grant(), 900, 100).until()).isEqualTo(500);
+  void changeOfEverythingWaitsUntilAllHoldersAreDoneOrExpire() {
+    grant(1, FILE, 500, 0).orElseThrow();
+    CacheLeaseTable.Change change = begin(new Touched(true, Set.of(), Set.of(), Set.of()), 0);
+    table.extend(request(1), 900, 100);
+    assertThat(table.remaining(request(1), 100)).isEqualTo(400);
     assertThat(grant(2, OTHER, 900, 100)).isEmpty();
-    assertThat(table.waitsUntil(change, 499)).contains(500L);
-    assertThat(table.waitsUntil(change, 500)).isEmpty();
+    assertThat(awaited(change, 100)).containsExactly(500L);
+    var _ =
+        table.receive(CacheRenewal.newBuilder().setRequest(request(1)).setDone(true).build(), 100);
+    assertThat(awaited(change, 100)).isEmpty();
   }
 
   @Test
-  void nobodyWaitsForAClientThatIsDone() {
-    LeaseTable.Granted granted = grant(1, FILE, 500, 10).orElseThrow();
-    Touched everything = new Touched(true, Set.of(), Set.of(), Set.of());
-    LeaseTable.Change change = table.begin(everything, 10).orElseThrow();
-    table.end(1, granted.grant());
-    assertThat(table.waitsUntil(change, 10)).isEmpty();
-  }
-
-  @Test
-  void aClientThatHasTooMuchReturnsTheOldestFirst() {
-    LeaseTable.Granted last = grant(1, 1, 500, 0).orElseThrow();
-    for (long file = 2; file <= LeaseTable.FILES_MAX; file++) {
-      last = grant(1, file, 500, 0).orElseThrow();
+  void clientWithTooManyLeasesReturnsTheOldest() {
+    for (long file = 1; file <= 2 * CacheLeaseTable.NARROW_PER_HOLDER; file++) {
+      grant(1, file, 500, 0).orElseThrow();
     }
     assertThat(grant(1, 1_000_000, 500, 0)).isEmpty();
-    LeaseTable.Told told = table.renew(1, last.grant(), 500, 0);
-    assertThat(told.files()).hasSize(LeaseTable.FILES_MAX / 4).startsWith(1L, 2L, 3L);
-    table.returned(1, last.grant(), told.number(), 0);
+    CacheUpdate.Builder update = table.update(request(1), 0).orElseThrow();
+    assertThat(update.getInvalidationsList()).hasSize(1);
+    assertThat(update.getInvalidations(0).getInodesList())
+        .hasSize(CacheLeaseTable.NARROW_PER_HOLDER / 4)
+        .startsWith(1L, 2L, 3L);
+    acknowledge(1, update.getNumber());
     assertThat(grant(1, 1_000_000, 500, 0)).isPresent();
   }
 
   @Test
-  void aListOfADirectoryIsReturnedOnceWhateverChangesOfWhatIsInIt() {
-    LeaseTable.Granted list =
-        table.grant(1, 1, Set.of(1L, FILE, OTHER), table.ended(), 500, 101, 0).orElseThrow();
-    LeaseTable.Change one = table.begin(touches(FILE), 0).orElseThrow();
-    LeaseTable.Change other = table.begin(touches(OTHER), 0).orElseThrow();
-    LeaseTable.Told told = table.renew(1, list.grant(), 900, 0);
-    assertThat(told.files()).containsExactly(1L);
-    table.returned(1, list.grant(), told.number(), 0);
-    assertThat(table.waitsUntil(one, 0)).isEmpty();
-    assertThat(table.waitsUntil(other, 0)).isEmpty();
-    table.end(one);
-    assertThat(table.grant(1, 1, Set.of(1L, FILE, OTHER), table.ended(), 500, 101, 0)).isEmpty();
-    table.end(other);
-    assertThat(table.sizes()).containsExactly(1, 0, 0, 0);
+  void narrowAndExclusiveLeasesInOneDirectoryExcludeEachOther() {
+    CacheRequest mount = CacheRequest.newBuilder().setClient(2).setTenure(1).build();
+    table.grant(mount, false, states(DIRECTORY), table.ticket(500), 0).orElseThrow();
+    grant(1, FILE, 500, 0).orElseThrow();
+    assertThat(table.own(mount, DIRECTORY, 0)).isFalse();
+    table.end(begin(touches(FILE), 0));
+    acknowledge(1, 1);
+    assertThat(table.own(mount, DIRECTORY, 0)).isTrue();
+    assertThat(grant(1, FILE, 500, 0)).isEmpty();
   }
 
   /**
@@ -176,84 +226,78 @@ class LeaseTableTest {
     assertThat(changes).isGreaterThan(10_000);
   }
 
-  /** One server, some clients as KeptFiles is one, and messages that take their time. */
+  /** One server, some clients modelled on CacheSession, and messages that take their time. */
   private static final class LeaseSimulation {
 
     private static final int CLIENTS = 3;
-
-    /** The last one is a directory that has the first one in it. */
     private static final int FILES = 3;
 
-    private static final int LEASE = 60;
+    private static final int LEASE = 100;
 
     private final class Client {
       final long id;
       final long[] version = new long[FILES];
-      final long[] number = new long[FILES];
+      final long[] invalidated = new long[FILES];
       final boolean[] kept = new boolean[FILES];
+      final int[] ownChanges = new int[FILES];
+      long epoch;
       long grant;
       long until;
-      long drops;
-      long returned;
+      long received;
 
       Client(long id) {
         this.id = id;
       }
 
-      void take(LeaseTable.Granted granted, int file, long seen, long askedDrops, long end) {
-        if (end <= now) {
-          return;
+      CacheRequest next() {
+        if (grant != 0 && until <= now) {
+          endEpoch();
         }
-        boolean called = drops != askedDrops;
-        if (granted.grant() != grant || until <= now) {
-          dropAll();
-          returned = granted.grant() != grant ? 0 : returned;
-          until = granted.grant() != grant ? 0 : until;
-          grant = granted.grant();
-        }
-        until = Math.max(until, end);
-        if (!called) {
-          kept[file] = true;
-          version[file] = seen;
-          number[file] = granted.number();
-        }
+        return request(id).toBuilder().setEpoch(epoch).setReceived(received).build();
       }
 
-      void dropAll() {
-        drops++;
-        for (int i = 0; i < FILES; i++) {
-          kept[i] = false;
-        }
+      void endEpoch() {
+        epoch++;
+        grant = 0;
+        until = 0;
+        received = 0;
+        Arrays.fill(kept, false);
+        Arrays.fill(invalidated, 0);
       }
 
-      void heed(LeaseTable.Told told, long asked) {
-        if (asked != grant) {
-          return;
+      /** Returns false if the response's epoch has ended. */
+      boolean apply(CacheRequest sent, long sentAt, Optional<CacheUpdate.Builder> response) {
+        if (next().getEpoch() != sent.getEpoch()) {
+          return false;
         }
-        if (told.grant() != grant) {
-          dropAll();
-          grant = 0;
-          return;
+        if (response.isEmpty() || (grant != 0 && grant != response.get().getGrant())) {
+          endEpoch();
+          return false;
         }
-        told.files().forEach(file -> kept[Math.toIntExact(file)] = false);
-        drops += told.files().isEmpty() ? 0 : 1;
-        returned = Math.max(returned, told.number());
-        until = Math.max(until, told.until());
+        CacheUpdate.Builder update = response.get();
+        for (Invalidation one : update.getInvalidationsList()) {
+          int file = (int) one.getInodes(0);
+          kept[file] &= one.getNumber() <= received;
+          invalidated[file] = Math.max(invalidated[file], one.getNumber());
+        }
+        grant = update.getGrant();
+        received = Math.max(received, update.getNumber());
+        until = Math.max(until, sentAt + update.getValidUs());
+        return true;
       }
     }
 
     private record Late(long at, Runnable message) {}
 
-    private record Changing(LeaseTable.Change change, int file) {}
+    private record Changing(CacheLeaseTable.Change change, int file, Runnable respond) {}
 
     private final Random random;
-    private final LeaseTable table = new LeaseTable();
+    private final CacheLeaseTable table = newTable();
     private final long[] versions = new long[FILES];
     private final List<Client> clients = new ArrayList<>();
     private final List<Late> late = new ArrayList<>();
     private final List<Changing> changing = new ArrayList<>();
-    private long now = 1;
-    private long fresh = 1;
+    private long now = 1; // microseconds
     int reads;
     int changes;
 
@@ -283,9 +327,9 @@ class LeaseTableTest {
     }
 
     private void step(Client client, int file) {
-      switch (random.nextInt(6)) {
+      switch (random.nextInt(10)) {
         case 0, 1 -> ask(client, file);
-        case 2 -> renew(client);
+        case 2, 4, 5 -> renew(client);
         case 3 -> change(client, file);
         default -> read(client, file);
       }
@@ -296,68 +340,82 @@ class LeaseTableTest {
         reads++;
         assertThat(client.version[file])
             .as("what client %d keeps", client.id)
-            .isEqualTo(seen(file));
+            .isEqualTo(versions[file]);
       }
     }
 
-    private static Set<Long> of(int file) {
-      return file == FILES - 1 ? Set.of((long) file, 0L) : Set.of((long) file);
-    }
-
-    /** What an answer about a file tells. */
-    private long seen(int file) {
-      return of(file).stream().mapToLong(one -> versions[Math.toIntExact(one)]).sum();
-    }
-
     private void ask(Client client, int file) {
-      long drops = client.drops;
+      CacheRequest request = client.next();
+      long sentAt = now;
       send(
           () -> {
-            long since = table.ended();
-            long seen = seen(file);
-            table
-                .grant(client.id, file, of(file), since, now + LEASE, ++fresh, now)
-                .ifPresent(
-                    granted -> {
-                      long end = now + LEASE;
-                      send(() -> client.take(granted, file, seen, drops, end));
-                    });
+            long seen = versions[file];
+            var update =
+                table.grant(
+                    request, true, states(file), table.ticket((now + LEASE) * 1000), now * 1000);
+            send(
+                () -> {
+                  if (client.apply(request, sentAt, update)
+                      && update.get().getInodesCount() > 0
+                      && update.get().getNumber() >= client.invalidated[file]
+                      && client.ownChanges[file] == 0) {
+                    client.kept[file] = true;
+                    client.version[file] = seen;
+                  }
+                });
           });
     }
 
     private void renew(Client client) {
-      long grant = client.grant;
-      long returned = client.returned;
-      send(
-          () -> {
-            table.returned(client.id, grant, returned, now);
-            LeaseTable.Told told = table.renew(client.id, grant, now + LEASE, now);
-            send(() -> client.heed(told, grant));
-          });
+      CacheRequest request = client.next();
+      CacheRenewal renewal =
+          CacheRenewal.newBuilder().setRequest(request).setAcknowledged(client.received).build();
+      long sentAt = now;
+      if (client.grant != 0) {
+        send(
+            () -> {
+              var _ = table.receive(renewal, now * 1000);
+              table.extend(request, (now + LEASE) * 1000, now * 1000);
+              var update = table.update(request, now * 1000);
+              send(() -> client.apply(request, sentAt, update));
+            });
+      }
     }
 
-    /** Who changes a file lets go of it first, and says so; that may come late, or twice. */
+    private void once(Runnable message) {
+      late.add(new Late(now + random.nextInt(20), message));
+    }
+
+    /** A command is applied once, and does not wait for its sender's cache. */
     private void change(Client client, int file) {
-      long grant = client.grant;
-      long number = client.kept[file] ? client.number[file] : 0;
-      if (client.kept[file]) {
-        client.kept[file] = false;
-        client.drops++;
-      }
-      send(
+      CacheRequest request = client.next();
+      long sentAt = now;
+      client.kept[file] = false;
+      client.ownChanges[file]++;
+      Runnable respond =
           () -> {
-            table.letGo(client.id, grant, file, number, now);
-            table.begin(touches(file), now).ifPresent(c -> changing.add(new Changing(c, file)));
-          });
+            var update = table.update(request, now * 1000);
+            once(
+                () -> {
+                  client.apply(request, sentAt, update);
+                  client.ownChanges[file]--;
+                });
+          };
+      once(
+          () ->
+              changing.add(
+                  new Changing(
+                      table.begin(touches(file), _ -> false, request, now * 1000), file, respond)));
     }
 
     private void finishChanges() {
       for (Changing one : List.copyOf(changing)) {
-        if (table.waitsUntil(one.change, now).isEmpty() && random.nextInt(3) == 0) {
+        if (awaited(one.change, now * 1000).isEmpty() && random.nextInt(3) == 0) {
           versions[one.file]++;
           changes++;
           table.end(one.change);
           changing.remove(one);
+          one.respond.run();
         }
       }
     }
@@ -366,10 +424,12 @@ class LeaseTableTest {
   /** Loaders of training data are killed again and again, and nothing is ever written. */
   @Test
   void clientsThatDiedLeaveTheirRoomToOthers() {
-    for (int client = 1; client <= LeaseTable.KEEPERS_MAX; client++) {
+    for (int client = 1; client <= CacheLeaseTable.NARROW_HOLDERS_MAX; client++) {
       grant(client, FILE, 500, 0).orElseThrow();
     }
     assertThat(grant(-1, FILE, 500, 0)).isEmpty();
-    assertThat(grant(-1, FILE, 1500, 1000)).isPresent();
+    CacheRequest mount = CacheRequest.newBuilder().setClient(-2).build();
+    assertThat(table.grant(mount, false, states(DIRECTORY), table.ticket(500), 0)).isPresent();
+    assertThat(grant(-1, FILE, 1_000_000_500, 1_000_000_000)).isPresent();
   }
 }

@@ -16,10 +16,12 @@ import io.sandstore.sim.Simulated;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Batch;
+import io.sandstore.wire.CacheRenewal;
+import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Create;
-import io.sandstore.wire.KeepLeases;
+import io.sandstore.wire.Header;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Member;
@@ -45,7 +47,8 @@ class LeasesUnderWayTest {
 
   private static final Duration LEASE = Duration.ofMillis(600);
   private static final Duration MOMENT = Duration.ofMillis(1);
-  private static final long KEEPER = 5;
+  private static final CacheRequest READER =
+      CacheRequest.newBuilder().setClient(5).setNarrow(true).build();
 
   /** A command in the log that is not applied yet. */
   private record Waiting(Command command, CompletableFuture<Outcome> outcome) {}
@@ -66,6 +69,7 @@ class LeasesUnderWayTest {
   private long index;
   private Host host;
   private Leases leases;
+  private CacheLeases caches;
 
   private static final class NoBlocks implements BlockSink {
     @Override
@@ -87,20 +91,9 @@ class LeasesUnderWayTest {
   private void with(Simulated.Task task) throws Exception {
     Simulated.run(
         machine -> {
-          host =
-              new Host(
-                  machine.clock(),
-                  () -> {
-                    beforeGrant.run(); // which draws a number
-                    return 7;
-                  },
-                  machine.threads(),
-                  machine.network(),
-                  machine.buffers(),
-                  machine.memory(),
-                  machine.telemetry(),
-                  machine.halt());
+          host = machine;
           leases = new Leases(host, log(), namespace, from);
+          caches = new CacheLeases(host.clock(), namespace, leases, true);
           namespace.configure(
               Configuration.newBuilder()
                   .addMembers(Member.newBuilder().setId(7).setName("n"))
@@ -189,14 +182,24 @@ class LeasesUnderWayTest {
     }
   }
 
-  private Answer look() {
+  private Header.Builder look() {
     Lookup.Builder op = Lookup.newBuilder().setLocation(at("/f"));
-    return leases.answer(
-        Ask.newBuilder().setQuery(Query.newBuilder().setLookup(op)).setKeeper(KEEPER).build());
+    Ask ask = Ask.newBuilder().setQuery(Query.newBuilder().setLookup(op)).setCache(READER).build();
+    return caches.answer(
+        ask,
+        () -> {
+          Answer answer = namespace.ask(ask);
+          beforeGrant.run();
+          return answer;
+        });
+  }
+
+  private boolean getsLease() {
+    return look().getCacheUpdate().getInodesCount() > 0;
   }
 
   private Command.Builder write() {
-    long file = look().getAttributes().getInode();
+    long file = look().getAnswer().getAttributes().getInode();
     return Command.newBuilder()
         .setWrite(Write.newBuilder().setInode(file).setInlineData(ByteString.copyFromUtf8("x")));
   }
@@ -225,9 +228,9 @@ class LeasesUnderWayTest {
                 begin(mkdir("/other"));
                 begin(write);
               };
-          Answer answer = look();
+          boolean leased = getsLease();
           assertThat(inLog).hasSize(2);
-          assertThat(answer.hasLease()).isFalse();
+          assertThat(leased).isFalse();
         });
   }
 
@@ -236,16 +239,11 @@ class LeasesUnderWayTest {
     with(
         machine -> {
           applies = false;
-          Answer answer = look();
+          look();
           begin(raiseLevel());
           assertThat(inLog).as("it may change anything").isEmpty();
-          KeepLeases done =
-              KeepLeases.newBuilder()
-                  .setKeeper(KEEPER)
-                  .setGrant(answer.getLease().getGrant())
-                  .setDone(true)
-                  .build();
-          leases.keep(done, host.clock().deadline(MOMENT));
+          CacheRenewal done = CacheRenewal.newBuilder().setRequest(READER).setDone(true).build();
+          caches.renew(done, host.clock().deadline(MOMENT));
           pause(MOMENT);
           assertThat(inLog).hasSize(1);
         });
@@ -257,9 +255,9 @@ class LeasesUnderWayTest {
     from = FeatureLevel.newest();
     with(
         machine -> {
-          assertThat(look().hasLease()).isFalse();
+          assertThat(getsLease()).isFalse();
           propose(raiseLevel());
-          assertThat(look().hasLease()).isTrue();
+          assertThat(getsLease()).isTrue();
         });
   }
 
@@ -276,10 +274,10 @@ class LeasesUnderWayTest {
           assertThat(inLog).hasSize(2);
           applyNext();
           pause(MOMENT);
-          assertThat(look().hasLease()).isFalse();
+          assertThat(getsLease()).isFalse();
           applyNext();
           pause(MOMENT);
-          assertThat(look().hasLease()).isTrue();
+          assertThat(getsLease()).isTrue();
         });
   }
 
@@ -292,15 +290,15 @@ class LeasesUnderWayTest {
           applies = false;
           begin(write);
           pause(Duration.ofSeconds(6));
-          assertThat(look().hasLease()).as("it may be applied at any time").isFalse();
+          assertThat(getsLease()).as("it may be applied at any time").isFalse();
           pause(MOMENT);
           assertThat(inLog).as("one that is proposed later tells").hasSize(2);
-          assertThat(look().hasLease()).isFalse();
+          assertThat(getsLease()).isFalse();
           applyNext();
-          assertThat(look().hasLease()).isFalse();
+          assertThat(getsLease()).isFalse();
           applyNext();
           pause(MOMENT);
-          assertThat(look().hasLease()).isTrue();
+          assertThat(getsLease()).isTrue();
         });
   }
 }
