@@ -21,6 +21,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Exchange;
 import io.sandstore.wire.Expected;
 import io.sandstore.wire.Link;
+import io.sandstore.wire.Location;
 import io.sandstore.wire.MakeNode;
 import io.sandstore.wire.Mkdir;
 import io.sandstore.wire.Outcome;
@@ -32,6 +33,7 @@ import io.sandstore.wire.Unlink;
 import io.sandstore.wire.Xattr;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 
 /** The commands that create files, and that add, move or remove directory entries. */
@@ -41,18 +43,59 @@ final class DirectoryOperations {
 
   private DirectoryOperations() {}
 
-  static final class CreateOp extends Operation<Create> {
-    CreateOp(Command command) {
-      super(command, command.getCreate(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+  /** A writer's command that changes the names at the given paths, and uses no open file. */
+  abstract static class OnNames<T> extends Operation<T> {
+    final List<Location> names;
+
+    OnNames(Command command, T op, FeatureLevel level, List<Location> names, Trait... traits) {
+      super(command, op, level, WRITERS, traits);
+      this.names = names;
     }
 
     @Override
     public void validate() {
-      checkLocation(op.getLocation());
+      names.forEach(Checks::checkLocation);
     }
 
     @Override
     public void checkScope(Confined user) {}
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      names.forEach(footprint::name);
+    }
+  }
+
+  /** A command that creates an empty file, and never replaces one. */
+  abstract static class Creating<T> extends OnNames<T> {
+    Creating(Command command, T op, FeatureLevel level, Location name) {
+      super(command, op, level, List.of(name));
+    }
+
+    @Override
+    public Charge cost() {
+      return grows(0);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.newName(names.getFirst());
+    }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {
+      quotas.named(names.getFirst(), 0);
+    }
+  }
+
+  static final class CreateOp extends Creating<Create> {
+    CreateOp(Command command) {
+      super(
+          command,
+          command.getCreate(),
+          FeatureLevel.BEFORE_LEVELS,
+          command.getCreate().getLocation());
+    }
 
     @Override
     public Charge cost() {
@@ -125,14 +168,13 @@ final class DirectoryOperations {
     }
   }
 
-  static final class MkdirOp extends Operation<Mkdir> {
+  static final class MkdirOp extends Creating<Mkdir> {
     MkdirOp(Command command) {
-      super(command, command.getMkdir(), FeatureLevel.BEFORE_LEVELS, WRITERS);
-    }
-
-    @Override
-    public void validate() {
-      checkLocation(op.getLocation());
+      super(
+          command,
+          command.getMkdir(),
+          FeatureLevel.BEFORE_LEVELS,
+          command.getMkdir().getLocation());
     }
 
     @Override
@@ -148,31 +190,25 @@ final class DirectoryOperations {
     }
 
     @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.newName(op.getLocation());
-    }
-
-    @Override
     public Outcome apply(Effects effects) {
       return effects.names().mkdir(op);
     }
-
-    @Override
-    void forecast(QuotaForecast quotas, long sharedBytes) {
-      quotas.named(op.getLocation(), 0);
-    }
   }
 
-  static final class SymlinkOp extends Operation<Symlink> {
+  static final class SymlinkOp extends Creating<Symlink> {
     private static final int TARGET_BYTES_MAX = 4095;
 
     SymlinkOp(Command command) {
-      super(command, command.getSymlink(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+      super(
+          command,
+          command.getSymlink(),
+          FeatureLevel.BEFORE_LEVELS,
+          command.getSymlink().getLocation());
     }
 
     @Override
     public void validate() {
-      checkLocation(op.getLocation());
+      super.validate();
       String target = op.getTarget();
       if (target.isEmpty() || target.indexOf('\0') >= 0) {
         throw new Refused(Errno.EINVAL, Reason.SYMLINK_TARGET_MISSING);
@@ -183,37 +219,20 @@ final class DirectoryOperations {
     }
 
     @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return grows(0);
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.newName(op.getLocation());
-    }
-
-    @Override
     public Outcome apply(Effects effects) {
       return effects.names().symlink(op);
     }
-
-    @Override
-    void forecast(QuotaForecast quotas, long sharedBytes) {
-      quotas.named(op.getLocation(), 0);
-    }
   }
 
-  static final class MakeNodeOp extends Operation<MakeNode> {
+  static final class MakeNodeOp extends Creating<MakeNode> {
     MakeNodeOp(Command command) {
-      super(command, command.getMakeNode(), FeatureLevel.POSIX, WRITERS);
+      super(
+          command, command.getMakeNode(), FeatureLevel.POSIX, command.getMakeNode().getLocation());
     }
 
     @Override
     public void validate() {
-      checkLocation(op.getLocation());
+      super.validate();
       switch (op.getType()) {
         case REGULAR, FIFO, SOCKET, CHARACTER_DEVICE, BLOCK_DEVICE -> {}
         case DIRECTORY, SYMLINK, FILE_TYPE_UNKNOWN, UNRECOGNIZED ->
@@ -222,22 +241,12 @@ final class DirectoryOperations {
     }
 
     @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return grows(0);
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.newName(op.getLocation());
-    }
-
-    @Override
     public Outcome apply(Effects effects) {
       return effects.names().makeNode(op);
     }
+
+    @Override
+    void forecast(QuotaForecast quotas, long sharedBytes) {}
   }
 
   static final class LinkOp extends Operation<Link> {
@@ -350,32 +359,24 @@ final class DirectoryOperations {
     }
   }
 
-  static final class UnlinkOp extends Operation<Unlink> {
+  static final class UnlinkOp extends OnNames<Unlink> {
     UnlinkOp(Command command) {
       super(
           command,
           command.getUnlink(),
           command.getUnlink().hasExpected() ? FeatureLevel.OBJECTS : FeatureLevel.BEFORE_LEVELS,
-          WRITERS);
+          List.of(command.getUnlink().getLocation()));
     }
 
     @Override
     public void validate() {
-      checkLocation(op.getLocation());
+      super.validate();
       checkExpected(op.getExpected());
     }
 
     @Override
-    public void checkScope(Confined user) {}
-
-    @Override
     public Charge cost() {
       return frees();
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.name(op.getLocation());
     }
 
     @Override
@@ -384,27 +385,18 @@ final class DirectoryOperations {
     }
   }
 
-  static final class RmdirOp extends Operation<Rmdir> {
+  static final class RmdirOp extends OnNames<Rmdir> {
     RmdirOp(Command command) {
-      super(command, command.getRmdir(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+      super(
+          command,
+          command.getRmdir(),
+          FeatureLevel.BEFORE_LEVELS,
+          List.of(command.getRmdir().getLocation()));
     }
-
-    @Override
-    public void validate() {
-      checkLocation(op.getLocation());
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
 
     @Override
     public Charge cost() {
       return frees();
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.name(op.getLocation());
     }
 
     @Override
@@ -418,29 +410,19 @@ final class DirectoryOperations {
     }
   }
 
-  static final class RenameOp extends Operation<Rename> {
+  static final class RenameOp extends OnNames<Rename> {
     RenameOp(Command command) {
-      super(command, command.getRename(), FeatureLevel.BEFORE_LEVELS, WRITERS, Trait.MOVES_NAMES);
+      super(
+          command,
+          command.getRename(),
+          FeatureLevel.BEFORE_LEVELS,
+          List.of(command.getRename().getFrom(), command.getRename().getTo()),
+          Trait.MOVES_NAMES);
     }
-
-    @Override
-    public void validate() {
-      checkLocation(op.getFrom());
-      checkLocation(op.getTo());
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
 
     @Override
     public Charge cost() {
       return adjusts(0);
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.name(op.getFrom());
-      footprint.name(op.getTo());
     }
 
     @Override
@@ -459,29 +441,19 @@ final class DirectoryOperations {
     }
   }
 
-  static final class ExchangeOp extends Operation<Exchange> {
+  static final class ExchangeOp extends OnNames<Exchange> {
     ExchangeOp(Command command) {
-      super(command, command.getExchange(), FeatureLevel.POSIX, WRITERS, Trait.MOVES_NAMES);
+      super(
+          command,
+          command.getExchange(),
+          FeatureLevel.POSIX,
+          List.of(command.getExchange().getFirst(), command.getExchange().getSecond()),
+          Trait.MOVES_NAMES);
     }
-
-    @Override
-    public void validate() {
-      checkLocation(op.getFirst());
-      checkLocation(op.getSecond());
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
 
     @Override
     public Charge cost() {
       return adjusts(0);
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.name(op.getFirst());
-      footprint.name(op.getSecond());
     }
 
     @Override

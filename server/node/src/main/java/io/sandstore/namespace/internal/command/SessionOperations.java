@@ -33,25 +33,43 @@ import java.util.Set;
 final class SessionOperations {
   private SessionOperations() {}
 
-  static final class OpenSessionOp extends Operation<OpenSession> {
+  /** A client's command that changes what it holds, but no file that has a name. */
+  abstract static class OnSession<T> extends Operation<T> {
+    OnSession(Command command, T op, FeatureLevel level, Set<Role> roles) {
+      super(command, op, level, roles, Trait.UNAUDITED);
+    }
+
+    @Override
+    public void checkScope(Confined user) {}
+
+    @Override
+    final void footprint(CommandFootprint footprint) {}
+  }
+
+  /** A command that only renews or releases what the client holds. */
+  abstract static class Upkeep<T> extends OnSession<T> {
+    Upkeep(Command command, T op, FeatureLevel level, Set<Role> roles) {
+      super(command, op, level, roles);
+    }
+
+    @Override
+    public final Charge cost() {
+      return frees();
+    }
+  }
+
+  static final class OpenSessionOp extends OnSession<OpenSession> {
     OpenSessionOp(Command command) {
-      super(
-          command, command.getOpenSession(), FeatureLevel.BEFORE_LEVELS, READERS, Trait.UNAUDITED);
+      super(command, command.getOpenSession(), FeatureLevel.BEFORE_LEVELS, READERS);
     }
 
     @Override
     public void validate() {}
 
     @Override
-    public void checkScope(Confined user) {}
-
-    @Override
     public Charge cost() {
       return charge(Charge.Growth.FREES, 0);
     }
-
-    @Override
-    void footprint(CommandFootprint footprint) {}
 
     @Override
     public Outcome apply(Effects effects) {
@@ -61,9 +79,9 @@ final class SessionOperations {
     }
   }
 
-  static final class KeepSessionOp extends Operation<KeepSession> {
+  static final class KeepSessionOp extends Upkeep<KeepSession> {
     KeepSessionOp(Command command) {
-      super(command, command.getKeepSession(), FeatureLevel.LOCKS, READERS, Trait.UNAUDITED);
+      super(command, command.getKeepSession(), FeatureLevel.LOCKS, READERS);
     }
 
     @Override
@@ -72,42 +90,20 @@ final class SessionOperations {
     }
 
     @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return frees();
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {}
-
-    @Override
     public Outcome apply(Effects effects) {
       return Outcome.getDefaultInstance(); // Every command renews its session.
     }
   }
 
-  static final class CloseSessionOp extends Operation<CloseSession> {
+  static final class CloseSessionOp extends Upkeep<CloseSession> {
     CloseSessionOp(Command command) {
-      super(command, command.getCloseSession(), FeatureLevel.BASE, READERS, Trait.UNAUDITED);
+      super(command, command.getCloseSession(), FeatureLevel.BASE, READERS);
     }
 
     @Override
     public void validate() {
       checkId("session", op.getSession());
     }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return frees();
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {}
 
     @Override
     public Outcome apply(Effects effects) {
@@ -133,13 +129,12 @@ final class SessionOperations {
     }
   }
 
-  static final class ReserveInodesOp extends Operation<ReserveInodes> {
+  static final class ReserveInodesOp extends OnSession<ReserveInodes> {
     /** Numbers that one {@code ReserveInodes} may take. */
     private static final int RESERVED_MAX = 4096;
 
     ReserveInodesOp(Command command) {
-      super(
-          command, command.getReserveInodes(), FeatureLevel.RELEASE_0_3, WRITERS, Trait.UNAUDITED);
+      super(command, command.getReserveInodes(), FeatureLevel.RELEASE_0_3, WRITERS);
     }
 
     @Override
@@ -149,15 +144,9 @@ final class SessionOperations {
     }
 
     @Override
-    public void checkScope(Confined user) {}
-
-    @Override
     public Charge cost() {
       return grows(0);
     }
-
-    @Override
-    void footprint(CommandFootprint footprint) {}
 
     @Override
     public Outcome apply(Effects effects) {
@@ -165,14 +154,9 @@ final class SessionOperations {
     }
   }
 
-  static final class LockFileOp extends Operation<LockFile> {
+  static final class LockFileOp extends OnSession<LockFile> {
     LockFileOp(Command command) {
-      super(
-          command,
-          command.getLockFile(),
-          FeatureLevel.LOCKS,
-          rolesFor(command.getLockFile()),
-          Trait.UNAUDITED);
+      super(command, command.getLockFile(), FeatureLevel.LOCKS, rolesFor(command.getLockFile()));
     }
 
     @Override
@@ -206,9 +190,6 @@ final class SessionOperations {
     }
 
     @Override
-    void footprint(CommandFootprint footprint) {}
-
-    @Override
     public Outcome apply(Effects effects) {
       return effects.locks().lock(command);
     }
@@ -227,9 +208,9 @@ final class SessionOperations {
     }
   }
 
-  static final class CancelLockOp extends Operation<CancelLock> {
+  static final class CancelLockOp extends Upkeep<CancelLock> {
     CancelLockOp(Command command) {
-      super(command, command.getCancelLock(), FeatureLevel.LOCKS, READERS, Trait.UNAUDITED);
+      super(command, command.getCancelLock(), FeatureLevel.LOCKS, READERS);
     }
 
     @Override
@@ -237,17 +218,6 @@ final class SessionOperations {
       checkSession(command);
       checkId("inode", op.getInode());
     }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return frees();
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {}
 
     @Override
     public Outcome apply(Effects effects) {
@@ -271,7 +241,7 @@ final class SessionOperations {
     }
   }
 
-  static final class RetainOrphansOp extends Operation<RetainOrphans> {
+  static final class RetainOrphansOp extends Upkeep<RetainOrphans> {
     /** Files that one {@code RetainOrphans} may name. */
     private static final int RETAINED_MAX = 4096;
 
@@ -280,8 +250,7 @@ final class SessionOperations {
           command,
           command.getRetainOrphans(),
           FeatureLevel.BEFORE_LEVELS,
-          command.getRetainOrphans().getLowestBlock() == 0 ? READERS : WRITERS,
-          Trait.UNAUDITED);
+          command.getRetainOrphans().getLowestBlock() == 0 ? READERS : WRITERS);
     }
 
     @Override
@@ -292,17 +261,6 @@ final class SessionOperations {
         throw new Refused(Errno.EINVAL, Reason.NO_SUCH_BLOCK, op.getLowestBlock());
       }
     }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return frees();
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {}
 
     @Override
     public Outcome apply(Effects effects) {

@@ -5,6 +5,9 @@ import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 import io.sandstore.host.Subject.Role;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.command.Charge.Growth;
+import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeSync;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -17,13 +20,37 @@ import io.sandstore.wire.Fault;
 import io.sandstore.wire.Location;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Stream;
 
 /** A command that can walk a whole tree, or changes a directory's snapshots. */
 abstract class TreeOperation<T> extends Operation<T> {
-  TreeOperation(Command command, T op, FeatureLevel level, Set<Role> roles, Trait... traits) {
+  private final Growth growth;
+
+  /** A command that grows the state copies a tree, within {@code Command.heap_bytes_max}. */
+  TreeOperation(
+      Command command, T op, FeatureLevel level, Set<Role> roles, Growth growth, Trait... traits) {
     super(command, op, level, roles, traits);
+    this.growth = growth;
+  }
+
+  /** Trees are given by path. */
+  @Override
+  public void checkScope(Confined user) {}
+
+  @Override
+  public final Charge cost() {
+    return switch (growth) {
+      case GROWS -> grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
+      case ADJUSTS -> adjusts(0);
+      case FREES -> frees();
+    };
+  }
+
+  @Override
+  public final OptionalLong heapLimit() {
+    return growth == Growth.GROWS ? OptionalLong.of(command.getHeapBytesMax()) : super.heapLimit();
   }
 
   @Override
@@ -67,8 +94,8 @@ abstract class TreeOperation<T> extends Operation<T> {
 
   /** A command that replaces or deletes trees, provided that its snapshot or clone exists. */
   abstract static class Replacing<T> extends TreeOperation<T> {
-    Replacing(Command command, T op, FeatureLevel level, Set<Role> roles) {
-      super(command, op, level, roles);
+    Replacing(Command command, T op, FeatureLevel level, Set<Role> roles, Growth growth) {
+      super(command, op, level, roles, growth);
     }
 
     @Override

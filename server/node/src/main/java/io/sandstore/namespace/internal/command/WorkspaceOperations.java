@@ -5,6 +5,7 @@ import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.command.Charge.Growth;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
 import io.sandstore.namespace.internal.effect.TreeCopies;
@@ -42,7 +43,7 @@ final class WorkspaceOperations {
     private static final long TTL_MS_MAX = 36_525L * 86_400_000;
 
     CreateSnapshotOp(Command command) {
-      super(command, command.getCreateSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS);
+      super(command, command.getCreateSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.GROWS);
     }
 
     @Override
@@ -50,14 +51,6 @@ final class WorkspaceOperations {
       validateTrees();
       checkName(op.getName());
       checkLimit("snapshot lifetime in ms", op.getTtlMs(), TTL_MS_MAX);
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
     }
 
     @Override
@@ -74,16 +67,11 @@ final class WorkspaceOperations {
     public List<Location> treesRead() {
       return List.of(op.getDirectory());
     }
-
-    @Override
-    public OptionalLong heapLimit() {
-      return OptionalLong.of(command.getHeapBytesMax());
-    }
   }
 
   static final class DeleteSnapshotOp extends TreeOperation<DeleteSnapshot> {
     DeleteSnapshotOp(Command command) {
-      super(command, command.getDeleteSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS);
+      super(command, command.getDeleteSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.FREES);
     }
 
     @Override
@@ -91,14 +79,6 @@ final class WorkspaceOperations {
       validateTrees();
       checkLocation(op.getDirectory());
       checkName(op.getName());
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return frees();
     }
 
     @Override
@@ -114,21 +94,13 @@ final class WorkspaceOperations {
 
   static final class RestoreSnapshotOp extends TreeOperation.Replacing<RestoreSnapshot> {
     RestoreSnapshotOp(Command command) {
-      super(command, command.getRestoreSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS);
+      super(command, command.getRestoreSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.GROWS);
     }
 
     @Override
     public void validate() {
       validateTrees();
       checkName(op.getName());
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
     }
 
     @Override
@@ -152,11 +124,6 @@ final class WorkspaceOperations {
     }
 
     @Override
-    public OptionalLong heapLimit() {
-      return OptionalLong.of(command.getHeapBytesMax());
-    }
-
-    @Override
     public boolean changesPermissions() {
       return true;
     }
@@ -164,21 +131,13 @@ final class WorkspaceOperations {
 
   static final class CloneTreeOp extends TreeOperation<CloneTree> {
     CloneTreeOp(Command command) {
-      super(command, command.getCloneTree(), FeatureLevel.RELEASE_0_3, WRITERS);
+      super(command, command.getCloneTree(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.GROWS);
     }
 
     @Override
     public void validate() {
       validateTrees();
       checkLocation(op.getTarget());
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
     }
 
     @Override
@@ -197,11 +156,6 @@ final class WorkspaceOperations {
     }
 
     @Override
-    public OptionalLong heapLimit() {
-      return OptionalLong.of(command.getHeapBytesMax());
-    }
-
-    @Override
     Inode openTop(NamespaceState state, Location top, Access caller) {
       return TreeWalk.directory(state, top, caller);
     }
@@ -209,21 +163,13 @@ final class WorkspaceOperations {
 
   static final class PromoteCloneOp extends TreeOperation.Replacing<PromoteClone> {
     PromoteCloneOp(Command command) {
-      super(command, command.getPromoteClone(), FeatureLevel.RELEASE_0_3, WRITERS);
+      super(command, command.getPromoteClone(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.GROWS);
     }
 
     @Override
     public void validate() {
       validateTrees();
       checkLimit("version length", op.getVersion().size(), TreeVersion.BYTES);
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
     }
 
     @Override
@@ -248,11 +194,6 @@ final class WorkspaceOperations {
     }
 
     @Override
-    public OptionalLong heapLimit() {
-      return OptionalLong.of(command.getHeapBytesMax());
-    }
-
-    @Override
     public boolean changesPermissions() {
       return true;
     }
@@ -260,20 +201,12 @@ final class WorkspaceOperations {
 
   static final class DiscardCloneOp extends TreeOperation.Replacing<DiscardClone> {
     DiscardCloneOp(Command command) {
-      super(command, command.getDiscardClone(), FeatureLevel.RELEASE_0_3, WRITERS);
+      super(command, command.getDiscardClone(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.FREES);
     }
 
     @Override
     public void validate() {
       validateTrees();
-    }
-
-    @Override
-    public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return frees();
     }
 
     @Override
@@ -300,7 +233,13 @@ final class WorkspaceOperations {
 
   static final class SetQuotaOp extends TreeOperation<SetQuota> {
     SetQuotaOp(Command command) {
-      super(command, command.getSetQuota(), FeatureLevel.RELEASE_0_3, ADMINS, Trait.SETS_QUOTA);
+      super(
+          command,
+          command.getSetQuota(),
+          FeatureLevel.RELEASE_0_3,
+          ADMINS,
+          Growth.ADJUSTS,
+          Trait.SETS_QUOTA);
     }
 
     @Override
@@ -313,11 +252,6 @@ final class WorkspaceOperations {
     @Override
     public void checkScope(Confined user) {
       throw Confined.notForUsers();
-    }
-
-    @Override
-    public Charge cost() {
-      return adjusts(0);
     }
 
     @Override
