@@ -64,6 +64,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * The file system's replicated state machine. The same commands in the same order produce the same
@@ -101,8 +102,7 @@ public final class Namespace implements StateMachine, Catalog {
   private final Optional<Executor> other;
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
   private final Contents contents;
-  private final CacheEviction cache;
-  private final CacheAccounting cacheSpace;
+  private final CacheSpace cacheSpace;
   private final TreeCopies treeCopies;
   private final CommandExecutor commands;
   private final Queries queries;
@@ -165,8 +165,8 @@ public final class Namespace implements StateMachine, Catalog {
     this.treeCopies = new TreeCopies(state);
     Names names = new Names(state, contents);
     LockCommands lockCommands = new LockCommands(state);
-    this.cache = new CacheEviction(state, names, treeCopies);
-    this.cacheSpace = new CacheAccounting(state, lock.readLock());
+    CacheEviction cache = new CacheEviction(state, names, treeCopies);
+    this.cacheSpace = new CacheSpace(state, cache, lock.readLock());
     this.commands = new CommandExecutor(state, contents, names, cache, lockCommands);
     this.queries = new Queries(state, lockCommands);
   }
@@ -242,12 +242,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns true if this member still has the outcome of this exact request. */
   public boolean hasAnswered(Command command) {
-    lock.readLock().lock();
-    try {
-      return state.sessions.hasAnswered(command);
-    } finally {
-      lock.readLock().unlock();
-    }
+    return reading(n -> n.sessions.hasAnswered(command));
   }
 
   /**
@@ -444,23 +439,17 @@ public final class Namespace implements StateMachine, Catalog {
    * next to a hidden entry. One rejected change would take all later ones of that mount with it.
    */
   public boolean allowsWriteBack(long directory, int uid) {
-    return reading(
-        n -> {
-          Inode inode = n.tree.inodes.get(directory);
-          return inode != null
-              && inode.project() == 0
-              && n.quotas.limits(0, uid).isEmpty()
-              && n.tree.snapshotsOf(inode).isEmpty();
-        });
+    return matches(
+        directory,
+        inode ->
+            inode.project() == 0
+                && state.quotas.limits(0, uid).isEmpty()
+                && state.tree.snapshotsOf(inode).isEmpty());
   }
 
   /** Returns true if a directory quota covers this inode. */
   public boolean isUnderQuota(long inode) {
-    return reading(
-        n ->
-            Optional.ofNullable(n.tree.inodes.get(inode))
-                .filter(found -> found.project() != 0)
-                .isPresent());
+    return matches(inode, found -> found.project() != 0);
   }
 
   /** Returns commands that delete snapshots which have expired at a cluster age. */
@@ -470,11 +459,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns true for a file that shares its extents with a snapshot or clone. */
   public boolean isCloned(long inode) {
-    return reading(
-        n ->
-            Optional.ofNullable(n.tree.inodes.get(inode))
-                .filter(file -> file.has(Inode.CLONED))
-                .isPresent());
+    return matches(inode, file -> file.has(Inode.CLONED));
   }
 
   /** Returns the uid and groups that apply to these credentials, or empty if none do. */
@@ -543,12 +528,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Scans up to {@code look} directory entries after a position for cache files. */
   public CacheFiles.Page cacheFiles(CacheFiles.Position after, int look) {
-    return cacheFiles(after, look, 0);
-  }
-
-  /** Also returns the empty directories that may be evicted and were last changed before a date. */
-  public CacheFiles.Page cacheFiles(CacheFiles.Position after, int look, long emptyBeforeMs) {
-    return reading(n -> cache.page(after, look, emptyBeforeMs));
+    return cacheSpace.cacheFiles(after, look, 0);
   }
 
   /** Returns the evictor's view of this namespace. Not a stable API. */
@@ -558,12 +538,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns one of a file's blocks that no member holds, if it has any. */
   public OptionalLong blockWithoutReplica(long inode) {
-    return reading(
-        n ->
-            n.extents.touching(inode, 0, Long.MAX_VALUE).values().stream()
-                .mapToLong(Keys.Run::block)
-                .filter(block -> n.blocks.where(n.blocks.require(block)) == 0)
-                .findFirst());
+    return cacheSpace.blockWithoutReplica(inode);
   }
 
   /** Returns the wall-clock time of the last command. */
@@ -788,6 +763,10 @@ public final class Namespace implements StateMachine, Catalog {
     } finally {
       lock.readLock().unlock();
     }
+  }
+
+  private boolean matches(long id, Predicate<Inode> test) {
+    return reading(n -> Optional.ofNullable(n.tree.inodes.get(id)).filter(test).isPresent());
   }
 
   private <T> T reading(Function<NamespaceState, T> read) {

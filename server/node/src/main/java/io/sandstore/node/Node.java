@@ -12,7 +12,6 @@ import io.sandstore.node.internal.admission.Admission;
 import io.sandstore.node.internal.admission.Budget;
 import io.sandstore.node.internal.auth.Login;
 import io.sandstore.node.internal.eviction.CacheUses;
-import io.sandstore.node.internal.eviction.CacheView;
 import io.sandstore.node.internal.eviction.Evictor;
 import io.sandstore.node.internal.extent.ExtentRewriter;
 import io.sandstore.node.internal.extent.ExtentView;
@@ -256,7 +255,7 @@ public final class Node implements Closeable {
             host,
             router,
             commands,
-            new CacheView(namespace),
+            namespace.cacheSpace(),
             blocks,
             budget,
             uses,

@@ -34,7 +34,6 @@ final class CachePressure {
   private record Gone(long atNanos, long blockBytes, long indexBytes) {}
 
   private final Clock clock;
-  private final CacheView namespace;
   private final CacheSpace space;
   private final BlockPlane blocks;
   private final Budget budget;
@@ -44,14 +43,13 @@ final class CachePressure {
 
   CachePressure(
       Clock clock,
-      CacheView namespace,
+      CacheSpace space,
       BlockPlane blocks,
       Budget budget,
       int highPercent,
       boolean inMemory) {
     this.clock = clock;
-    this.namespace = namespace;
-    this.space = namespace.cacheSpace();
+    this.space = space;
     this.blocks = blocks;
     this.budget = budget;
     this.highPercent = highPercent;
@@ -111,7 +109,7 @@ final class CachePressure {
 
   /** A disk's reserve is no capacity: a large one would stop writers below the mark. */
   private Fill blockSpace() throws IOException, InterruptedException {
-    int members = Math.max(1, namespace.configuration().getMembersCount());
+    int members = Math.max(1, space.configuration().getMembersCount());
     BlockPlane.Capacity capacity = blocks.pooledCapacity(members);
     int replicas = blocks.replicas(members);
     long used = capacity.totalBytes() - capacity.freeBytes();
@@ -121,7 +119,7 @@ final class CachePressure {
 
   /** As in {@link Budget}, the index counts only with metadata on disk. */
   private long indexBytes() {
-    return namespace.isOnDisk() ? blocks.indexBytes() : 0;
+    return space.isOnDisk() ? blocks.indexBytes() : 0;
   }
 
   private long indexBytesPerBlock() {
@@ -130,7 +128,7 @@ final class CachePressure {
 
   /** Returns true if evicting a file may free something that is needed. */
   boolean helps(CacheFile file, Map<Resource, Long> needs) {
-    if ((needs.containsKey(Resource.HEAP) && (file.size() > 0 || !namespace.isOnDisk()))
+    if ((needs.containsKey(Resource.HEAP) && (file.size() > 0 || !space.isOnDisk()))
         || needs.containsKey(Resource.BLOCKS)) {
       return true;
     }

@@ -34,20 +34,18 @@ final class EmptiedDirectories {
   private record Emptied(long atNanos, long changedMs) {}
 
   private final Clock clock;
-  private final CacheView namespace;
   private final CacheSpace space;
   private final Map<Long, Emptied> emptied = new HashMap<>();
 
-  EmptiedDirectories(Clock clock, CacheView namespace) {
+  EmptiedDirectories(Clock clock, CacheSpace space) {
     this.clock = clock;
-    this.namespace = namespace;
-    this.space = namespace.cacheSpace();
+    this.space = space;
   }
 
   /** Records a directory from which something was evicted, if it is empty now. */
   void add(long directory) {
     if (emptied.size() < TRACKED_MAX && space.parentIfEmpty(directory) != 0) {
-      emptied.put(directory, new Emptied(clock.nanos(), namespace.changedMs(directory)));
+      emptied.put(directory, new Emptied(clock.nanos(), space.changedMs(directory)));
     }
   }
 
@@ -57,7 +55,7 @@ final class EmptiedDirectories {
     Set<Long> due = new HashSet<>();
     emptied.forEach(
         (directory, when) -> {
-          if (when.atNanos - dueNanos <= 0 && when.changedMs == namespace.changedMs(directory)) {
+          if (when.atNanos - dueNanos <= 0 && when.changedMs == space.changedMs(directory)) {
             due.add(directory);
           }
         });

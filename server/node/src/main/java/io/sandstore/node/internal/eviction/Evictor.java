@@ -6,6 +6,7 @@ import io.sandstore.host.Host;
 import io.sandstore.namespace.CacheFiles;
 import io.sandstore.namespace.CacheFiles.CacheFile;
 import io.sandstore.namespace.CommandCheck;
+import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.namespace.internal.CacheSpace.Fill;
 import io.sandstore.namespace.internal.CacheSpace.Kind;
 import io.sandstore.namespace.internal.CacheSpace.Resource;
@@ -119,7 +120,7 @@ public final class Evictor extends PeriodicJob {
   private final Host host;
   private final Cluster cluster;
   private final CommandLog commands;
-  private final CacheView namespace;
+  private final CacheSpace namespace;
   private final BlockPlane blocks;
   private final CacheUses uses;
   private final NodeConfig.Cache config;
@@ -144,7 +145,7 @@ public final class Evictor extends PeriodicJob {
       Host host,
       Cluster cluster,
       CommandLog commands,
-      CacheView namespace,
+      CacheSpace namespace,
       BlockPlane blocks,
       Budget budget,
       CacheUses uses,
@@ -339,7 +340,7 @@ public final class Evictor extends PeriodicJob {
   }
 
   private List<Fill> scarceQuotas(MutateOrBuilder request) {
-    List<Fill> fills = namespace.cacheSpace().quotasAfter(request);
+    List<Fill> fills = namespace.quotasAfter(request);
     return fills.isEmpty()
         ? fills
         : fills.stream()

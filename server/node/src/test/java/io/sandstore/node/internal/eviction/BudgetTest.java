@@ -59,7 +59,7 @@ class BudgetTest {
       assertThat(budget.shortage(new Cost(Cost.Kind.FREES, 1000, 0))).isEmpty();
       assertThat(budget.shortage(new Cost(Cost.Kind.FREES, indexBytes / 10, 0))).isPresent();
       CachePressure pressure =
-          new CachePressure(host.clock(), new CacheView(namespace), blocks, budget, 90, false);
+          new CachePressure(host.clock(), namespace.cacheSpace(), blocks, budget, 90, false);
       assertThat(pressure.needs(false)).containsOnlyKeys(CacheSpace.Resource.HEAP);
     }
   }
