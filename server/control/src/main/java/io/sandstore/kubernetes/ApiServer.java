@@ -1,7 +1,7 @@
 package io.sandstore.kubernetes;
 
+import io.sandstore.host.jvm.CaBundle;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -9,12 +9,8 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManagerFactory;
 
 /** That of the Kubernetes which this node is a pod of, as the pod's service account. */
 public final class ApiServer {
@@ -56,19 +52,8 @@ public final class ApiServer {
 
   /** Trusts the cluster's own authority and nobody else. */
   private static SSLContext trusted() throws IOException, GeneralSecurityException {
-    KeyStore authorities = KeyStore.getInstance(KeyStore.getDefaultType());
-    authorities.load(null, null);
-    try (InputStream in = Files.newInputStream(ACCOUNT.resolve("ca.crt"))) {
-      int i = 0;
-      for (Certificate ca : CertificateFactory.getInstance("X.509").generateCertificates(in)) {
-        authorities.setCertificateEntry("ca" + i++, ca);
-      }
-    }
-    TrustManagerFactory trust =
-        TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-    trust.init(authorities);
     SSLContext context = SSLContext.getInstance("TLS");
-    context.init(null, trust.getTrustManagers(), null);
+    context.init(null, CaBundle.trustManagers(ACCOUNT.resolve("ca.crt")), null);
     return context;
   }
 }

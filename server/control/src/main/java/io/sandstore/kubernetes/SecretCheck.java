@@ -1,12 +1,12 @@
 package io.sandstore.kubernetes;
 
 import io.sandstore.host.Subject;
+import io.sandstore.host.jvm.CaBundle;
 import io.sandstore.host.jvm.Certificates;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
 /** Finds the reasons why pods could not work with the certificates of a user's own Secrets. */
@@ -121,15 +120,9 @@ public final class SecretCheck {
   }
 
   private void verifyTrust(TlsSecret secret, List<X509Certificate> chain, TlsSecret peer)
-      throws IOException, GeneralSecurityException {
-    KeyStore authorities = KeyStore.getInstance("PKCS12");
-    authorities.load(null, null);
-    for (X509Certificate ca : Certificates.read(directory.resolve(peer.name()).resolve("ca.crt"))) {
-      authorities.setCertificateEntry("ca" + authorities.size(), ca);
-    }
-    TrustManagerFactory factory = TrustManagerFactory.getInstance("PKIX");
-    factory.init(authorities);
-    X509TrustManager trust = (X509TrustManager) factory.getTrustManagers()[0];
+      throws IOException {
+    Path authorities = directory.resolve(peer.name()).resolve("ca.crt");
+    X509TrustManager trust = (X509TrustManager) CaBundle.trustManagers(authorities)[0];
     X509Certificate[] presented = chain.toArray(X509Certificate[]::new);
     try {
       trust.checkClientTrusted(presented, "UNKNOWN");

@@ -141,20 +141,13 @@ public final class Authority {
     new SecureRandom().nextBytes(chance);
     String name = cluster.isEmpty() ? "sand-" + HexFormat.of().formatHex(chance) : cluster;
     new Subject(name, Subject.Role.ADMIN, "any"); // refuses what no certificate could say
-    createPrivately(home);
+    PrivateFiles.createDirectory(home);
     if (isIn(home)) {
       throw new IOException("cannot create the CA: " + home.resolve(FILE) + " already exists");
     }
     Authority authority = new Authority(home);
     authority.addAuthority(name);
     return authority;
-  }
-
-  private static void createPrivately(Path directory) throws IOException {
-    if (!Files.isDirectory(directory)) {
-      Files.createDirectories(directory.toAbsolutePath().getParent());
-      Files.createDirectory(directory, OWNERS_DIRECTORY);
-    }
   }
 
   /** What the cluster is called in certificates. */
@@ -273,13 +266,8 @@ public final class Authority {
         key = made.getKey("0", PASSWORD.toCharArray()).getEncoded();
         certificate = made.getCertificate("0");
       }
-      createPrivately(own);
-      write(own.resolve(Certificates.AUTHORITIES), pem(authorities(before)));
-      if (Files.exists(home.resolve(Certificates.REVOKED))) {
-        write(
-            own.resolve(Certificates.REVOKED),
-            Files.readAllBytes(home.resolve(Certificates.REVOKED)));
-      }
+      PrivateFiles.createDirectory(own);
+      publishTo(own, pem(authorities(before)));
       List<X509Certificate> earlier = lasting(own);
       if (!earlier.isEmpty()) {
         write(own.resolve(BEFORE), pem(earlier));
@@ -298,7 +286,7 @@ public final class Authority {
   private static Certificate recertify(
       Path member, byte[] key, Path store, String signer, List<String> contents)
       throws IOException, GeneralSecurityException {
-    Certificate old = Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst();
+    Certificate old = certificate(member);
     Key own = KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(key));
     KeyStore keys = open(store);
     keys.setKeyEntry("0", own, PASSWORD.toCharArray(), new Certificate[] {old});
@@ -338,7 +326,7 @@ public final class Authority {
   public void renew() throws IOException {
     for (Path member : members()) {
       Subject subject = subject(member);
-      naming(hostsOf(member)).issue(subject.role(), subject.name());
+      naming(hosts(certificate(member))).issue(subject.role(), subject.name());
     }
   }
 
@@ -347,7 +335,7 @@ public final class Authority {
     for (Path member : members()) {
       Subject subject = subject(member);
       boolean keepKey = subject.role() == Subject.Role.NODE;
-      naming(hostsOf(member)).issue(subject, A_LITTLE_AGO, validityDays(), keepKey);
+      naming(hosts(certificate(member))).issue(subject, A_LITTLE_AGO, validityDays(), keepKey);
     }
   }
 
@@ -390,9 +378,7 @@ public final class Authority {
       X509Certificate newest = (X509Certificate) store.getCertificate(aliases.getFirst());
       for (Path member : members()) {
         try {
-          Certificates.read(member.resolve(Certificates.CERTIFICATE))
-              .getFirst()
-              .verify(newest.getPublicKey());
+          certificate(member).verify(newest.getPublicKey());
         } catch (GeneralSecurityException e) {
           throw new IllegalArgumentException(
               "%s has a certificate from an old CA: run 'sandstore certs rotate' first"
@@ -458,17 +444,21 @@ public final class Authority {
   /** Tells everybody whom to believe. */
   private void publish() throws IOException {
     byte[] all = pem(authorities());
-    Path revoked = home.resolve(Certificates.REVOKED);
     for (Path member : members()) {
-      write(member.resolve(Certificates.AUTHORITIES), all);
-      if (Files.exists(revoked)) {
-        write(member.resolve(Certificates.REVOKED), Files.readAllBytes(revoked));
-      }
+      publishTo(member, all);
     }
   }
 
-  private static List<String> hostsOf(Path member) throws IOException {
-    return hosts(Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst());
+  private void publishTo(Path member, byte[] authorities) throws IOException {
+    write(member.resolve(Certificates.AUTHORITIES), authorities);
+    Path revoked = home.resolve(Certificates.REVOKED);
+    if (Files.exists(revoked)) {
+      write(member.resolve(Certificates.REVOKED), Files.readAllBytes(revoked));
+    }
+  }
+
+  private static X509Certificate certificate(Path member) throws IOException {
+    return Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst();
   }
 
   /** Returns the DNS names and IP addresses in a certificate. */
@@ -487,9 +477,7 @@ public final class Authority {
   }
 
   private static Subject subject(Path member) throws IOException {
-    X509Certificate certificate =
-        Certificates.read(member.resolve(Certificates.CERTIFICATE)).getFirst();
-    return Certificates.named(certificate)
+    return Certificates.named(certificate(member))
         .orElseThrow(
             () -> new IOException("the certificate in " + member + " has no Sand Store identity"));
   }

@@ -11,7 +11,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.Provider;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
@@ -29,7 +28,6 @@ import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 import org.slf4j.Logger;
 
@@ -91,14 +89,7 @@ public final class Certificates {
         throw new CertificateException("all CA certificates have expired");
       }
       try {
-        KeyStore believed = KeyStore.getInstance("PKCS12");
-        believed.load(null, null);
-        for (X509Certificate authority : lasting) {
-          believed.setCertificateEntry("" + believed.size(), authority);
-        }
-        TrustManagerFactory factory = TrustManagerFactory.getInstance("PKIX");
-        factory.init(believed);
-        return (X509TrustManager) factory.getTrustManagers()[0];
+        return (X509TrustManager) CaBundle.trustManagers(lasting)[0];
       } catch (GeneralSecurityException | IOException e) {
         throw new CertificateException(e);
       }

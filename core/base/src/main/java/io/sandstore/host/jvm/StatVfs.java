@@ -4,7 +4,6 @@ import io.sandstore.host.internal.Platform;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
@@ -22,7 +21,6 @@ final class StatVfs {
   private static final int F_FILES = 40;
   private static final int F_FAVAIL = 56;
 
-  private static final Linker LINKER = Linker.nativeLinker();
   private static final Optional<MethodHandle> STATVFS = handle();
 
   private StatVfs() {}
@@ -47,19 +45,12 @@ final class StatVfs {
     }
   }
 
-  @SuppressWarnings("restricted")
   private static Optional<MethodHandle> handle() {
     if (!Platform.usesLinuxInterfaces() || ValueLayout.ADDRESS.byteSize() != 8) {
       return Optional.empty();
     }
-    return LINKER
-        .defaultLookup()
-        .find("statvfs")
-        .map(
-            symbol ->
-                LINKER.downcallHandle(
-                    symbol,
-                    FunctionDescriptor.of(
-                        ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS)));
+    return Native.handle(
+        "statvfs",
+        FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
   }
 }
