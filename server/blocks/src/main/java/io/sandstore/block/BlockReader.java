@@ -209,7 +209,7 @@ public final class BlockReader {
         // Who did not answer may have it whole.
         refusal = e.errno() == Errno.ENOENT || refusal.errno() == Errno.EAGAIN ? refusal : e;
       } catch (IOException e) {
-        silent(name);
+        markFailed(cluster, name);
         refusal = new PosixException(Errno.EAGAIN, name + " is unresponsive: " + e.getMessage());
       } finally {
         transfers.attempted(begin);
@@ -230,7 +230,8 @@ public final class BlockReader {
     }
   }
 
-  private void silent(String name) {
+  /** Makes a node suspect until it responds again. */
+  static void markFailed(Cluster cluster, String name) {
     try {
       cluster.peer(name).failed();
     } catch (IOException e) {
@@ -238,7 +239,8 @@ public final class BlockReader {
     }
   }
 
-  private boolean isSuspect(String name) {
+  /** Returns true if a node is unresponsive or has no known address. */
+  static boolean isSuspect(Cluster cluster, String name) {
     try {
       return cluster.peer(name).isSuspect();
     } catch (IOException e) {
@@ -261,7 +263,7 @@ public final class BlockReader {
       Collections.swap(first, 0, first.size() - 1);
     }
     first.addAll(rest);
-    first.sort(Comparator.comparing(this::isSuspect));
+    first.sort(Comparator.comparing(name -> isSuspect(cluster, name)));
     return first;
   }
 }

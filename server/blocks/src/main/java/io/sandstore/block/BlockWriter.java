@@ -80,7 +80,11 @@ public final class BlockWriter {
     this.ids = new BlockIds(clock, cluster);
   }
 
-  private record Copy(Member member, CompletableFuture<Boolean> stored) {}
+  private record Copy(Member member, CompletableFuture<Boolean> stored) {
+    Copy(Member member) {
+      this(member, new CompletableFuture<>());
+    }
+  }
 
   /** The members that have stored a block so far, the last failure, and whether any was ENOSPC. */
   private static final class Result {
@@ -162,10 +166,7 @@ public final class BlockWriter {
           break;
         }
         untried &= ~next;
-        List<Copy> copies =
-            topology.members(next).stream()
-                .map(member -> new Copy(member, new CompletableFuture<>()))
-                .toList();
+        List<Copy> copies = topology.members(next).stream().map(Copy::new).toList();
         all.addAll(copies);
         start(block, copies, limit);
         collect(
@@ -198,21 +199,15 @@ public final class BlockWriter {
   private long writeToFixed(Block block, Deadline deadline)
       throws IOException, InterruptedException {
     List<Member> holders = placement.of(block.id, catalog.configuration());
-    List<Copy> copies = new ArrayList<>();
-    for (Member member : holders) {
-      if (isWorthAsking(member, block)) {
-        copies.add(new Copy(member, new CompletableFuture<>()));
-      }
-    }
-    if (!isEnough(copies.stream().map(Copy::member).toList(), holders)) {
+    List<Member> asked = holders.stream().filter(member -> isWorthAsking(member, block)).toList();
+    if (!isEnough(asked, holders)) {
       leftOutUntil.clear(); // better to ask those who failed than to fail
-      copies.clear();
-      holders.forEach(member -> copies.add(new Copy(member, new CompletableFuture<>())));
+      asked = holders;
     }
     if (chain.isPresent() && !block.compacted) {
-      List<Member> asked = copies.stream().map(Copy::member).toList();
-      return send(chain.get(), block.id, block.data, block.sums, asked, holders);
+      return send(chain.get(), block, asked, holders);
     }
+    List<Copy> copies = asked.stream().map(Copy::new).toList();
     Deadline limit = later(deadline, clock.deadline(STORE_LIMIT));
     try {
       start(block, copies, limit);
@@ -263,7 +258,7 @@ public final class BlockWriter {
         having.add(member); // to store it again may take a buffer, while the data holds one
         continue;
       }
-      Copy copy = new Copy(member, new CompletableFuture<>());
+      Copy copy = new Copy(member);
       store(
           new Block(id, data, sums, false),
           copy,
@@ -280,16 +275,10 @@ public final class BlockWriter {
   }
 
   /** Down the chain: where the block is then. */
-  private long send(
-      CopyChain down,
-      long id,
-      ByteBuffer data,
-      ChunkSums sums,
-      List<Member> asked,
-      List<Member> holders)
+  private long send(CopyChain down, Block block, List<Member> asked, List<Member> holders)
       throws IOException, InterruptedException {
     List<String> order = CopyChain.order(cluster.self(), asked);
-    StoredBlock stored = down.store(id, data, sums, order);
+    StoredBlock stored = down.store(block.id, block.data, block.sums, order);
     List<Member> having =
         asked.stream().filter(member -> stored.getOnList().contains(member.getName())).toList();
     if (having.size() < asked.size()) {
@@ -299,7 +288,7 @@ public final class BlockWriter {
           .filter(member -> member.getName().equals(first))
           .forEach(member -> leaveOut(member, failure));
       if (!isEnough(having, holders)) {
-        discard(id, having, failure);
+        discard(block.id, having, failure);
         throw refusal(failure, having.size(), holders.size());
       }
     }
@@ -451,20 +440,12 @@ public final class BlockWriter {
   }
 
   private boolean isSuspect(Member member) {
-    try {
-      return cluster.peer(member.getName()).isSuspect();
-    } catch (IOException e) {
-      return true; // no address of it is known
-    }
+    return BlockReader.isSuspect(cluster, member.getName());
   }
 
   private void leaveOut(Member member, @Nullable Throwable failure) {
     if (!(failure instanceof PosixException) && !member.getName().equals(cluster.self())) {
-      try {
-        cluster.peer(member.getName()).failed();
-      } catch (IOException e) {
-        // Then nobody asks it.
-      }
+      BlockReader.markFailed(cluster, member.getName());
     }
     if (leftOutUntil.put(member.getName(), clock.nanos() + LEFT_OUT.toNanos()) == null) {
       log.info("cannot write blocks to {}: {}", member.getName(), Failures.describe(failure));

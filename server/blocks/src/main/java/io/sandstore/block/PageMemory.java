@@ -53,10 +53,6 @@ final class PageMemory {
     free = pages;
   }
 
-  int pages() {
-    return next.length;
-  }
-
   int free() {
     return free;
   }

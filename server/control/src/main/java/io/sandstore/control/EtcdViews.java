@@ -42,29 +42,23 @@ final class EtcdViews implements Views {
 
   /** Whatever lies at the key: JSON knows words, numbers and nothing; of the last none is ours. */
   private View view(String name, EtcdClient.Entry entry) throws IOException {
+    String foreign = place(name) + " is not a Sand Store record: ";
     try {
       JsonNode value = JSON.readTree(entry.value());
       Map<String, String> fields = new TreeMap<>();
       for (Map.Entry<String, JsonNode> field : value.properties()) {
         if (!field.getValue().isTextual() && !field.getValue().isNumber()) {
           throw new IOException(
-              place(name)
-                  + " is not a Sand Store record: field "
-                  + field.getKey()
-                  + " is not a string or a number");
+              foreign + "field " + field.getKey() + " is not a string or a number");
         }
         fields.put(field.getKey(), field.getValue().asText());
       }
       if (fields.isEmpty()) {
-        throw new IOException(
-            place(name)
-                + " is not a Sand Store record: expected a JSON object, found "
-                + value.getNodeType());
+        throw new IOException(foreign + "expected a JSON object, found " + value.getNodeType());
       }
       return new View(entry.revision(), fields);
     } catch (JsonProcessingException e) {
-      throw new IOException(
-          place(name) + " is not a Sand Store record: " + e.getOriginalMessage(), e);
+      throw new IOException(foreign + e.getOriginalMessage(), e);
     }
   }
 

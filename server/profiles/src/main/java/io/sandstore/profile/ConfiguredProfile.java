@@ -151,8 +151,7 @@ public record ConfiguredProfile(
 
   @Override
   public boolean isResizable() {
-    return made.log() instanceof RaftLogKind
-        && (made.blocks() instanceof FileBlocks || made.blocks() instanceof SegmentBlocks);
+    return made.log() instanceof RaftLogKind && made.blocks() instanceof FileBlocks;
   }
 
   @Override

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Set;
 
 /** {@code blocks = files}: each block a file on the disk of each of its holders. */
-final class FileBlocks implements BlockKind {
+class FileBlocks implements BlockKind {
 
   @Override
   public String name() {

@@ -7,12 +7,11 @@ import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
 import java.io.IOException;
 import java.util.List;
-import java.util.Set;
 
 /**
  * {@code blocks = segments}: many blocks in few large files on the disk of each of their holders.
  */
-final class SegmentBlocks implements BlockKind {
+final class SegmentBlocks extends FileBlocks {
 
   private static final Settings.Key SEGMENT =
       new Settings.Key(
@@ -35,21 +34,9 @@ final class SegmentBlocks implements BlockKind {
 
   @Override
   public String promise() {
-    return "data acknowledged by fsync or close is fsynced with checksums on three"
-        + " members normally, and on at least two: it survives the loss of any"
-        + " one disk, and of another after re-replication; a corrupt copy is repaired"
-        + " from another replica; many blocks share a write, an fsync and a file,"
+    return super.promise()
+        + "; many blocks share a write, an fsync and a file,"
         + " which keeps write amplification on flash low";
-  }
-
-  @Override
-  public boolean survivesRestart() {
-    return true;
-  }
-
-  @Override
-  public Set<Parts.Copies> copies() {
-    return Set.of(Parts.Copies.STAR);
   }
 
   @Override
@@ -60,11 +47,6 @@ final class SegmentBlocks implements BlockKind {
         ReplicatedBlocks.SCRUB,
         ReplicatedBlocks.COLLECT,
         ReplicatedBlocks.REBALANCE);
-  }
-
-  @Override
-  public void check(Settings settings) {
-    // Each of them is in order with any other.
   }
 
   @Override

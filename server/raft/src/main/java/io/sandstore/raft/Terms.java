@@ -37,11 +37,6 @@ final class Terms {
     }
   }
 
-  /** Index of the last entry. */
-  long last() {
-    return last;
-  }
-
   /** Term of the last entry. */
   long lastTerm() {
     return starts.lastEntry().getValue();

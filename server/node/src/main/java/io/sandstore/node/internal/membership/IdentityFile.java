@@ -1,9 +1,11 @@
 package io.sandstore.node.internal.membership;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.host.Telemetry;
 import io.sandstore.replication.Profile;
 import io.sandstore.wire.Identity;
 import java.io.IOException;
@@ -11,7 +13,6 @@ import java.io.SyncFailedException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
-import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -186,8 +187,6 @@ public final class IdentityFile {
   }
 
   private static int crc(ByteBuffer bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes.slice(HEADER_BYTES, bytes.limit() - HEADER_BYTES));
-    return (int) crc.getValue();
+    return Crc32c.of(bytes.slice(HEADER_BYTES, bytes.limit() - HEADER_BYTES), Telemetry.NONE);
   }
 }
