@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.session.Session;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.FileLock;
 import java.io.IOException;
@@ -104,7 +105,7 @@ final class Locker extends Load {
         // EPROTO: the cluster is below the level of locks, as far as who says so knows.
         case ETIMEDOUT, EAGAIN, EIO, ENOSPC, ENOLCK, EDEADLK, SESSION_EXPIRED, EPROTO -> false;
         case ESTALE -> {
-          if (!wasSilent && String.valueOf(e.getMessage()).contains("lock was lost")) {
+          if (!wasSilent && e.fault().getMessage().contains(Session.lost().fault().getMessage())) {
             throw simulation.violation(
                 "LocksAreKept: %s lost a lock, and was there all the time".formatted(process.name));
           }

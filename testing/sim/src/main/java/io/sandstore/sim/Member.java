@@ -188,11 +188,20 @@ final class Member {
       }
       started.start();
     } catch (IOException e) {
-      booted.host.halt().halt("cannot start: " + e.getMessage(), e);
+      booted.host.halt().halt("cannot start: " + e.getMessage(), new StartFailure(e));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (RuntimeException e) {
       booted.host.halt().halt("cannot start: " + e, e);
+    }
+  }
+
+  /** The cause of a halt before the node served. */
+  static final class StartFailure extends Exception {
+    private static final long serialVersionUID = 1;
+
+    StartFailure(IOException cause) {
+      super(cause);
     }
   }
 }

@@ -1,8 +1,11 @@
 package io.sandstore.sim;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.sandstore.host.NoRoomException;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Inspection;
+import io.sandstore.replication.CorruptLogException;
+import io.sandstore.replication.LeftOutException;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Identity;
@@ -45,9 +48,6 @@ import java.util.Set;
 final class MemberInvariants {
 
   private static final int IDENTITY_HEADER_BYTES = 16;
-
-  /** What a member in memory says that others went on without: there is no way back for it. */
-  private static final String LEFT_OUT = "no longer in the chain";
 
   /** Kind of an entry of the log. */
   private static final int COMMANDS = 1;
@@ -173,13 +173,20 @@ final class MemberInvariants {
     if (!reason.isEmpty()
         && ended.add(new Incarnation(member.name, member.generation()))
         && !member.hadBadDisk()
-        && !(reason.startsWith("cannot start: No space left") && isRejoining(member))
+        && !(haltedBy(member, Member.StartFailure.class)
+            && haltedBy(member, NoRoomException.class)
+            && isRejoining(member))
         && !simulation.isTooOld(member)
-        && !(reason.contains("was removed") && simulation.resizeInvariants.wasRemoved(member.name))
-        && !(simulation.survivesRestart() ? "" : reason).contains(LEFT_OUT)) {
+        && !(haltedBy(member, CorruptLogException.class)
+            && simulation.resizeInvariants.wasRemoved(member.name))
+        && !(haltedBy(member, LeftOutException.class) && !simulation.survivesRestart())) {
       throw simulation.violation(
           "EndsForCause: %s ended itself: %s".formatted(member.name, reason));
     }
+  }
+
+  private static boolean haltedBy(Member member, Class<? extends Throwable> cause) {
+    return member.process.haltedBy(cause, _ -> true);
   }
 
   /** Like a new node, a removed one needs space for an identity and a log before it can start. */

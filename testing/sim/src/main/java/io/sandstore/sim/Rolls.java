@@ -1,7 +1,12 @@
 package io.sandstore.sim;
 
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.LaterReleaseException;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.node.Build;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
@@ -61,8 +66,11 @@ final class Rolls {
 
   /** True if a member cannot run as what it was started as, and says so. */
   boolean isTooOld(Member member) {
+    SimProcess process = member.process;
     return simulation.isAbove(member, member.build.known())
-        && member.process.haltedBy().contains("knows feature levels up to");
+        && (process.haltedBy(LaterReleaseException.class, _ -> true)
+            || process.haltedBy(Refused.class, e -> Reason.UNKNOWN_LEVEL.is(e.coded()))
+            || process.haltedBy(PosixException.class, e -> e.errno() == Errno.MISMATCH));
   }
 
   /** What an operator does whose rollback was refused. */

@@ -10,12 +10,14 @@ import io.sandstore.host.Telemetry;
 import io.sandstore.host.Threads;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 
 /**
  * A process: threads that all stop at once when it is killed, and stand still while it is paused. A
@@ -45,6 +47,7 @@ final class SimProcess {
   private boolean alive = true;
   private boolean paused;
   private String haltedBy = "";
+  private Optional<Throwable> haltCause = Optional.empty();
 
   /**
    * How long a step of this process may have to wait for its turn: a machine that is overloaded.
@@ -126,6 +129,15 @@ final class SimProcess {
     return haltedBy;
   }
 
+  /** Returns true if the causes for which the process ended itself include such an exception. */
+  <T extends Throwable> boolean haltedBy(Class<T> type, Predicate<T> matches) {
+    Optional<Throwable> cause = haltCause;
+    while (cause.isPresent() && !type.isInstance(cause.get())) {
+      cause = cause.map(Throwable::getCause);
+    }
+    return cause.map(type::cast).filter(matches).isPresent();
+  }
+
   void kill() {
     alive = false;
     held.clear();
@@ -141,6 +153,7 @@ final class SimProcess {
 
   private void halt(String reason, Throwable cause) {
     haltedBy = reason;
+    haltCause = Optional.of(cause);
     killSelf();
   }
 

@@ -711,11 +711,15 @@ public final class Simulation {
 
   /** One that lost its log has nothing to end for: the others do not take it in. */
   private static boolean isNotTakenIn(Member member) {
+    // A status has no codes, so the expected reason comes from the method that words it.
+    String tooOld =
+        FeatureLevel.tooOld(
+            member.name, member.build.known().number(), Rolls.NEWER.known().number());
     try {
       Optional<Node> node = member.node();
       return node.isPresent()
           && node.get().status().ofThis().getNotReadyList().stream()
-              .anyMatch(reason -> reason.contains("knows feature levels up to"));
+              .anyMatch(reason -> reason.contains(tooOld));
     } catch (IOException e) {
       return false;
     }

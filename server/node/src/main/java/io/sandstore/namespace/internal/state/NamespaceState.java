@@ -1,6 +1,8 @@
 package io.sandstore.namespace.internal.state;
 
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Table;
@@ -8,6 +10,7 @@ import io.sandstore.namespace.internal.table.Tables;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.replication.Whereabouts;
 import io.sandstore.wire.Batch;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.util.function.ToLongFunction;
@@ -97,7 +100,8 @@ public final class NamespaceState {
                 () ->
                     new IOException(
                         "cannot load the snapshot: "
-                            + FeatureLevel.tooOld("this node", known.number(), number))));
+                            + FeatureLevel.tooOld("this node", known.number(), number),
+                        new Refused(Errno.EPROTO, Reason.UNKNOWN_LEVEL, number))));
   }
 
   /** Returns true if the inode has no directory entry and its removal has not started. */
