@@ -179,6 +179,31 @@ class CachePressureTest {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {1_000, 7_000})
+  void writerThatFitsItsQuotaWithoutIdleFilesSparesAnotherWritersFile(int bytes) {
+    withCache(
+        "",
+        () -> {
+          new Quotas(cluster.client).setForDirectory("/q", 100_000, 0);
+          write("/q/cache/idle", 4_000);
+          cluster.sleep(Duration.ofSeconds(45));
+          try (SandFile open =
+              cluster.client.open(
+                  "/q/cache/open", EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+            open.write(ByteBuffer.allocate(80_000));
+            open.fsync();
+            // Above the mark. The larger size is above the limit until the idle file is gone.
+            write("/q/report", 10_000 + bytes);
+            assertThat(exists("/q/cache/idle")).isFalse();
+            assertThat(exists("/q/cache/open")).isTrue();
+
+            write("/q/second-report", 20_000);
+            assertThat(exists("/q/cache/open")).isFalse();
+          }
+        });
+  }
+
   @Test
   void fileStagedOutsideAQuotaEvictsWhenItIsPublished() {
     withCache(

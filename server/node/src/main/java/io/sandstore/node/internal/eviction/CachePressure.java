@@ -91,6 +91,18 @@ final class CachePressure {
     return needs;
   }
 
+  /** Returns what remains of the {@link #excess} of those resources that still exceed the limit. */
+  Map<Resource, Long> stillOverLimit(List<Fill> fills, Map<Resource, Long> remaining) {
+    Map<Resource, Long> needs = new HashMap<>();
+    for (Fill fill : fills) {
+      long need = remaining.getOrDefault(fill.resource(), 0L);
+      if (high(fill) - step(fill) + need > fill.limit()) {
+        needs.put(fill.resource(), need);
+      }
+    }
+    return needs;
+  }
+
   boolean isScarce(Fill fill) {
     return fill.used() > high(fill);
   }

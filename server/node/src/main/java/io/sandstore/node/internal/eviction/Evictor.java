@@ -101,13 +101,16 @@ public final class Evictor extends PeriodicJob {
             .thenComparingLong(candidate -> candidate.file.inode());
   }
 
-  /** Why a round runs. */
-  private enum Cause {
-    PERIOD,
-    /** A command would take a quota above the mark. */
-    QUOTA,
-    /** A writer found no room. */
-    FULL
+  /**
+   * Why a round runs.
+   *
+   * @param full a writer found no room
+   * @param quotas those that a waiting command would take above the mark
+   * @param spared the inode that this command resizes, or 0
+   */
+  private record Cause(boolean full, List<Fill> quotas, long spared) {
+    static final Cause PERIOD = new Cause(false, List.of(), 0);
+    static final Cause FULL = new Cause(true, List.of(), 0);
   }
 
   /** A search that failed above the mark is repeated once the limit itself is in the way. */
@@ -296,7 +299,7 @@ public final class Evictor extends PeriodicJob {
     turn.acquire();
     try {
       if (!pressure.evictedAfter(begin - deletion.toNanos())
-          && (!namespace.hasCache() || round(pressure.needs(true), Cause.FULL, 0) == 0)) {
+          && (!namespace.hasCache() || round(pressure.needs(true), Cause.FULL) == 0)) {
         throw new PosixException(Errno.ENOSPC, "no space left, and no cache file to evict");
       }
     } finally {
@@ -328,10 +331,10 @@ public final class Evictor extends PeriodicJob {
   private void evictForQuotas(MutateOrBuilder request, Deadline deadline)
       throws IOException, InterruptedException {
     List<Fill> scarce = scarceQuotas(request);
-    long spared = Operations.of(request.getCommand()).resizedInode();
+    Cause cause = new Cause(false, scarce, Operations.of(request.getCommand()).resizedInode());
     waiter = Optional.of(deadline);
     try {
-      if (!scarce.isEmpty() && round(pressure.excess(scarce), Cause.QUOTA, spared) == 0) {
+      if (!scarce.isEmpty() && round(pressure.excess(scarce), cause) == 0) {
         scarce.stream().map(Search::new).forEach(exhausted::add);
       }
     } finally {
@@ -354,7 +357,7 @@ public final class Evictor extends PeriodicJob {
     for (int rounds = 0; more && rounds < ROUNDS_MAX; rounds++) {
       turn.acquire();
       try {
-        more = round(pressure.needs(false), Cause.PERIOD, 0) >= CHOSEN_MAX;
+        more = round(pressure.needs(false), Cause.PERIOD) >= CHOSEN_MAX;
         emptied.removeDue(directories -> propose(directories, false));
       } finally {
         turn.release();
@@ -367,20 +370,19 @@ public final class Evictor extends PeriodicJob {
   /**
    * Evicts what is due.
    *
-   * @param spared the inode for whose sake room is made, or 0
    * @return how many files went
    */
-  private long round(Map<Resource, Long> needs, Cause cause, long spared)
+  private long round(Map<Resource, Long> needs, Cause cause)
       throws IOException, InterruptedException {
     if (!namespace.hasCache()) {
       return 0;
     }
-    boolean full = cause == Cause.FULL;
+    boolean full = cause.full;
     List<CacheFile> over = new ArrayList<>();
     List<Evict.Entry> lost = new ArrayList<>();
     boolean mayBeLost = !full && inMemory && namespace.underReplicatedCount() > 0;
     List<Candidate> chosen = walk(over, lost, mayBeLost, needs, full);
-    chosen.removeIf(candidate -> candidate.file.inode() == spared);
+    chosen.removeIf(candidate -> candidate.file.inode() == cause.spared);
     over.forEach(file -> pressure.subtract(file, needs));
     long files = evict(over.stream().map(file -> file.entry(isOpen(file))).toList(), true);
     expired.addAndGet(files);
@@ -451,18 +453,31 @@ public final class Evictor extends PeriodicJob {
     return new ArrayList<>(first);
   }
 
+  /**
+   * Chooses the files to evict. Other files can keep a quota or the heap above the mark whatever is
+   * evicted, so files in use go only for block space, or for a writer that would fail otherwise.
+   */
   private List<Evict.Entry> enough(List<Candidate> chosen, Map<Resource, Long> needs, Cause cause) {
     chosen.sort(Candidate.ORDER);
     List<Evict.Entry> entries = new ArrayList<>();
+    List<Candidate> inUse = new ArrayList<>();
     for (Candidate candidate : chosen) {
-      // Other files can keep a quota or the heap above the mark, whatever is evicted.
-      boolean mayWait = cause == Cause.PERIOD && !needs.containsKey(Resource.BLOCKS);
-      if (pressure.helps(candidate.file, needs) && !(mayWait && isInUse(candidate))) {
-        pressure.subtract(candidate.file, needs);
-        entries.add(candidate.file.entry(candidate.open));
+      if (!cause.full && !needs.containsKey(Resource.BLOCKS) && isInUse(candidate)) {
+        inUse.add(candidate);
+      } else {
+        takeIfNeeded(candidate, needs, entries);
       }
     }
+    Map<Resource, Long> urgent = pressure.stillOverLimit(cause.quotas, needs);
+    inUse.forEach(candidate -> takeIfNeeded(candidate, urgent, entries));
     return entries;
+  }
+
+  private void takeIfNeeded(Candidate candidate, Map<Resource, Long> needs, List<Evict.Entry> to) {
+    if (pressure.helps(candidate.file, needs)) {
+      pressure.subtract(candidate.file, needs);
+      to.add(candidate.file.entry(candidate.open));
+    }
   }
 
   private boolean isInUse(Candidate candidate) {
