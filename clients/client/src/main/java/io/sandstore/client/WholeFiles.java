@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.client.internal.metadata.MetadataClient;
@@ -72,28 +73,20 @@ public final class WholeFiles {
   public static final int SHARED_BYTES_MAX = CompoundPacker.WRITE_BYTES_MAX;
 
   private final SandstoreClient client;
-  private final Optional<KeepPermissions> keep;
   private final Optional<Subtree> subtree;
   private final Publish options;
   private final OptionalLong expectedOverwrites;
 
   public WholeFiles(SandstoreClient client) {
-    this(
-        client,
-        Optional.empty(),
-        Optional.empty(),
-        Publish.getDefaultInstance(),
-        OptionalLong.empty());
+    this(client, Optional.empty(), Publish.getDefaultInstance(), OptionalLong.empty());
   }
 
   private WholeFiles(
       SandstoreClient client,
-      Optional<KeepPermissions> keep,
       Optional<Subtree> subtree,
       Publish options,
       OptionalLong expectedOverwrites) {
     this.client = client;
-    this.keep = keep;
     this.subtree = subtree;
     this.options = options;
     this.expectedOverwrites = expectedOverwrites;
@@ -109,13 +102,8 @@ public final class WholeFiles {
    *     be empty
    */
   public WholeFiles keepingPermissions(int modeMask, String otherName) {
-    return new WholeFiles(
-        client,
-        Optional.of(
-            KeepPermissions.newBuilder().setModeMask(modeMask).setOtherName(otherName).build()),
-        subtree,
-        options,
-        expectedOverwrites);
+    var keep = KeepPermissions.newBuilder().setModeMask(modeMask).setOtherName(otherName);
+    return with(options.toBuilder().setKeep(keep));
   }
 
   /**
@@ -128,7 +116,6 @@ public final class WholeFiles {
   public WholeFiles readingBeneath(String path, long directory) {
     return new WholeFiles(
         client,
-        keep,
         Optional.of(new Subtree(client.metadata(), path, directory)),
         options,
         expectedOverwrites);
@@ -161,7 +148,7 @@ public final class WholeFiles {
   }
 
   private WholeFiles with(Publish.Builder changed) {
-    return new WholeFiles(client, keep, subtree, changed.build(), expectedOverwrites);
+    return new WholeFiles(client, subtree, changed.build(), expectedOverwrites);
   }
 
   /**
@@ -169,7 +156,7 @@ public final class WholeFiles {
    * count, and so detects a write that kept the size and the modification time.
    */
   public WholeFiles expectingOverwrites(long count) {
-    return new WholeFiles(client, keep, subtree, options, OptionalLong.of(count));
+    return new WholeFiles(client, subtree, options, OptionalLong.of(count));
   }
 
   /**
@@ -236,19 +223,9 @@ public final class WholeFiles {
 
   private Optional<Described> find(String path, boolean noFollow, String[] xattrs)
       throws IOException {
-    try {
-      return Optional.of(
-          lookup(
-              Lookup.newBuilder()
-                  .setLocation(entry(path))
-                  .setNoFollow(noFollow || subtree.isPresent()),
-              xattrs));
-    } catch (PosixException e) {
-      return switch (e.errno()) {
-        case ENOENT, ENOTDIR -> Optional.empty();
-        default -> throw e;
-      };
-    }
+    Lookup.Builder op = Lookup.newBuilder().setNoFollow(noFollow || subtree.isPresent());
+    return Attempts.get(
+        () -> lookup(op.setLocation(entry(path)), xattrs), Errno.ENOENT, Errno.ENOTDIR);
   }
 
   /** Returns the current committed attributes of an open file. */
@@ -376,7 +353,6 @@ public final class WholeFiles {
         (name, value) ->
             op.addXattrs(Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(value))));
     expected(condition).ifPresent(op::setExpected);
-    keep.ifPresent(op::setKeep);
     return op.hasKeep() && !client.level.includes(ClusterLevel.RELEASE_0_3)
         ? PermissionKeeper.publish(client.metadata(), op, this::send)
         : FromWire.stat(send(op).getAttributes());

@@ -5,7 +5,6 @@ import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.WriteBlock;
-import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -119,16 +118,6 @@ public final class CompoundPacker {
 
   private NewExtent.Builder store(List<Item> items, ByteBuffer data) throws IOException {
     items.forEach(item -> item.data().copyTo(data));
-    int length = data.flip().remaining();
-    try {
-      WriteBlockReply stored = cluster.store(uploadOptions, data, cluster.deadline());
-      return NewExtent.newBuilder()
-          .setLength(length)
-          .setBlock(stored.getBlock())
-          .setCapability(stored.getCapability())
-          .setWhere(stored.getWhere());
-    } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
-    }
+    return cluster.store(uploadOptions, data.flip(), cluster.deadline());
   }
 }

@@ -27,7 +27,7 @@ import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
-import io.sandstore.wire.WriteBlockReply;
+import io.sandstore.wire.WriteBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -73,10 +73,9 @@ public final class HandleWriter {
    */
   private record PendingBlock(
       long offset,
-      int length,
       boolean endsRecord,
       long sentNanos,
-      CompletableFuture<WriteBlockReply> reply) {}
+      CompletableFuture<NewExtent.Builder> reply) {}
 
   private final Host host;
   private final ClientConfig config;
@@ -176,6 +175,16 @@ public final class HandleWriter {
 
   private <T> T runBlocking(Uninterrupted.Action<T> action) throws IOException {
     return uninterruptible ? Uninterrupted.run(host, action) : action.run();
+  }
+
+  /** Runs a step whose failure loses accepted data. */
+  private <T> T runOrFail(Uninterrupted.Action<T> action) throws IOException {
+    try {
+      return runBlocking(action);
+    } catch (IOException e) {
+      fail(e);
+      throw e;
+    }
   }
 
   // --- Buffering ---
@@ -335,32 +344,25 @@ public final class HandleWriter {
     recordBlocks++;
     boolean ends = endsRecord || recordBlocks == RECORD_BLOCKS_MAX;
     recordBlocks = ends ? 0 : recordBlocks;
-    CompletableFuture<WriteBlockReply> reply = new CompletableFuture<>();
     hasPendingBlocks = true;
-    pendingBlocks.addLast(
-        new PendingBlock(bufferStart, data.remaining(), ends, host.clock().nanos(), reply));
     Deadline deadline = cluster.deadline();
-    host.threads().start("block", () -> upload(data, reply, deadline));
+    var reply = Uninterrupted.start(host, "block", () -> upload(data, deadline));
+    pendingBlocks.addLast(new PendingBlock(bufferStart, ends, host.clock().nanos(), reply));
   }
 
   /** Runs on its own thread, without the file's lock. */
-  private void upload(
-      ByteBuffer data, CompletableFuture<WriteBlockReply> reply, Deadline deadline) {
+  private NewExtent.Builder upload(ByteBuffer data, Deadline deadline) throws IOException {
     try {
-      WriteBlockReply stored = cluster.store(data, deadline);
+      NewExtent.Builder stored = cluster.store(WriteBlock.getDefaultInstance(), data, deadline);
       uncommittedBlocks.add(stored.getBlock());
-      reply.complete(stored);
-    } catch (IOException | RuntimeException | Error e) {
-      reply.completeExceptionally(e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      reply.completeExceptionally(e);
+      return stored;
     } finally {
       writeBuffers.release(data);
     }
   }
 
-  private WriteBlockReply awaitUpload(CompletableFuture<WriteBlockReply> reply) throws IOException {
+  private NewExtent.Builder awaitUpload(CompletableFuture<NewExtent.Builder> reply)
+      throws IOException {
     Duration timeout = cluster.timeout().multipliedBy(2);
     try {
       return cluster.uploads().await(reply, timeout);
@@ -498,13 +500,7 @@ public final class HandleWriter {
     Write.Builder write = inline(ByteString.copyFrom(rest.duplicate().flip()));
     Command command = Command.newBuilder().setWrite(write).build();
     long losses = writeBack.journal().losses();
-    Optional<Outcome> outcome;
-    try {
-      outcome = runBlocking(() -> writeBack.complete(metadata, command));
-    } catch (IOException e) {
-      fail(e);
-      throw e;
-    }
+    Optional<Outcome> outcome = runOrFail(() -> writeBack.complete(metadata, command));
     if (outcome.isPresent()) {
       lossesBefore = lossesBefore < 0 ? losses : lossesBefore;
       committed(outcome.get(), bytes);
@@ -541,28 +537,17 @@ public final class HandleWriter {
     List<PendingBlock> oldest = pendingBlocks.stream().limit(count).toList();
     int complete = 0;
     for (int i = 0; i < oldest.size(); i++) {
-      try {
-        CompletableFuture<WriteBlockReply> reply = oldest.get(i).reply;
-        runBlocking(() -> awaitUpload(reply));
-      } catch (IOException e) {
-        fail(e);
-        throw e;
-      }
+      var reply = oldest.get(i).reply;
+      runOrFail(() -> awaitUpload(reply));
       complete = oldest.get(i).endsRecord ? i + 1 : complete;
     }
     Write.Builder write = newWrite();
     long bytes = 0;
     for (PendingBlock block : oldest.subList(0, complete)) {
       pendingBlocks.removeFirst();
-      WriteBlockReply stored = block.reply.resultNow();
-      write.addExtents(
-          NewExtent.newBuilder()
-              .setOffset(append ? bytes : block.offset)
-              .setLength(block.length)
-              .setBlock(stored.getBlock())
-              .setCapability(stored.getCapability())
-              .setWhere(stored.getWhere()));
-      bytes += block.length;
+      NewExtent.Builder stored = block.reply.resultNow();
+      write.addExtents(stored.setOffset(append ? bytes : block.offset));
+      bytes += stored.getLength();
       if (block.endsRecord && write.getExtentsCount() >= EXTENTS_PER_COMMAND) {
         commit(write, bytes);
         write = newWrite();
@@ -589,22 +574,17 @@ public final class HandleWriter {
 
   private Outcome send(Command.Builder command, long bytes) throws IOException {
     layouts.recordLocalChange();
-    try {
-      Outcome outcome =
-          runBlocking(
-              () -> {
-                awaitWrittenBack();
-                return metadata.mutate(
-                    command, locks.session(), handoverRecord, bytes, cluster.deadline());
-              });
-      if (outcome.hasAttributes()) {
-        nameless = outcome.getAttributes().getLinks() == 0;
-      }
-      return outcome;
-    } catch (IOException e) {
-      fail(e);
-      throw e;
+    Outcome outcome =
+        runOrFail(
+            () -> {
+              awaitWrittenBack();
+              return metadata.mutate(
+                  command, locks.session(), handoverRecord, bytes, cluster.deadline());
+            });
+    if (outcome.hasAttributes()) {
+      nameless = outcome.getAttributes().getLinks() == 0;
     }
+    return outcome;
   }
 
   /** A write must not be committed if an earlier one of this handle is lost. */

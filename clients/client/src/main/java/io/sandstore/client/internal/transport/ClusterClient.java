@@ -20,6 +20,7 @@ import io.sandstore.wire.Extent;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
+import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Ping;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadBlock;
@@ -35,6 +36,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -238,10 +240,22 @@ public final class ClusterClient implements Closeable {
     }
   }
 
+  /**
+   * Connects if no node has completed a handshake yet, and records the levels in the handshakes.
+   */
+  void awaitHandshake(Deadline deadline) throws InterruptedException {
+    routes.meet(deadline);
+    routes.peers().stream()
+        .map(RpcClient::greeting)
+        .filter(Objects::nonNull)
+        .forEach(greeting -> reportLevel(greeting.getFeatureLevel()));
+  }
+
   /** Waits until a node answers a query. */
-  void awaitService() throws IOException {
+  void awaitService(Deadline deadline) throws IOException, InterruptedException {
     Query.Builder any = Query.newBuilder().setStatFs(StatFs.getDefaultInstance());
-    Answer answer = call(Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any))).getAnswer();
+    Answer answer =
+        call(Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any)), deadline).getAnswer();
     if (answer.hasFault()) {
       throw PosixException.of(answer.getFault());
     }
@@ -271,34 +285,30 @@ public final class ClusterClient implements Closeable {
   }
 
   /**
-   * Stores a block. Every replica keeps the checksums computed here, and returns them to readers.
+   * Stores a block through the nodes in turn, which spreads the work. Every replica keeps the
+   * checksums computed here, and returns them to readers.
    */
-  public WriteBlockReply store(ByteBuffer data, Deadline deadline)
-      throws IOException, InterruptedException {
-    return store(WriteBlock.getDefaultInstance(), data, deadline);
-  }
-
-  public WriteBlockReply store(WriteBlock options, ByteBuffer data, Deadline deadline)
-      throws IOException, InterruptedException {
+  public NewExtent.Builder store(WriteBlock options, ByteBuffer data, Deadline deadline)
+      throws IOException {
     ChunkSums checksums = ChunkSums.of(data, host.telemetry());
     Header.Builder request =
         Header.newBuilder()
             .setWriteBlock(options)
             .setChunkBytes(checksums.chunkBytes())
             .addAllChunkCrcs(checksums.crcs());
-    return send(request, data, deadline).getWriteBlockReply();
-  }
-
-  /** A block to store: to the nodes in turn, which spreads the work. */
-  Header send(Header.Builder request, ByteBuffer payload, Deadline deadline)
-      throws IOException, InterruptedException {
     routes.seek();
+    int length = data.remaining();
     try (Frame answer =
         uploads.run(
-            payload.remaining(),
-            deadline,
-            limit -> call(request, payload, limit, next(routes.peers()), true))) {
-      return answer.header();
+            length, deadline, limit -> call(request, data, limit, next(routes.peers()), true))) {
+      WriteBlockReply stored = answer.header().getWriteBlockReply();
+      return NewExtent.newBuilder()
+          .setLength(length)
+          .setBlock(stored.getBlock())
+          .setCapability(stored.getCapability())
+          .setWhere(stored.getWhere());
+    } catch (InterruptedException e) {
+      throw interrupted(e);
     }
   }
 

@@ -5,8 +5,6 @@ import io.sandstore.host.Host;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -43,7 +41,7 @@ public final class ClusterWatch {
     try {
       Duration pause = INTERVAL;
       boolean logged = false;
-      for (int round = 0; staysOpenFor(pause); round++) {
+      for (int round = 0; !Waits.succeeds(host.clock(), closed, pause); round++) {
         try {
           boolean outage =
               !cluster.clusterId().isEmpty() && !cluster.pollNodes(round) && !cluster.isReplaced();
@@ -58,15 +56,6 @@ public final class ClusterWatch {
       }
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
-    }
-  }
-
-  private boolean staysOpenFor(Duration pause) throws InterruptedException {
-    try {
-      host.clock().await(closed, pause);
-      return false;
-    } catch (ExecutionException | TimeoutException _) {
-      return true;
     }
   }
 
@@ -93,7 +82,7 @@ public final class ClusterWatch {
   /** Only in-memory clusters count generations. A new cluster on disks is not followed. */
   private Probe probe() {
     try (ClusterClient probe = new ClusterClient(host, config)) {
-      probe.awaitService();
+      probe.awaitService(probe.deadline());
       boolean replaced =
           !probe.clusterId().equals(cluster.clusterId())
               && new AdminClient(host.clock(), probe)
@@ -105,6 +94,8 @@ public final class ClusterWatch {
       return new Probe(replaced, null);
     } catch (IOException e) {
       return new Probe(false, e);
+    } catch (InterruptedException e) {
+      return new Probe(false, ClusterClient.interrupted(e));
     }
   }
 

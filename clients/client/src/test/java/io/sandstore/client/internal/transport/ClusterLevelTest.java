@@ -19,6 +19,9 @@ import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -89,9 +92,20 @@ class ClusterLevelTest {
 
   @Test
   void levelFromTheHandshakeCostsNoRequest() throws Exception {
-    cluster.awaitService();
     assertThat(level.includesNow(9)).isTrue();
-    assertThat(requests).hasValue(1);
+    assertThat(requests).hasValue(0);
+  }
+
+  @Test
+  void concurrentCallersShareOneQueryOfAnOldNode() throws Exception {
+    oldRelease = true;
+    Callable<Boolean> caller = () -> level.includes(10);
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (var result : threads.invokeAll(Collections.nCopies(16, caller))) {
+        assertThat(result.get()).isFalse();
+      }
+    }
+    assertThat(requests).hasValue(2);
   }
 
   @Test
