@@ -16,6 +16,13 @@ import java.util.function.Consumer;
 /** What does not depend on where blocks are kept. */
 abstract class CommonBlockStore implements BlockStore {
 
+  /** The reason for storing a block, which decides how much of the reserve it may use. */
+  enum Purpose {
+    NEW,
+    COPY,
+    COMPACTED
+  }
+
   final Host host;
   private final Set<Long> inProgress = ConcurrentHashMap.newKeySet();
   private volatile Runnable onRestored = () -> {};
@@ -54,24 +61,20 @@ abstract class CommonBlockStore implements BlockStore {
 
   @Override
   public final void put(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    put(id, data, sums, this::store);
+    put(id, data, sums, Purpose.NEW);
   }
 
   @Override
   public final void copy(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    put(id, data, sums, this::storeCopy);
+    put(id, data, sums, Purpose.COPY);
   }
 
   @Override
   public final void putCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    put(id, data, sums, this::storeCompacted);
+    put(id, data, sums, Purpose.COMPACTED);
   }
 
-  private interface Storing {
-    void store(long id, ByteBuffer data, ChunkSums sums) throws IOException;
-  }
-
-  private void put(long id, ByteBuffer data, ChunkSums sums, Storing how) throws IOException {
+  private void put(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
     if (!areOurs(sums, data)) {
       throw new IllegalArgumentException("the checksums do not match the block's chunks");
     }
@@ -82,7 +85,7 @@ abstract class CommonBlockStore implements BlockStore {
       if (isWhole(id)) {
         makeDurable(id); // the same request came twice: what was acknowledged stays as it is
       } else {
-        how.store(id, data, sums);
+        store(id, data, sums, purpose);
       }
     } catch (NoRoomException e) {
       throw new PosixException(Errno.ENOSPC, "no space left on this node: " + e.getMessage());
@@ -96,15 +99,7 @@ abstract class CommonBlockStore implements BlockStore {
    *
    * @throws NoRoomException if there is no room
    */
-  abstract void store(long id, ByteBuffer data, ChunkSums sums) throws IOException;
-
-  /** Likewise, of what other members have: see {@link #copy}. */
-  void storeCopy(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    store(id, data, sums);
-  }
-
-  /** Likewise, for {@link #putCompacted}. */
-  abstract void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException;
+  abstract void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException;
 
   /** True if the block is where it stays, and every byte of it is as it was written. */
   abstract boolean isWhole(long id) throws IOException;

@@ -95,18 +95,9 @@ public final class FileBlockStore extends DiskBlockStore {
   // --- Writing ---
 
   @Override
-  void store(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    store(id, data, sums, 0);
-  }
-
-  /** Uses up to a quarter of the reserve: at half of it, the node rejects new files. */
-  @Override
-  void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    store(id, data, sums, reserve.bytes() / 4);
-  }
-
-  private void store(long id, ByteBuffer data, ChunkSums sums, long borrowedBytes)
-      throws IOException {
+  void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
+    // Only a quarter of the reserve: at half of it, the node rejects new files.
+    long borrowedBytes = purpose == Purpose.COMPACTED ? reserve.bytes() / 4 : 0;
     boolean hasFiles = borrowedBytes > 0 ? reserve.hasFilesToLend() : reserve.hasFiles();
     if (reserve.beyond() + borrowedBytes < data.remaining() || !hasFiles) {
       throw new NoRoomException("no space left");

@@ -206,21 +206,13 @@ public final class MemoryBlockStore extends CommonBlockStore {
   }
 
   @Override
-  void store(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    store(id, data, sums, reservePages);
-  }
-
-  @Override
-  void storeCopy(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    store(id, data, sums, 0);
-  }
-
-  @Override
-  void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    store(id, data, sums, reservePages / 2);
-  }
-
-  private void store(long id, ByteBuffer data, ChunkSums sums, int spare) throws IOException {
+  void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
+    int spare =
+        switch (purpose) {
+          case NEW -> reservePages;
+          case COMPACTED -> reservePages / 2;
+          case COPY -> 0;
+        };
     for (boolean reclaimed = true;
         !keep(id, data, sums, spare);
         reclaimed = reclaimer.deleteSome()) {
@@ -328,6 +320,7 @@ public final class MemoryBlockStore extends CommonBlockStore {
   /** A block that stays where it is until this was closed. */
   private final class Reading implements AutoCloseable {
     private final int page;
+    private BufferPool.@Nullable Lease copy;
     private boolean closed;
 
     Reading(int page) {
@@ -342,24 +335,39 @@ public final class MemoryBlockStore extends CommonBlockStore {
       return memory.getInt(page, CRCS + 4 * chunk);
     }
 
+    /** Returns the bytes in place, or a copy if their pages are not adjacent. Called once. */
+    ByteBuffer bytes(Span span) {
+      int at = headerBytes(length()) + span.start();
+      ByteBuffer view = memory.view(page, at, span.length());
+      if (view != null) {
+        return view;
+      }
+      copy = span.takeBuffer(host.buffers());
+      memory.read(page, at, copy.buffer());
+      return copy.buffer().flip();
+    }
+
+    /** Like {@link #bytes}, but verifies the chunks of a range and returns only that range. */
+    ByteBuffer verified(long id, int offset, int length) throws IOException {
+      Span span = Span.of(id, offset, length, length());
+      ByteBuffer chunks = bytes(span);
+      span.check(id, chunks, this::crc, host.telemetry());
+      return chunks.slice(offset - span.start(), length);
+    }
+
     @Override
     public void close() {
+      if (copy != null) {
+        copy.close();
+      }
       giveBack(this);
     }
   }
 
-  private Reading open(long id) throws PosixException {
-    Reading reading = openIfHere(id);
-    if (reading == null) {
-      throw new PosixException(Errno.ENOENT, "block " + id + " is not on this node");
-    }
-    return reading;
-  }
-
-  private synchronized @Nullable Reading openIfHere(long id) {
+  private synchronized Reading open(long id) throws PosixException {
     int page = pageOf(id);
     if (page == NONE) {
-      return null;
+      throw new PosixException(Errno.ENOENT, "block " + id + " is not on this node");
     }
     readers.computeIfAbsent(page, first -> new Readers()).leases++;
     return new Reading(page);
@@ -383,16 +391,7 @@ public final class MemoryBlockStore extends CommonBlockStore {
   public BufferPool.Lease read(long id, int offset, int length) throws IOException {
     Reading reading = open(id);
     try {
-      Span span = Span.of(id, offset, length, reading.length());
-      BufferPool.Lease bytes = bytes(reading, span);
-      try {
-        span.check(id, bytes.buffer(), reading::crc, host.telemetry());
-        ByteBuffer asked = bytes.buffer().slice(offset - span.start(), length);
-        return new BufferPool.Lease(asked, bytes.release());
-      } catch (IOException | RuntimeException e) {
-        bytes.close();
-        throw e;
-      }
+      return new BufferPool.Lease(reading.verified(id, offset, length), reading::close);
     } catch (IOException | RuntimeException e) {
       reading.close();
       throw e;
@@ -408,32 +407,11 @@ public final class MemoryBlockStore extends CommonBlockStore {
       for (int at = span.start(), chunk = span.firstChunk(); at < span.end(); at += CHUNK_BYTES) {
         crcs.add(reading.crc(chunk++));
       }
-      BufferPool.Lease bytes = bytes(reading, span);
-      return Chunks.inMemory(bytes, crcs);
+      return Chunks.inMemory(new BufferPool.Lease(reading.bytes(span), reading::close), crcs);
     } catch (IOException | RuntimeException e) {
       reading.close();
       throw e;
     }
-  }
-
-  /** The bytes where they lie, or a copy if that is in more than one place. */
-  private BufferPool.Lease bytes(Reading reading, Span span) {
-    int at = headerBytes(reading.length()) + span.start();
-    ByteBuffer view = memory.view(reading.page, at, span.length());
-    if (view != null) {
-      return new BufferPool.Lease(view, reading::close);
-    }
-    BufferPool.Lease copy =
-        span.length() <= CHUNK_BYTES
-            ? new BufferPool.Lease(ByteBuffer.allocate(span.length()), () -> {})
-            : host.buffers().take(span.length());
-    memory.read(reading.page, at, copy.buffer());
-    return new BufferPool.Lease(
-        copy.buffer().flip(),
-        () -> {
-          copy.close();
-          reading.close();
-        });
   }
 
   @Override
@@ -443,15 +421,11 @@ public final class MemoryBlockStore extends CommonBlockStore {
 
   @Override
   boolean isWhole(long id) {
-    Reading reading = openIfHere(id);
-    if (reading == null) {
+    if (!has(id)) {
       return false;
     }
-    try (reading) {
-      Span span = Span.of(id, 0, reading.length(), reading.length());
-      try (BufferPool.Lease bytes = bytes(reading, span)) {
-        span.check(id, bytes.buffer(), reading::crc, host.telemetry());
-      }
+    try (Reading reading = open(id)) {
+      reading.verified(id, 0, reading.length());
       return true;
     } catch (IOException e) {
       return false;

@@ -1,52 +1,50 @@
 package io.sandstore.block;
 
+import io.sandstore.block.SegmentFormat.Entry;
+import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.NoRoomException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A block on its way into a segment, whose bytes lie in memory. */
-final class Put implements SegmentWriter.Block {
+/** A block to write into a segment, and the outcome of that write. */
+final class Put {
 
-  private final SegmentSpace space;
-  private final long id;
-  private final ByteBuffer data;
-  private final ChunkSums sums;
+  final long id;
+  final int length;
+  final List<Integer> crcs;
+
+  /** Fills a buffer with the block's data. */
+  final Consumer<ByteBuffer> source;
+
+  private final Consumer<Place> index;
   private boolean done;
   private @Nullable IOException failure;
 
+  /** Writes a new block from memory. */
   Put(SegmentSpace space, long id, ByteBuffer data, ChunkSums sums) {
-    this.space = space;
     this.id = id;
-    this.data = data;
-    this.sums = sums;
+    this.length = data.remaining();
+    this.crcs = sums.crcs();
+    this.source = into -> into.put(data.duplicate());
+    this.index = place -> space.put(id, place);
   }
 
-  @Override
-  public long id() {
-    return id;
+  /** Moves a block out of another segment. It keeps its checksums, so corruption stays visible. */
+  Put(SegmentSpace space, Found from, Entry entry) {
+    this.id = entry.id();
+    this.length = entry.length();
+    this.crcs = entry.crcs();
+    this.source = into -> Segment.readInto(from.segment().file, entry.data(), into);
+    this.index = place -> space.move(entry.id(), from.place(), place);
   }
 
-  @Override
-  public int length() {
-    return data.remaining();
-  }
-
-  @Override
-  public List<Integer> crcs() {
-    return sums.crcs();
-  }
-
-  @Override
-  public void copyTo(ByteBuffer into) {
-    into.put(data.duplicate());
-  }
-
-  @Override
-  public void lies(Place place) {
-    space.put(id, place);
+  /** Records the block's new place, where it is durable if that was requested. */
+  void written(Place place) {
+    index.accept(place);
     done = true;
   }
 

@@ -60,7 +60,7 @@ final class PutQueue {
       long bytes = 0;
       while (!waiting.isEmpty() && bytes < ROUND_BYTES) {
         round.add(waiting.removeFirst());
-        bytes += round.getLast().put.length();
+        bytes += round.getLast().put.length;
       }
       return round;
     }

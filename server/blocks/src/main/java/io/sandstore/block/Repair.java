@@ -84,8 +84,7 @@ public final class Repair {
     this.presence = new PresenceCheck(local, fetcher);
     this.adoption = new Adoption(local, fetcher, peers);
     this.corrupt = new CorruptBlocks(local, fetcher, presence);
-    this.scrubber =
-        new Scrubber(clock, local.catalog, disk, fetcher.reader::isHolder, corrupt::replace);
+    this.scrubber = new Scrubber(clock, local.catalog, disk, fetcher.reader::isHolder, corrupt);
     this.surplus = new SurplusCopies(local, presence::restart);
     ReleasedBlocks released = new ReleasedBlocks(clock, local.catalog, store);
     this.collector = new GarbageCollector(local, released, surplus, pace.collect);

@@ -11,7 +11,6 @@ import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
-import io.sandstore.replication.Configurations;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
 import io.sandstore.replication.Whereabouts;
@@ -101,7 +100,6 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   /** What there is once the rest of the node is. */
   private record Parts(
-      Catalog catalog,
       CopyChain chain,
       BlockWriter writer,
       Repair repair,
@@ -172,7 +170,7 @@ public final class ReplicatedBlocks implements BlockPlane {
     long rate = settings.values().getOrDefault(REBALANCE.name(), REBALANCE.standard() << 20);
     Rebalancer rebalancer =
         new Rebalancer(local, repair.fetcher, repair.peers, repair.surplus, rate);
-    connected = new Parts(catalog, chain, writer, repair, local, rebalancer);
+    connected = new Parts(chain, writer, repair, local, rebalancer);
   }
 
   private Parts parts() {
@@ -244,7 +242,7 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public boolean isLost(long block) {
-    return placement.isLossy() && parts().catalog.where(block).orElse(-1) == 0;
+    return placement.isLossy() && parts().local.catalog.where(block).orElse(-1) == 0;
   }
 
   @Override
@@ -254,7 +252,7 @@ public final class ReplicatedBlocks implements BlockPlane {
     if (block.getSpace()) {
       return PeerSpace.of(store).toByteString();
     }
-    if (block.getDiscard() && parts().catalog.blockLength(block.getBlock()) == 0) {
+    if (block.getDiscard() && parts().local.catalog.blockLength(block.getBlock()) == 0) {
       store.delete(block.getBlock());
       return ByteString.EMPTY;
     }
@@ -359,8 +357,8 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public Optional<String> audit() throws IOException {
-    Catalog catalog = parts().catalog;
-    Optional<Member> member = Configurations.byId(catalog.configuration(), self);
+    Catalog catalog = parts().local.catalog;
+    Optional<Member> member = parts().local.member();
     if (member.isEmpty()) {
       return Optional.of("no member");
     }

@@ -34,16 +34,11 @@ final class Scrubber {
 
   private static final Duration SAVE_EVERY = Duration.ofSeconds(10);
 
-  /** Verifies one block, and repairs it if necessary. */
-  interface Check {
-    void run(long block) throws IOException, InterruptedException;
-  }
-
   private final Clock clock;
   private final Catalog catalog;
   private final Optional<Disk> disk;
   private final LongPredicate isHeld;
-  private final Check check;
+  private final CorruptBlocks corrupt;
   private volatile ScrubPosition position;
   private Deadline nextSave;
   private long passBlocks;
@@ -56,12 +51,17 @@ final class Scrubber {
   /**
    * @param disk stores the position; empty if the blocks do not survive a restart
    */
-  Scrubber(Clock clock, Catalog catalog, Optional<Disk> disk, LongPredicate isHeld, Check check) {
+  Scrubber(
+      Clock clock,
+      Catalog catalog,
+      Optional<Disk> disk,
+      LongPredicate isHeld,
+      CorruptBlocks corrupt) {
     this.clock = clock;
     this.catalog = catalog;
     this.disk = disk;
     this.isHeld = isHeld;
-    this.check = check;
+    this.corrupt = corrupt;
     long now = clock.millis();
     this.position = disk.flatMap(ScrubPosition::load).orElse(new ScrubPosition(0, now, now));
     this.nextSave = clock.deadline(SAVE_EVERY);
@@ -72,7 +72,7 @@ final class Scrubber {
     return Duration.ofMillis(Math.max(0, clock.millis() - position.verifiedSinceMs()));
   }
 
-  void step() throws IOException, InterruptedException {
+  void step() throws InterruptedException {
     if (restSteps > 0) {
       restSteps--;
       return;
@@ -102,7 +102,7 @@ final class Scrubber {
   }
 
   /** Returns true if all of the blocks fit into one step. */
-  private boolean checkSome(List<Long> blocks) throws IOException, InterruptedException {
+  private boolean checkSome(List<Long> blocks) throws InterruptedException {
     long bytes = 0;
     for (long block : blocks) {
       boolean held = isHeld.test(block);
@@ -114,7 +114,7 @@ final class Scrubber {
       position = new ScrubPosition(block, position.passStartedMs(), position.verifiedSinceMs());
       if (held) {
         passBlocks++;
-        check.run(block);
+        corrupt.replace(block); // Verifies the block first.
       }
     }
     return true;

@@ -164,7 +164,11 @@ public final class SegmentBlockStore extends DiskBlockStore {
   // --- Writing ---
 
   @Override
-  void store(long id, ByteBuffer data, ChunkSums sums) throws IOException {
+  void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
+    if (purpose == Purpose.COMPACTED) {
+      storeCompacted(id, data, sums);
+      return;
+    }
     writtenInWindow.addAndGet(data.remaining());
     Put put = new Put(space, id, data, sums);
     queue.write(put);
@@ -173,8 +177,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
   }
 
   /** On a full disk, shares the cleaner's space, but leaves it enough to empty one segment. */
-  @Override
-  void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
+  private void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
     Put put = new Put(space, id, data, sums);
     queue.write(put);
     try {
@@ -217,6 +220,10 @@ public final class SegmentBlockStore extends DiskBlockStore {
     if (staged.has(id)) {
       writeAllStaged();
     }
+    forceSegments();
+  }
+
+  private void forceSegments() {
     writing.lock();
     try {
       writer.force();
@@ -267,12 +274,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
   public void force() throws IOException {
     writeAllStaged();
     staged.requireNone(this::has);
-    writing.lock();
-    try {
-      writer.force();
-    } finally {
-      writing.unlock();
-    }
+    forceSegments();
   }
 
   // --- Reading ---

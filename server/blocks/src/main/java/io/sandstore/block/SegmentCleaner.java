@@ -4,7 +4,6 @@ import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.block.SegmentWriter.Kind;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -26,34 +25,6 @@ final class SegmentCleaner {
   private final SegmentSpace space;
   private final SegmentWriter writer;
 
-  /** A block that moves. Its checksums go with it, so damage is found there as it was here. */
-  private record Moved(SegmentSpace space, Found from, Entry entry) implements SegmentWriter.Block {
-    @Override
-    public long id() {
-      return entry.id();
-    }
-
-    @Override
-    public int length() {
-      return entry.length();
-    }
-
-    @Override
-    public List<Integer> crcs() {
-      return entry.crcs();
-    }
-
-    @Override
-    public void copyTo(ByteBuffer into) {
-      Segment.readInto(from.segment().file, entry.data(), into);
-    }
-
-    @Override
-    public void lies(Place place) {
-      space.move(entry.id(), from.place(), place);
-    }
-  }
-
   SegmentCleaner(SegmentSpace space, SegmentWriter writer) {
     this.space = space;
     this.writer = writer;
@@ -69,7 +40,7 @@ final class SegmentCleaner {
     if (emptiest.isEmpty()) {
       return 0;
     }
-    List<Moved> blocks = new ArrayList<>();
+    List<Put> blocks = new ArrayList<>();
     long bytes = 0;
     for (Found found : space.in(emptiest.get())) {
       if (bytes >= STEP_BYTES) {
@@ -77,7 +48,7 @@ final class SegmentCleaner {
       }
       Optional<Entry> entry = found.segment().entry(found.place());
       if (entry.isPresent() && entry.get().id() == found.id()) {
-        blocks.add(new Moved(space, found, entry.get()));
+        blocks.add(new Put(space, found, entry.get()));
         bytes += entry.get().length();
       } else {
         log.warn("the metadata of block {} is corrupt: treating the block as missing", found.id());
@@ -85,6 +56,6 @@ final class SegmentCleaner {
       }
     }
     int moved = writer.write(Kind.COLD, blocks, true);
-    return blocks.subList(0, moved).stream().mapToLong(Moved::length).sum();
+    return blocks.subList(0, moved).stream().mapToLong(put -> put.length).sum();
   }
 }

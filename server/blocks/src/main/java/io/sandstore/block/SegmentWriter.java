@@ -61,22 +61,6 @@ final class SegmentWriter {
     COLD
   }
 
-  /** Something to write. */
-  interface Block {
-    long id();
-
-    int length();
-
-    /** Checksums of its chunks. */
-    List<Integer> crcs();
-
-    /** Fills the buffer with its data. */
-    void copyTo(ByteBuffer into);
-
-    /** It lies there now, durably if that was asked. */
-    void lies(Place place);
-  }
-
   private final Host host;
   private final Disk disk;
   private final Reserve reserve;
@@ -127,12 +111,12 @@ final class SegmentWriter {
    * @param durable if they have to be when this returns
    * @return how many were written
    */
-  int write(Kind kind, List<? extends Block> blocks, boolean durable) throws IOException {
+  int write(Kind kind, List<Put> blocks, boolean durable) throws IOException {
     try {
       int done = 0;
       while (done < blocks.size()) {
         Optional<Segment> segment =
-            roomFor(kind, SegmentFormat.blockBytes(blocks.get(done).length()));
+            roomFor(kind, SegmentFormat.blockBytes(blocks.get(done).length));
         if (segment.isEmpty()) {
           break;
         }
@@ -163,11 +147,11 @@ final class SegmentWriter {
   }
 
   /** Writes the first blocks, of which one has room, and as many as go with it; how many. */
-  private int append(Segment segment, List<? extends Block> all) throws IOException {
+  private int append(Segment segment, List<Put> all) throws IOException {
     int count = 0;
     int bytes = 0;
-    for (Block block : all) {
-      int more = bytes + SegmentFormat.blockBytes(block.length());
+    for (Put block : all) {
+      int more = bytes + SegmentFormat.blockBytes(block.length);
       if (count > 0 && (more > BATCH_BYTES_MAX || !segment.fits(more, count + 1))) {
         break;
       }
@@ -179,20 +163,20 @@ final class SegmentWriter {
   }
 
   /** Writes a batch of blocks that are so long with their entries. */
-  private void append(Segment segment, List<? extends Block> blocks, int bytes) throws IOException {
+  private void append(Segment segment, List<Put> blocks, int bytes) throws IOException {
     int all = SegmentFormat.batchBytes(bytes);
     ByteBuffer batch = buffer(all);
-    int entries = blocks.stream().mapToInt(b -> SegmentFormat.entryBytes(b.length())).sum();
+    int entries = blocks.stream().mapToInt(b -> SegmentFormat.entryBytes(b.length)).sum();
     long sequence = nextSequence++;
     int entry = SegmentFormat.BATCH_HEADER_BYTES;
     int data = entry + entries;
-    for (Block block : blocks) {
-      int length = block.length();
-      block.copyTo(batch.slice(data, length));
-      new Entry(block.id(), sequence, length, segment.end + data, block.crcs())
+    for (Put block : blocks) {
+      int length = block.length;
+      block.source.accept(batch.slice(data, length));
+      new Entry(block.id, sequence, length, segment.end + data, block.crcs)
           .encode(batch, entry, segment.salt, segment.end + entry);
       Place place = new Place(segment.number, segment.end + entry, length);
-      written.add(() -> block.lies(place));
+      written.add(() -> block.written(place));
       entry += SegmentFormat.entryBytes(length);
       data += length;
     }

@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.host.BufferPool;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Telemetry;
 import io.sandstore.rpc.PosixException;
@@ -38,6 +39,13 @@ record Span(int start, int end) {
 
   int length() {
     return end - start;
+  }
+
+  /** Returns a buffer for these chunks. A single chunk does not occupy one of the pool. */
+  BufferPool.Lease takeBuffer(BufferPool pool) {
+    return length() <= BlockStore.CHUNK_BYTES
+        ? new BufferPool.Lease(ByteBuffer.allocate(length()), () -> {})
+        : pool.take(length());
   }
 
   int firstChunk() {

@@ -20,10 +20,7 @@ record StoredBlock(long id, DiskFile file, long position, int length, List<Integ
   /** Reads a part and checks it. */
   BufferPool.Lease read(Host host, int offset, int bytes) throws IOException {
     Span span = Span.of(id, offset, bytes, length);
-    BufferPool.Lease lease =
-        span.length() <= BlockStore.CHUNK_BYTES
-            ? new BufferPool.Lease(ByteBuffer.allocate(span.length()), () -> {})
-            : host.buffers().take(span.length());
+    BufferPool.Lease lease = span.takeBuffer(host.buffers());
     try {
       ByteBuffer all = lease.buffer();
       readFully(id, file, all, position + span.start());
