@@ -73,18 +73,10 @@ final class Applier {
     void taken(long index) throws IOException;
   }
 
-  private sealed interface Work {}
-
-  private record Entries(List<Entry> entries) implements Work {}
-
-  private record Restore(SnapshotMeta meta) implements Work {}
-
-  private record TakeSnapshot() implements Work {}
-
-  /** A snapshot waits for this member's turn, which is now. */
-  private record Turn() implements Work {}
-
-  private record Stop() implements Work {}
+  /** A task for the applier's thread. */
+  private interface Work {
+    void run() throws IOException, InterruptedException;
+  }
 
   private final Host host;
   private final StateMachine machine;
@@ -181,7 +173,7 @@ final class Applier {
 
   void close() {
     running = false;
-    put(new Stop());
+    put(() -> {}); // Wakes the thread.
     try {
       host.clock().await(ended, Duration.ofSeconds(5));
       // Who opens this directory next removes what was not finished.
@@ -214,7 +206,7 @@ final class Applier {
       applyAll(committed);
     } else {
       waitingBytes.addAndGet(bytes);
-      put(new Entries(committed));
+      put(() -> applyQueued(committed, bytes));
     }
   }
 
@@ -229,7 +221,7 @@ final class Applier {
   }
 
   void restore(SnapshotMeta meta) {
-    put(new Restore(meta));
+    put(() -> restoreFrom(meta));
   }
 
   /**
@@ -238,7 +230,11 @@ final class Applier {
    */
   CompletableFuture<Boolean> snapshotNow() {
     CompletableFuture<Boolean> next = nextSnapshot;
-    put(new TakeSnapshot());
+    put(
+        () -> {
+          snapshotWanted = true;
+          snapshotIfDue();
+        });
     return next;
   }
 
@@ -255,7 +251,7 @@ final class Applier {
   void turn(long untilNanos) {
     turnUntilNanos = untilNanos;
     if (snapshotWaits && hasTurn() && undone.get() == 0) {
-      put(new Turn());
+      put(this::snapshotIfDue);
     }
   }
 
@@ -307,23 +303,7 @@ final class Applier {
           snapshotIfDue(); // A postponed one holds memory, even if no more entries come.
         }
         for (Work work : inbox.take(Duration.ofSeconds(machine.isOnDisk() ? 1 : 60))) {
-          switch (work) {
-            case Entries(List<Entry> entries) -> {
-              if (machine.isOnDisk()) {
-                applyWithinMemory(entries);
-              } else {
-                applyAll(entries);
-              }
-              waitingBytes.addAndGet(-entries.stream().mapToLong(Entry::bytes).sum());
-            }
-            case Restore(SnapshotMeta meta) -> restoreFrom(meta);
-            case TakeSnapshot now -> {
-              snapshotWanted = true;
-              snapshotIfDue();
-            }
-            case Turn turn -> snapshotIfDue();
-            case Stop stop -> running = false;
-          }
+          work.run();
           undone.decrementAndGet();
           onRoom.run();
         }
@@ -381,6 +361,15 @@ final class Applier {
     }
     snapshotWanted = true;
     return true;
+  }
+
+  private void applyQueued(List<Entry> entries, long bytes) throws InterruptedException {
+    if (machine.isOnDisk()) {
+      applyWithinMemory(entries);
+    } else {
+      applyAll(entries);
+    }
+    waitingBytes.addAndGet(-bytes);
   }
 
   private void applyAll(List<Entry> entries) {

@@ -123,18 +123,7 @@ final class LogStore implements Closeable {
    */
   static LogStore open(Disk disk, RandomGenerator random, int segmentBytes, Consumer<Entry> entries)
       throws IOException {
-    return open(disk, DIRECTORY, random, segmentBytes, entries);
-  }
-
-  /** The same in another directory. */
-  static LogStore open(
-      Disk disk,
-      String directory,
-      RandomGenerator random,
-      int segmentBytes,
-      Consumer<Entry> entries)
-      throws IOException {
-    LogStore store = new LogStore(disk, directory, random, segmentBytes);
+    LogStore store = new LogStore(disk, DIRECTORY, random, segmentBytes);
     try {
       store.mend(store.scan(entries));
     } catch (IOException | RuntimeException e) {
@@ -219,15 +208,8 @@ final class LogStore implements Closeable {
     long offset = segment.end;
     writeFrame(segment);
     if (!entries.isEmpty()) {
-      note(entries.getFirst().index(), segment, offset);
+      note(entries.getFirst(), segment, offset);
       segment.lastIndex = Math.max(segment.lastIndex, entries.getLast().index());
-    }
-  }
-
-  private void note(long firstIndex, Segment segment, long offset) {
-    synchronized (positions) {
-      positions.tailMap(firstIndex, true).clear();
-      positions.put(firstIndex, new Position(segment, offset));
     }
   }
 
@@ -278,9 +260,15 @@ final class LogStore implements Closeable {
   }
 
   private static int crc(long salt, long sequence, ByteBuffer payload) {
+    return crc(ByteBuffer.allocate(16).putLong(salt).putLong(sequence).flip(), payload);
+  }
+
+  /** Returns the CRC32C of the concatenated buffers, whose positions do not change. */
+  static int crc(ByteBuffer... parts) {
     CRC32C crc = new CRC32C();
-    crc.update(ByteBuffer.allocate(16).putLong(salt).putLong(sequence).flip());
-    crc.update(payload.duplicate());
+    for (ByteBuffer part : parts) {
+      crc.update(part.duplicate());
+    }
     return (int) crc.getValue();
   }
 
@@ -345,10 +333,7 @@ final class LogStore implements Closeable {
   }
 
   private static int headerCrc(ByteBuffer header) {
-    CRC32C crc = new CRC32C();
-    crc.update(header.slice(0, 12));
-    crc.update(header.slice(16, HEADER_BYTES - 16));
-    return (int) crc.getValue();
+    return crc(header.slice(0, 12), header.slice(16, HEADER_BYTES - 16));
   }
 
   private static String path(String directory, long number) {

@@ -4,7 +4,6 @@ import io.sandstore.replication.Configurations;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Member;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -150,6 +149,6 @@ final class Membership {
       return Long.MIN_VALUE;
     }
     long[] values = voters.stream().mapToLong(valueOf::applyAsLong).sorted().toArray();
-    return Arrays.stream(values).skip((values.length - 1) / 2).findFirst().orElseThrow();
+    return values[(values.length - 1) / 2];
   }
 }

@@ -6,30 +6,40 @@ import io.sandstore.host.DiskFile;
 import io.sandstore.host.Host;
 import io.sandstore.replication.Configurations;
 import io.sandstore.replication.CorruptLogException;
+import io.sandstore.replication.MemberControl;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Change;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Member;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Adds, promotes and removes members, one change at a time, and transfers leadership. {@link #join}
- * and {@link #transferLeadership} are thread-safe; the rest runs on the Raft thread.
+ * Adds, promotes and removes members, one change at a time, and transfers leadership. {@link
+ * #promoteLearner} and {@link #haltRemoved} run on the Raft thread; the rest is thread-safe.
  */
-final class MembershipChanges {
+final class MembershipChanges implements MemberControl {
 
   private static final Logger log = LoggerFactory.getLogger(MembershipChanges.class);
 
-  /** A learner at most this many entries behind the leader becomes a voter. */
-  private static final long PROMOTION_LAG_MAX = 64;
+  /** A member at most this many entries behind the leader is current, and may become a voter. */
+  private static final long CURRENT_LAG_MAX = 64;
 
   private static final Duration TRANSFER_RETRY = Duration.ofMillis(20);
+
+  private static final Duration POLL = Duration.ofMillis(5);
+
+  /** Proposals resume this long after the last poll of a change that waits for an idle log. */
+  private static final Duration PAUSE = Duration.ofMillis(100);
 
   /** An empty file that marks this member as removed from the cluster. */
   private static final String REMOVED = "raft/removed";
@@ -40,16 +50,27 @@ final class MembershipChanges {
   private final RaftCore core;
   private final RaftStatus status;
   private final LeaseReads reads;
+  private final Applier applier;
+  private final ProposalBatcher proposals;
   private volatile BooleanSupplier keepsRunning = () -> false;
 
   MembershipChanges(
-      Host host, Disk disk, RaftInbox inbox, RaftCore core, RaftStatus status, LeaseReads reads) {
+      Host host,
+      Disk disk,
+      RaftInbox inbox,
+      RaftCore core,
+      RaftStatus status,
+      LeaseReads reads,
+      Applier applier,
+      ProposalBatcher proposals) {
     this.host = host;
     this.disk = disk;
     this.inbox = inbox;
     this.core = core;
     this.status = status;
     this.reads = reads;
+    this.applier = applier;
+    this.proposals = proposals;
   }
 
   /** Throws {@link CorruptLogException} if the disk belongs to a member that was removed. */
@@ -100,7 +121,7 @@ final class MembershipChanges {
     }
     for (Member member : core.configuration().getMembersList()) {
       if (Configurations.isCatchingUp(member)
-          && core.hasCaughtUp(member.getId(), PROMOTION_LAG_MAX, at)) {
+          && core.hasCaughtUp(member.getId(), CURRENT_LAG_MAX, at)) {
         log.info("{} has caught up and becomes a voter", member.getName());
         core.proposeConfiguration(
             Configurations.promoted(core.configuration(), member.getId()), at);
@@ -135,10 +156,6 @@ final class MembershipChanges {
     core.transferTo(target, at);
   }
 
-  void whenRemoved(BooleanSupplier callback) {
-    keepsRunning = callback;
-  }
-
   /**
    * Stops this member, which the cluster has removed and which must not serve any more requests.
    * The marker file makes the node join as a new member at its next start.
@@ -154,5 +171,114 @@ final class MembershipChanges {
     }
     String reason = "this member was removed from the cluster; restart it to join as a new member";
     host.halt().halt(reason, new CorruptLogException(reason));
+  }
+
+  @Override
+  public Roster change(Change change, Deadline deadline) throws IOException, InterruptedException {
+    return complete(new Attempt(change, false), deadline);
+  }
+
+  @Override
+  public Roster changeWhileIdle(Change change, Deadline deadline)
+      throws IOException, InterruptedException {
+    return complete(new Attempt(change, true), deadline);
+  }
+
+  @Override
+  public void whenRemoved(BooleanSupplier keepsRunning) {
+    this.keepsRunning = keepsRunning;
+  }
+
+  private Roster complete(Attempt attempt, Deadline deadline)
+      throws IOException, InterruptedException {
+    while (!deadline.passed()) {
+      CompletableFuture<Optional<Roster>> step = new CompletableFuture<>();
+      inbox.submitTask(
+          at -> {
+            try {
+              step.complete(attempt.advance(at));
+            } catch (PosixException | RuntimeException e) {
+              step.completeExceptionally(e);
+            }
+          });
+      Optional<Roster> result = inbox.await(step, deadline);
+      if (result.isPresent()) {
+        return result.get();
+      }
+      host.clock().sleep(POLL);
+    }
+    throw RaftInbox.busy("a membership change is still in flight");
+  }
+
+  private Roster roster(long at) {
+    Map<Long, Contact> contacts = new TreeMap<>();
+    for (Member member : core.configuration().getMembersList()) {
+      long id = member.getId();
+      boolean current = id == core.leader() || core.hasCaughtUp(id, CURRENT_LAG_MAX, at);
+      contacts.put(
+          id,
+          new Contact(Duration.ofNanos(core.silenceNanos(id, at)), core.isAlive(id, at), current));
+    }
+    return new Roster(core.configuration(), core.leader(), contacts);
+  }
+
+  /** The progress of one change. Raft thread only. */
+  private final class Attempt {
+    private final Change change;
+    private final boolean needsIdleLog;
+    private long index;
+    private long term;
+
+    Attempt(Change change, boolean needsIdleLog) {
+      this.change = change;
+      this.needsIdleLog = needsIdleLog;
+    }
+
+    Optional<Roster> advance(long at) throws PosixException {
+      if (core.role() != RaftCore.Role.LEADER || (index != 0 && term != core.term())) {
+        throw RaftInbox.notLeader();
+      }
+      if (!core.mayChangeMembers() || applier.applied() < Math.max(index, core.termStart())) {
+        return Optional.empty();
+      }
+      Roster roster = roster(at);
+      if (index != 0) {
+        return Optional.of(roster);
+      }
+      if (needsIdleLog) {
+        if (applier.applied() < core.lastIndex()) {
+          proposals.pauseUntil(at + PAUSE.toNanos());
+          return Optional.empty();
+        }
+        proposals.pauseUntil(at);
+      }
+      Configuration next = change.apply(roster);
+      if (next.equals(roster.members())) {
+        return Optional.of(roster);
+      }
+      requireSingleStep(roster.members(), next);
+      term = core.term();
+      index = core.proposeConfiguration(next, at);
+      return Optional.empty();
+    }
+  }
+
+  /** Majorities of two configurations overlap only if their voters differ by at most one (4.1). */
+  private static void requireSingleStep(Configuration before, Configuration after)
+      throws PosixException {
+    List<Long> old = voters(before);
+    List<Long> next = voters(after);
+    long changed = old.size() + next.size() - 2 * old.stream().filter(next::contains).count();
+    if (changed > 1) {
+      throw new PosixException(
+          Errno.EINVAL, "a change may add or remove one voter, not " + changed);
+    }
+  }
+
+  private static List<Long> voters(Configuration members) {
+    return members.getMembersList().stream()
+        .filter(m -> !m.getLearner())
+        .map(Member::getId)
+        .toList();
   }
 }

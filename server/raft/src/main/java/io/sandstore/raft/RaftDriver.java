@@ -160,7 +160,6 @@ public final class RaftDriver implements CommandLog {
   private final ProposalBatcher proposals;
   private final LeaseReads reads;
   private final MembershipChanges membership;
-  private final MemberControl control;
   private final SnapshotStreams streams;
   private final SnapshotInstaller installer;
   private final RaftEventLoop loop;
@@ -220,8 +219,8 @@ public final class RaftDriver implements CommandLog {
     this.status = new RaftStatus(host, timing, self, core, applier);
     this.proposals = new ProposalBatcher(clock, inbox, core, applier, machine, pending);
     this.reads = new LeaseReads(clock, timing, self, transport, inbox, core, applier);
-    this.membership = new MembershipChanges(host, disk, inbox, core, status, reads);
-    this.control = new RaftMemberControl(clock, inbox, core, applier, proposals, membership);
+    this.membership =
+        new MembershipChanges(host, disk, inbox, core, status, reads, applier, proposals);
     this.streams =
         new SnapshotStreams(
             host, self, transport, snapshots, sizes.chunkBytes(), inbox, core, applier, status);
@@ -327,7 +326,7 @@ public final class RaftDriver implements CommandLog {
 
   @Override
   public Optional<MemberControl> memberControl() {
-    return Optional.of(control);
+    return Optional.of(membership);
   }
 
   /** Transfers leadership and returns once this member is no longer the leader. */

@@ -139,7 +139,7 @@ public final class Salvage {
     if (stored.isPresent()) {
       try (SnapshotStore.Reader reader = snapshots.read(stored.get().path())) {
         base = reader.meta();
-        reader.transferTo(java.io.OutputStream.nullOutputStream()); // whole, or it is thrown
+        reader.verify();
       }
     }
     Recovery recovery = new Recovery(base, (from, to, max) -> List.of());

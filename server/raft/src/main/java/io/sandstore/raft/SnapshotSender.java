@@ -35,11 +35,6 @@ final class SnapshotSender {
   private final long self;
   private final int pieceBytes;
 
-  SnapshotSender(
-      SnapshotStore snapshots, Transport transport, Renewal renewal, long self, int pieceBytes) {
-    this(snapshots, Optional.empty(), transport, renewal, self, pieceBytes);
-  }
-
   /**
    * If the state is on disk, each member gets a temporary copy of the snapshot that includes it.
    */
@@ -77,22 +72,22 @@ final class SnapshotSender {
   private long sendNewest(String name, long to, long term, BooleanSupplier wanted)
       throws IOException, InterruptedException {
     SnapshotStore.Stored stored = snapshots.newest().orElseThrow();
-    if (onDisk.isEmpty()) {
-      return sendFile(stored, name, to, term, wanted);
-    }
-    // An export is too expensive to repeat for a member that is down.
-    SnapshotChunk probe =
+    SnapshotChunk header =
         SnapshotChunk.newBuilder()
             .setFrom(self)
             .setTo(to)
             .setTerm(term)
             .setIndex(stored.index())
             .build();
-    var _ = transport.sendChunk(name, probe, ByteBuffer.allocate(0));
+    if (onDisk.isEmpty()) {
+      return sendFile(stored.path(), name, header, wanted);
+    }
+    // Probe first: an export is too expensive to repeat for a member that is down.
+    var _ = transport.sendChunk(name, header, ByteBuffer.allocate(0));
     String path = SnapshotStore.temporary("export-" + Long.toHexString(to));
     try {
       export(onDisk.get(), stored.path(), path);
-      return sendFile(new SnapshotStore.Stored(path, stored.index()), name, to, term, wanted);
+      return sendFile(path, name, header, wanted);
     } finally {
       snapshots.discard(path);
     }
@@ -110,23 +105,15 @@ final class SnapshotSender {
     }
   }
 
-  private long sendFile(
-      SnapshotStore.Stored stored, String name, long to, long term, BooleanSupplier wanted)
+  private long sendFile(String path, String name, SnapshotChunk header, BooleanSupplier wanted)
       throws IOException, InterruptedException {
-    try (SnapshotStore.Reader file = snapshots.read(stored.path())) {
+    try (SnapshotStore.Reader file = snapshots.read(path)) {
       int crc = file.verify();
-      SnapshotChunk.Builder piece =
-          SnapshotChunk.newBuilder()
-              .setFrom(self)
-              .setTo(to)
-              .setTerm(term)
-              .setIndex(stored.index())
-              .setSize(file.size())
-              .setCrc(crc);
+      SnapshotChunk.Builder piece = header.toBuilder().setSize(file.size()).setCrc(crc);
       long next = transport.sendChunk(name, piece.build(), ByteBuffer.allocate(0));
       log.info(
           "sending the snapshot at index {} to {}, starting at byte {}",
-          stored.index(),
+          header.getIndex(),
           name,
           next);
       while (next < file.size()) {
@@ -141,7 +128,7 @@ final class SnapshotSender {
           throw new LostException("the receiver expects the snapshot from byte " + next);
         }
       }
-      return stored.index();
+      return header.getIndex();
     }
   }
 }

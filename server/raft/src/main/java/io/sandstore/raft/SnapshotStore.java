@@ -159,7 +159,7 @@ final class SnapshotStore {
       chunk.flip();
       int length = chunk.limit() - 8;
       if (length > 0) {
-        chunk.putInt(0, length).putInt(4, crc(chunk.slice(8, length)));
+        chunk.putInt(0, length).putInt(4, LogStore.crc(chunk.slice(8, length)));
         put(chunk);
       }
       chunk.clear().position(8);
@@ -213,7 +213,7 @@ final class SnapshotStore {
       }
       int expected = header.getInt();
       ByteBuffer bytes = take(length);
-      boolean first = version == 1 && expected == crc(bytes);
+      boolean first = version == 1 && expected == LogStore.crc(bytes);
       if (!first && expected != headerCrc(version, bytes)) {
         throw new CorruptLogException(path + " has a corrupt header");
       }
@@ -273,7 +273,7 @@ final class SnapshotStore {
       }
       int expected = take(4).getInt();
       chunk = take(length);
-      if (crc(chunk) != expected) {
+      if (LogStore.crc(chunk) != expected) {
         throw new CorruptLogException(path + " is corrupt");
       }
       return true;
@@ -310,15 +310,7 @@ final class SnapshotStore {
   }
 
   private static int headerCrc(int version, ByteBuffer meta) {
-    CRC32C crc = new CRC32C();
-    crc.update(ByteBuffer.allocate(8).putInt(version).putInt(meta.remaining()).flip());
-    crc.update(meta.duplicate());
-    return (int) crc.getValue();
-  }
-
-  private static int crc(ByteBuffer bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes.duplicate());
-    return (int) crc.getValue();
+    return LogStore.crc(
+        ByteBuffer.allocate(8).putInt(version).putInt(meta.remaining()).flip(), meta);
   }
 }

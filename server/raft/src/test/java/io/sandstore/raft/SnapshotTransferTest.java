@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.BeforeEach;
@@ -45,7 +46,7 @@ class SnapshotTransferTest {
     to = fillable(new FileDisk(directory.resolve("to")));
     source = new SnapshotStore(from);
     receiver = new SnapshotReceiver(to, new SnapshotStore(to));
-    sender = new SnapshotSender(source, new Direct(), why -> renew(), 1, 1 << 20);
+    sender = new SnapshotSender(source, Optional.empty(), new Direct(), why -> renew(), 1, 1 << 20);
     write(40, 1);
   }
 

@@ -54,7 +54,7 @@ class PlantedInTestsTest {
         edit("node", "node/internal/membership/UploadFence", "fence.reported.passed()", "true")),
     A_REMOVAL_IGNORES_UNAPPLIED_WRITES(
         "raft.RaftMemberControlTest",
-        edit("raft", "raft/RaftMemberControl", "if (needsIdleLog) {", "if (index < 0) {")),
+        edit("raft", "raft/MembershipChanges", "if (needsIdleLog) {", "if (index < 0) {")),
     A_DRAIN_IGNORES_LAST_COPIES(
         "sim.MembershipTest#bareScaleDownIsReportedAndItsLastCopiesCannotBeRemoved",
         edit(
