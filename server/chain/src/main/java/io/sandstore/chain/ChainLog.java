@@ -26,12 +26,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
@@ -73,7 +75,11 @@ public final class ChainLog implements CommandLog {
   private final Membership membership;
   private final ViewRecord viewRecord;
   private final OutgoingCopy outgoingCopy;
-  private final ReadBarriers barriers = new ReadBarriers();
+
+  /** Waiting reads by id. Each completes with whether its read index was applied. */
+  private final Map<Long, CompletableFuture<Boolean>> barriers = new ConcurrentHashMap<>();
+
+  private final AtomicLong lastBarrier = new AtomicLong();
   private final Map<Long, String> names = new ConcurrentHashMap<>();
   private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
   private long applied;
@@ -154,7 +160,7 @@ public final class ChainLog implements CommandLog {
     shown = ChainStatus.stopped(core, applied, membership.applied());
     LostException lost = new LostException("this member is no longer in the chain");
     proposals.giveUp(lost);
-    barriers.failAll(lost);
+    barriers.values().forEach(barrier -> barrier.completeExceptionally(lost));
   }
 
   private void round(List<Event> events) throws IOException {
@@ -207,8 +213,8 @@ public final class ChainLog implements CommandLog {
       case Output.ReadView() -> viewRecord.startRead();
       case Output.Swap(ChainView next) -> viewRecord.startSwap(next);
       case Output.Copy(long to, long index) -> outgoingCopy.start(to, index, membership);
-      case Output.Read(long id, long index) -> barriers.complete(id, applied >= index);
-      case Output.ReadFailed(long id) -> barriers.reject(id);
+      case Output.Read(long id, long index) -> barrier(id).complete(applied >= index);
+      case Output.ReadFailed(long id) -> barrier(id).completeExceptionally(Rejections.noLeases());
       case Output.Stop(String why) -> {
         running = false;
         if (!closing) {
@@ -217,6 +223,11 @@ public final class ChainLog implements CommandLog {
         }
       }
     }
+  }
+
+  /** Returns a read's barrier, or an unused one if the reader has given up. */
+  private CompletableFuture<Boolean> barrier(long id) {
+    return Objects.requireNonNullElseGet(barriers.get(id), CompletableFuture::new);
   }
 
   private void send(Message message) {
@@ -416,7 +427,8 @@ public final class ChainLog implements CommandLog {
       return;
     }
     CompletableFuture<Boolean> reached = new CompletableFuture<>();
-    long id = barriers.add(reached);
+    long id = lastBarrier.incrementAndGet();
+    barriers.put(id, reached);
     try {
       enqueue(new Task(at -> core.read(id, at)));
       if (!await(reached, deadline)) {

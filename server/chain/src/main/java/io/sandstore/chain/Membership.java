@@ -9,6 +9,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Member;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,7 +23,7 @@ final class Membership {
 
   private final ChainCore core;
   private final StateMachine machine;
-  private Configuration members;
+  private Configuration members = Configuration.getDefaultInstance();
 
   /** The epoch whose members the head has put in the log. */
   private long configuredEpoch;
@@ -30,9 +31,7 @@ final class Membership {
   Membership(ChainCore core, StateMachine machine, Configuration founders) {
     this.core = core;
     this.machine = machine;
-    this.members = founders;
-    machine.configure(founders);
-    core.admit(Members.admissible(founders));
+    apply(founders);
   }
 
   Configuration applied() {
@@ -48,7 +47,10 @@ final class Membership {
   void apply(Configuration next) {
     members = next;
     machine.configure(members);
-    core.admit(Members.admissible(members));
+    core.admit(
+        members.getMembersList().stream()
+            .filter(Member::getLearner)
+            .collect(Collectors.toMap(Member::getId, Member::getName)));
   }
 
   /** Proposes the members of a new view as its first entry, if they have changed. */
@@ -56,7 +58,7 @@ final class Membership {
     if (core.leads() && configuredEpoch != core.view().epoch()) {
       configuredEpoch = core.view().epoch();
       Configuration before = latestMembers();
-      Configuration now = Members.in(core.view(), before);
+      Configuration now = inView(core.view(), before);
       if (!now.equals(before)) {
         core.propose(Entry.Kind.CONFIGURATION, now.toByteString());
       }
@@ -98,8 +100,38 @@ final class Membership {
               Errno.EINVAL, "a chain has at most " + ChainView.MEMBERS_MAX + " members"));
     } else {
       log.info("{} joins as a new member", joins);
-      core.propose(Entry.Kind.CONFIGURATION, Members.with(latest, id, joins).toByteString());
+      core.propose(Entry.Kind.CONFIGURATION, withJoiner(latest, id, joins).toByteString());
       joined.completeExceptionally(Rejections.busy("adding " + joins));
     }
+  }
+
+  /** What the head of a view makes of the members of the one before. */
+  private static Configuration inView(ChainView view, Configuration before) {
+    Configuration members = before;
+    for (Member member : before.getMembersList()) {
+      if (!member.getLearner() && !view.has(member.getId())) {
+        members = Configurations.without(members, member.getId());
+      }
+    }
+    for (ChainView.Link link : view.chain()) {
+      if (Configurations.byId(members, link.id()).isEmpty()) {
+        members = Configurations.withLearner(members, link.id(), link.name());
+      }
+      if (Configurations.byId(members, link.id()).filter(Member::getLearner).isPresent()) {
+        members = Configurations.promoted(members, link.id());
+      }
+    }
+    return members;
+  }
+
+  /** With one that may join in the place of those of its name that never did. */
+  private static Configuration withJoiner(Configuration before, long id, String name) {
+    Configuration members = before;
+    for (Member member : before.getMembersList()) {
+      if (member.getName().equals(name)) {
+        members = Configurations.without(members, member.getId());
+      }
+    }
+    return Configurations.withLearner(members, id, name);
   }
 }

@@ -15,4 +15,9 @@ final class Rejections {
   static PosixException busy(String why) {
     return new PosixException(Errno.EAGAIN, why);
   }
+
+  static PosixException noLeases() {
+    return new PosixException(
+        Errno.NOT_PRIMARY, "this member does not hold leases from the other members");
+  }
 }
