@@ -18,6 +18,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,8 +57,7 @@ public final class ControlPlane implements Closeable {
   private final Views views;
   private final Supplier<Optional<NodeStatus>> status;
   private final Map<String, String> addresses = new ConcurrentHashMap<>();
-  private final Object wake = new Object();
-  private volatile boolean running = true;
+  private final CountDownLatch closed = new CountDownLatch(1);
   private volatile long lease;
   private Registered registered = Registered.NONE;
   private Optional<Primary> announced = Optional.empty();
@@ -94,7 +95,7 @@ public final class ControlPlane implements Closeable {
   }
 
   private void run() {
-    while (running) {
+    while (closed.getCount() > 0) {
       try {
         tend();
         say("");
@@ -107,14 +108,10 @@ public final class ControlPlane implements Closeable {
       } catch (RuntimeException | Error e) { // nobody else would register this node any more
         say("the control plane failed unexpectedly: " + Failures.describe(e));
       }
-      synchronized (wake) {
-        try {
-          if (running) {
-            wake.wait(EVERY.toMillis());
-          }
-        } catch (InterruptedException e) {
-          return;
-        }
+      try {
+        var _ = closed.await(EVERY.toMillis(), TimeUnit.MILLISECONDS);
+      } catch (InterruptedException e) {
+        return;
       }
     }
   }
@@ -149,7 +146,7 @@ public final class ControlPlane implements Closeable {
             config.profile().name(),
             now.map(NodeStatus::getVersion).orElse(""));
     if (!self.equals(registered)) {
-      etcd.put(prefix + "nodes/" + config.name(), write(self), lease);
+      etcd.put(prefix + "nodes/" + config.name(), JSON.writeValueAsString(self), lease);
       registered = self;
     }
     if (now.isPresent() && now.get().getPrimary().equals(config.name())) {
@@ -195,17 +192,9 @@ public final class ControlPlane implements Closeable {
     String key = prefix + "primary";
     long known = etcd.get(key).flatMap(v -> read(v, Primary.class)).map(Primary::term).orElse(0L);
     if (known <= primary.term()) {
-      etcd.put(key, write(primary), lease);
+      etcd.put(key, JSON.writeValueAsString(primary), lease);
     }
     announced = Optional.of(primary);
-  }
-
-  private static String write(Object value) {
-    try {
-      return JSON.writeValueAsString(value);
-    } catch (JsonProcessingException e) {
-      throw new IllegalStateException(e);
-    }
   }
 
   private static <T> Optional<T> read(String value, Class<T> type) {
@@ -220,10 +209,7 @@ public final class ControlPlane implements Closeable {
   /** Takes this node out of etcd. */
   @Override
   public void close() {
-    running = false;
-    synchronized (wake) {
-      wake.notifyAll();
-    }
+    closed.countDown();
     try {
       if (lease != 0 && trouble.isEmpty()) {
         etcd.revoke(lease);

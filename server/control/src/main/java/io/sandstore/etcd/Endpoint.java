@@ -56,6 +56,8 @@ final class Endpoint {
   }
 
   synchronized ManagedChannel channel() {
+    // After a long outage, gRPC would wait up to two minutes before it dials again.
+    channel.resetConnectBackoff();
     return channel;
   }
 

@@ -49,29 +49,6 @@ public final class EtcdClient implements Closeable {
   private static final String KV = "etcdserverpb.KV/";
   private static final String LEASE = "etcdserverpb.Lease/";
 
-  private static final MethodDescriptor<RangeRequest, RangeResponse> RANGE =
-      unary(KV + "Range", RangeRequest.getDefaultInstance(), RangeResponse.getDefaultInstance());
-  private static final MethodDescriptor<PutRequest, PutResponse> PUT =
-      unary(KV + "Put", PutRequest.getDefaultInstance(), PutResponse.getDefaultInstance());
-  private static final MethodDescriptor<TxnRequest, TxnResponse> TXN =
-      unary(KV + "Txn", TxnRequest.getDefaultInstance(), TxnResponse.getDefaultInstance());
-  private static final MethodDescriptor<LeaseGrantRequest, LeaseGrantResponse> GRANT =
-      unary(
-          LEASE + "LeaseGrant",
-          LeaseGrantRequest.getDefaultInstance(),
-          LeaseGrantResponse.getDefaultInstance());
-  private static final MethodDescriptor<LeaseRevokeRequest, LeaseRevokeResponse> REVOKE =
-      unary(
-          LEASE + "LeaseRevoke",
-          LeaseRevokeRequest.getDefaultInstance(),
-          LeaseRevokeResponse.getDefaultInstance());
-  private static final MethodDescriptor<LeaseKeepAliveRequest, LeaseKeepAliveResponse> KEEP_ALIVE =
-      method(
-          MethodType.BIDI_STREAMING,
-          LEASE + "LeaseKeepAlive",
-          LeaseKeepAliveRequest.getDefaultInstance(),
-          LeaseKeepAliveResponse.getDefaultInstance());
-
   private final List<Endpoint> endpoints;
   private final Duration limit;
   private volatile int preferred;
@@ -97,21 +74,6 @@ public final class EtcdClient implements Closeable {
         endpoints.stream().map(each -> new Endpoint(URI.create(each), certificates)).toList();
   }
 
-  static <Q extends Message, A extends Message> MethodDescriptor<Q, A> unary(
-      String name, Q request, A answer) {
-    return method(MethodType.UNARY, name, request, answer);
-  }
-
-  private static <Q extends Message, A extends Message> MethodDescriptor<Q, A> method(
-      MethodType type, String name, Q request, A answer) {
-    return MethodDescriptor.<Q, A>newBuilder()
-        .setType(type)
-        .setFullMethodName(name)
-        .setRequestMarshaller(ProtoUtils.marshaller(request))
-        .setResponseMarshaller(ProtoUtils.marshaller(answer))
-        .build();
-  }
-
   /**
    * A key's value.
    *
@@ -121,7 +83,7 @@ public final class EtcdClient implements Closeable {
 
   /** The value of a key, with its revision. */
   public Optional<Entry> entry(String key) throws IOException {
-    return entry(call(RANGE, rangeRequest(key)));
+    return entry(range(rangeRequest(key)));
   }
 
   /** The value of a key. */
@@ -135,7 +97,7 @@ public final class EtcdClient implements Closeable {
     RangeRequest request =
         RangeRequest.newBuilder().setKey(from).setRangeEnd(after(from)).setLimit(max).build();
     Map<String, String> values = new TreeMap<>();
-    for (KeyValue kv : call(RANGE, request).getKvsList()) {
+    for (KeyValue kv : range(request).getKvsList()) {
       values.put(kv.getKey().toStringUtf8(), kv.getValue().toStringUtf8());
     }
     return values;
@@ -155,7 +117,7 @@ public final class EtcdClient implements Closeable {
    * @throws LeaseLostException if the lease is over
    */
   public void put(String key, String value, long lease) throws IOException {
-    call(PUT, putRequest(key, value, lease));
+    call(KV + "Put", putRequest(key, value, lease), PutResponse.getDefaultInstance());
   }
 
   /**
@@ -176,8 +138,12 @@ public final class EtcdClient implements Closeable {
             .addSuccess(RequestOp.newBuilder().setRequestRange(rangeRequest(key)))
             .addFailure(RequestOp.newBuilder().setRequestRange(rangeRequest(key)))
             .build();
-    TxnResponse answer = call(TXN, request);
+    TxnResponse answer = call(KV + "Txn", request, TxnResponse.getDefaultInstance());
     return entry(answer.getResponses(answer.getResponsesCount() - 1).getResponseRange());
+  }
+
+  private RangeResponse range(RangeRequest request) throws IOException {
+    return call(KV + "Range", request, RangeResponse.getDefaultInstance());
   }
 
   private static RangeRequest rangeRequest(String key) {
@@ -201,7 +167,7 @@ public final class EtcdClient implements Closeable {
   /** Begins a lease. */
   public long grant(Duration ttl) throws IOException {
     LeaseGrantRequest request = LeaseGrantRequest.newBuilder().setTTL(ttl.toSeconds()).build();
-    return call(GRANT, request).getID();
+    return call(LEASE + "LeaseGrant", request, LeaseGrantResponse.getDefaultInstance()).getID();
   }
 
   /**
@@ -212,14 +178,13 @@ public final class EtcdClient implements Closeable {
   public void keepAlive(long lease) throws IOException {
     CompletableFuture<LeaseKeepAliveResponse> first = new CompletableFuture<>();
     Endpoint endpoint = endpoints.get(preferred);
-    ManagedChannel channel = endpoint.channel();
-    channel.resetConnectBackoff();
-    CallOptions options =
-        CallOptions.DEFAULT.withDeadlineAfter(limit.toMillis(), TimeUnit.MILLISECONDS);
-    StreamObserver<LeaseKeepAliveRequest> requests =
+    LeaseKeepAliveRequest request = LeaseKeepAliveRequest.newBuilder().setID(lease).build();
+    LeaseKeepAliveResponse prototype = LeaseKeepAliveResponse.getDefaultInstance();
+    var method = method(MethodType.BIDI_STREAMING, LEASE + "LeaseKeepAlive", request, prototype);
+    StreamObserver<Message> requests =
         ClientCalls.asyncBidiStreamingCall(
-            channel.newCall(KEEP_ALIVE, options), new FirstAnswer(first));
-    requests.onNext(LeaseKeepAliveRequest.newBuilder().setID(lease).build());
+            endpoint.channel().newCall(method, options()), new FirstAnswer(first));
+    requests.onNext(request);
     try {
       if (first.get(limit.toMillis(), TimeUnit.MILLISECONDS).getTTL() <= 0) {
         throw new LeaseLostException();
@@ -256,20 +221,19 @@ public final class EtcdClient implements Closeable {
 
   /** Ends a lease, and with it the keys that were put under it. */
   public void revoke(long lease) throws IOException {
-    call(REVOKE, LeaseRevokeRequest.newBuilder().setID(lease).build());
+    LeaseRevokeRequest request = LeaseRevokeRequest.newBuilder().setID(lease).build();
+    call(LEASE + "LeaseRevoke", request, LeaseRevokeResponse.getDefaultInstance());
   }
 
-  <Q, A> A call(MethodDescriptor<Q, A> method, Q request) throws IOException {
+  /** Calls a gRPC method whose response has the type of {@code prototype}. */
+  <A extends Message> A call(String name, Message request, A prototype) throws IOException {
+    MethodDescriptor<Message, A> method = method(MethodType.UNARY, name, request, prototype);
     StatusRuntimeException last = null;
     for (int i = 0; i < endpoints.size(); i++) {
       int chosen = (preferred + i) % endpoints.size();
       ManagedChannel channel = endpoints.get(chosen).channel();
-      // After a long absence gRPC would wait up to two minutes before it dials again.
-      channel.resetConnectBackoff();
-      CallOptions options =
-          CallOptions.DEFAULT.withDeadlineAfter(limit.toMillis(), TimeUnit.MILLISECONDS);
       try {
-        A answer = ClientCalls.blockingUnaryCall(channel, method, options, request);
+        A answer = ClientCalls.blockingUnaryCall(channel, method, options(), request);
         preferred = chosen;
         return answer;
       } catch (StatusRuntimeException e) {
@@ -287,6 +251,19 @@ public final class EtcdClient implements Closeable {
       }
     }
     throw new IOException("etcd is unavailable: " + reason(last), last);
+  }
+
+  private static <A extends Message> MethodDescriptor<Message, A> method(
+      MethodType type, String name, Message request, A prototype) {
+    return MethodDescriptor.newBuilder(
+            ProtoUtils.marshaller(request), ProtoUtils.marshaller(prototype))
+        .setType(type)
+        .setFullMethodName(name)
+        .build();
+  }
+
+  private CallOptions options() {
+    return CallOptions.DEFAULT.withDeadlineAfter(limit.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   private static String reason(@org.jspecify.annotations.Nullable Throwable e) {

@@ -54,9 +54,7 @@ public final class EtcdUsers {
   }
 
   private static void send(EtcdClient etcd, String method, Message request) throws IOException {
-    etcd.call(
-        EtcdClient.unary("etcdserverpb.Auth/" + method, request, AuthResponse.getDefaultInstance()),
-        request);
+    etcd.call("etcdserverpb.Auth/" + method, request, AuthResponse.getDefaultInstance());
   }
 
   /**
