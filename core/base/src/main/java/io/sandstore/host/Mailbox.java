@@ -27,9 +27,13 @@ public final class Mailbox<T> {
 
   /** Adds an item unless the box is full. */
   public boolean offer(T item) {
+    return add(item, capacity);
+  }
+
+  private boolean add(T item, int limit) {
     CompletableFuture<Boolean> reader;
     synchronized (items) {
-      if (items.size() >= capacity) {
+      if (items.size() >= limit) {
         return false;
       }
       items.addLast(item);
@@ -44,15 +48,7 @@ public final class Mailbox<T> {
 
   /** Adds an item however full the box is: for the few that may not get lost. */
   public void put(T item) {
-    CompletableFuture<Boolean> reader;
-    synchronized (items) {
-      items.addLast(item);
-      reader = waiting;
-      waiting = null;
-    }
-    if (reader != null) {
-      reader.complete(true);
-    }
+    add(item, Integer.MAX_VALUE);
   }
 
   public int size() {

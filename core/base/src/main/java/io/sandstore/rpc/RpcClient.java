@@ -317,9 +317,7 @@ public final class RpcClient implements Closeable {
   @Override
   public void close() {
     closed.complete(true);
-    for (Lane lane : lanes) {
-      lane.drop();
-    }
+    drop();
   }
 
   private static String reason(ExecutionException e) {

@@ -470,9 +470,7 @@ public final class RpcServer implements Closeable {
       return fault(e.fault());
     } catch (LostException e) {
       return fault(Errno.ETIMEDOUT, e);
-    } catch (IOException e) {
-      return fault(Errno.EAGAIN, e);
-    } catch (InterruptedException e) {
+    } catch (IOException | InterruptedException e) {
       return fault(Errno.EAGAIN, e);
     } catch (RuntimeException e) {
       defects.say(

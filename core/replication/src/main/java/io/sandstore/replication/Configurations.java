@@ -109,10 +109,8 @@ public final class Configurations {
 
   /** Makes a learner a voter. */
   public static Configuration promoted(Configuration configuration, long id) {
-    Configuration.Builder next = configuration.toBuilder().clearMembers();
-    for (Member member : configuration.getMembersList()) {
-      next.addMembers(member.getId() == id ? member.toBuilder().setLearner(false).build() : member);
-    }
-    return next.build();
+    return byId(configuration, id)
+        .map(member -> with(configuration, member.toBuilder().setLearner(false)))
+        .orElse(configuration);
   }
 }

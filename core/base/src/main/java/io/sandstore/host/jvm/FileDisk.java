@@ -4,6 +4,7 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Logs;
+import io.sandstore.host.NoRoomException;
 import io.sandstore.host.internal.SystemError;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -44,9 +45,7 @@ public final class FileDisk implements Disk {
   public FileDisk(Path root) throws IOException {
     this(
         root,
-        SyncFs.available()
-            ? Optional.empty()
-            : Optional.of(new UnsyncedFiles(UnsyncedFiles::fsync)));
+        Native.hasSyncfs() ? Optional.empty() : Optional.of(new UnsyncedFiles(Native::fsync)));
   }
 
   FileDisk(Path root, Optional<UnsyncedFiles> unsynced) throws IOException {
@@ -91,6 +90,11 @@ public final class FileDisk implements Disk {
     }
   }
 
+  /** Returns the failure, as a {@link NoRoomException} if space or descriptors ran out. */
+  private static IOException classify(IOException e) {
+    return SystemError.isShortage(e) ? new NoRoomException(String.valueOf(e.getMessage()), e) : e;
+  }
+
   private DiskFile tracked(String path, DiskFile file) {
     return unsynced.isEmpty() ? file : unsynced.get().track(root.resolve(path), file);
   }
@@ -109,7 +113,7 @@ public final class FileDisk implements Disk {
       }
       return channel;
     } catch (IOException e) {
-      throw Shortage.told(e);
+      throw classify(e);
     }
   }
 
@@ -151,7 +155,7 @@ public final class FileDisk implements Disk {
     channel(path, true).close();
     boolean allocated = false;
     try {
-      allocated = Fallocate.allocate(root.resolve(path), bytes);
+      allocated = Native.allocate(root.resolve(path), bytes);
     } catch (IOException e) {
       delete(path);
       throw e;
@@ -194,7 +198,7 @@ public final class FileDisk implements Disk {
       Files.move(root.resolve(from), root.resolve(to), StandardCopyOption.ATOMIC_MOVE);
       unsynced.ifPresent(files -> files.renamed(root.resolve(from), root.resolve(to)));
     } catch (IOException e) {
-      throw Shortage.told(e);
+      throw classify(e);
     }
   }
 
@@ -209,7 +213,7 @@ public final class FileDisk implements Disk {
   @Override
   public void forceAll() throws IOException {
     if (unsynced.isEmpty()) {
-      SyncFs.sync(root);
+      Native.syncfs(root);
     } else {
       unsynced.get().syncAll();
       forceDirectory(""); // On macOS this is F_FULLFSYNC, which flushes the drive's whole cache.
@@ -261,7 +265,7 @@ public final class FileDisk implements Disk {
           position += to.write(from, position);
         }
       } catch (IOException e) {
-        throw Shortage.told(e);
+        throw classify(e);
       }
     }
 

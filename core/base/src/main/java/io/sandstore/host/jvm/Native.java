@@ -1,5 +1,10 @@
 package io.sandstore.host.jvm;
 
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import io.sandstore.host.NoRoomException;
+import io.sandstore.host.internal.Platform;
 import io.sandstore.host.internal.SystemError;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -16,8 +21,8 @@ import java.util.Optional;
 /** What the JDK does not offer of files: calls of the C library that take a descriptor. */
 final class Native {
 
-  static final int O_RDONLY = 0;
-  static final int O_RDWR = 2;
+  private static final int O_RDONLY = 0;
+  private static final int O_RDWR = 2;
   private static final Linker LINKER = Linker.nativeLinker();
   private static final MemoryLayout STATE = Linker.Option.captureStateLayout();
   private static final long ERRNO =
@@ -25,21 +30,71 @@ final class Native {
   private static final Optional<MethodHandle> OPEN =
       handle(
           "open",
-          FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT),
+          FunctionDescriptor.of(JAVA_INT, ValueLayout.ADDRESS, JAVA_INT),
           Linker.Option.captureCallState("errno"));
-  private static final Optional<MethodHandle> CLOSE =
-      handle("close", FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
+  private static final FunctionDescriptor ON_DESCRIPTOR = FunctionDescriptor.of(JAVA_INT, JAVA_INT);
+  private static final Optional<MethodHandle> CLOSE = handle("close", ON_DESCRIPTOR);
+  private static final Optional<MethodHandle> FSYNC = handle("fsync", ON_DESCRIPTOR);
+  private static final Optional<MethodHandle> SYNCFS = handle("syncfs", ON_DESCRIPTOR);
+  private static final Optional<MethodHandle> FALLOCATE =
+      handle("posix_fallocate", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG));
 
   private Native() {}
 
   /** What is to be done with a descriptor; 0 if it went well. */
   @FunctionalInterface
-  interface Call {
+  private interface Call {
     int with(int descriptor) throws Throwable;
   }
 
-  static boolean canOpen() {
-    return OPEN.isPresent() && CLOSE.isPresent();
+  private static boolean isAvailableOnLinux(Optional<MethodHandle> function) {
+    return Platform.usesLinuxInterfaces()
+        && function.isPresent()
+        && OPEN.isPresent()
+        && CLOSE.isPresent();
+  }
+
+  static boolean hasSyncfs() {
+    return isAvailableOnLinux(SYNCFS);
+  }
+
+  /**
+   * Makes every small block since the last snapshot durable with one syncfs(2), where an fsync per
+   * file would take one journal commit each. Since Linux 5.8 it also reports write-back errors.
+   */
+  static void syncfs(Path directory) throws IOException {
+    sync("syncfs", SYNCFS, directory);
+  }
+
+  /** Unlike FileChannel.force on macOS, this does not flush the drive's cache. */
+  static void fsync(Path path) throws IOException {
+    sync("fsync", FSYNC, path);
+  }
+
+  private static void sync(String name, Optional<MethodHandle> function, Path path)
+      throws IOException {
+    MethodHandle sync = function.orElseThrow(() -> new IOException("this system has no " + name));
+    if (open(path, O_RDONLY, d -> (int) sync.invokeExact(d)) != 0) {
+      throw new IOException(name + " failed on " + path);
+    }
+  }
+
+  /**
+   * Extends a file and reserves its space in few extents, without writing. On 64-bit Linux only.
+   *
+   * @return false if this system or file system does not support posix_fallocate(3)
+   * @throws NoRoomException if there is not enough free space
+   */
+  static boolean allocate(Path file, long bytes) throws IOException {
+    if (!isAvailableOnLinux(FALLOCATE) || ValueLayout.ADDRESS.byteSize() != 8) {
+      return false;
+    }
+    int error = open(file, O_RDWR, d -> (int) FALLOCATE.orElseThrow().invokeExact(d, 0L, bytes));
+    if (error == SystemError.ENOSPC.number() || error == SystemError.EDQUOT.number()) {
+      throw new NoRoomException(
+          "no space left to allocate %d bytes for %s".formatted(bytes, file.getFileName()));
+    }
+    return error == 0;
   }
 
   /** A function, if this system's C library has it. */
@@ -53,13 +108,13 @@ final class Native {
   }
 
   /** Opens what is there, calls, closes it; what the call returned. */
-  static int open(Path path, int flags, Call call) throws IOException {
+  private static int open(Path path, int flags, Call call) throws IOException {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment name = arena.allocateFrom(path.toString());
       MemorySegment state = arena.allocate(STATE);
       int descriptor = (int) OPEN.orElseThrow().invokeExact(state, name, flags);
       if (descriptor < 0) {
-        int errno = state.get(ValueLayout.JAVA_INT, ERRNO);
+        int errno = state.get(JAVA_INT, ERRNO);
         throw errno == SystemError.ENOENT.number()
             ? new NoSuchFileException(path.toString())
             : new IOException("cannot open " + path + ": errno " + errno);

@@ -4,16 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.sandstore.host.DiskFile;
 import java.io.IOException;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.ValueLayout;
-import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -24,9 +20,6 @@ import org.jspecify.annotations.Nullable;
  * would release the lock. There is one entry for each such file that still exists. Thread-safe.
  */
 final class UnsyncedFiles {
-
-  private static final Optional<MethodHandle> FSYNC =
-      Native.handle("fsync", FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
 
   interface Action {
     void run(Path path) throws IOException;
@@ -44,14 +37,6 @@ final class UnsyncedFiles {
 
   UnsyncedFiles(Action sync) {
     this.sync = sync;
-  }
-
-  /** Unlike FileChannel.force on macOS, this does not flush the drive's cache. */
-  static void fsync(Path path) throws IOException {
-    MethodHandle fsync = FSYNC.orElseThrow(() -> new IOException("this system has no fsync"));
-    if (Native.open(path, Native.O_RDONLY, d -> (int) fsync.invokeExact(d)) != 0) {
-      throw new IOException("fsync failed on " + path);
-    }
   }
 
   DiskFile track(Path path, DiskFile file) {

@@ -92,7 +92,7 @@ class OtherSystemsTest {
       try (FileChannel lock = PrivateFiles.open(root.resolve("lock"));
           var _ = lock.lock()) {
         Disk disk = new FileDisk(root);
-        assertThat(SyncFs.available()).isFalse();
+        assertThat(Native.hasSyncfs()).isFalse();
         assertThat(disk.freeFiles()).isEqualTo(Long.MAX_VALUE);
         assertThat(disk.id()).isEqualTo(new FileDisk(root.resolve("other")).id());
         disk.allocate("log/segment", 1_500_000);

@@ -31,7 +31,7 @@ class UnsyncedFilesTest {
 
   private void sync(Path path) throws IOException {
     beforeSync.run(path);
-    UnsyncedFiles.fsync(path);
+    Native.fsync(path);
     synced.add(directory.toRealPath().relativize(path).toString());
   }
 
