@@ -50,7 +50,6 @@ final class FuseKernel {
   private final MethodHandle umount =
       handle("umount2", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT));
   private final MethodHandle pageSize = handle("getpagesize", FunctionDescriptor.of(JAVA_INT));
-  private final MethodHandle effectiveUser = handle("geteuid", FunctionDescriptor.of(JAVA_INT));
   private final MethodHandle ioctl =
       handle("ioctl", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, ADDRESS), 2);
 
@@ -205,10 +204,6 @@ final class FuseKernel {
       MemorySegment with = arena.allocateFrom(JAVA_INT, mounted);
       return (int) call(state -> (int) ioctl.invokeExact(state, fd, FUSE_DEV_IOC_CLONE, with));
     }
-  }
-
-  boolean isRoot() {
-    return call(state -> (int) effectiveUser.invokeExact(state)) == 0;
   }
 
   /** A piece of memory that a call can fill, at a page's beginning. */

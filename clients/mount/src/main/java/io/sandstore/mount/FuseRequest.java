@@ -3,7 +3,6 @@ package io.sandstore.mount;
 import io.sandstore.host.BufferPool;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.CharacterCodingException;
@@ -176,13 +175,9 @@ final class FuseRequest {
 
   private ByteBuffer body(int bytes) throws KernelException {
     if (bytes < 0 || body.remaining() < bytes) {
-      BufferUnderflowException why = new BufferUnderflowException();
-      KernelException shorter =
-          new KernelException(
-              KernelException.EIO,
-              "operation %d has %d bytes, expected %d".formatted(opcode, body.remaining(), bytes));
-      shorter.initCause(why);
-      throw shorter;
+      throw new KernelException(
+          KernelException.EIO,
+          "operation %d has %d bytes, expected %d".formatted(opcode, body.remaining(), bytes));
     }
     return body;
   }

@@ -139,9 +139,7 @@ final class FuseSession {
                   + " this needs Linux 6.9 or later; unmount and mount again")
               .formatted(-written));
     }
-    MemorySegment memory = FuseKernel.memory(BUFFER_BYTES);
-    List<FuseRequest> again = new ArrayList<>();
-    long next = readAgain(memory, again);
+    List<FuseRequest> again = readAgain();
     handler.takeOver(
         again.stream()
             .filter(FuseRequest::isResent)
@@ -150,30 +148,24 @@ final class FuseSession {
     for (FuseRequest request : again) {
       serve(request);
     }
-    if (next > 0) {
-      serve(copy(memory, next));
-    }
     start();
   }
 
-  /**
-   * Reads what the kernel sends again, which is before all that is new.
-   *
-   * @return the length of a new request, which is in the memory; 0: none has come
-   */
-  private long readAgain(MemorySegment memory, List<FuseRequest> again) throws IOException {
+  /** Reads the requests that the kernel resends, and the first new one, which follows them all. */
+  private List<FuseRequest> readAgain() throws IOException {
+    MemorySegment memory = FuseKernel.memory(BUFFER_BYTES);
+    List<FuseRequest> requests = new ArrayList<>();
     while (kernel.isReadable(fd)) {
       long count = kernel.read(fd, memory);
-      if (count <= 0 || isForget(opcode(memory))) {
-        continue;
+      if (count > 0 && !isForget(opcode(memory))) {
+        FuseRequest request = copy(memory, count);
+        requests.add(request);
+        if (!request.isResent() && request.opcode() != Fuse.INTERRUPT) {
+          break;
+        }
       }
-      boolean resent = (memory.get(ValueLayout.JAVA_LONG, 8) & Fuse.RESENT) != 0;
-      if (!resent && opcode(memory) != Fuse.INTERRUPT) {
-        return count;
-      }
-      again.add(copy(memory, count));
     }
-    return 0;
+    return requests;
   }
 
   /** Copies a request without using the pool: during a takeover, no buffer would come back. */

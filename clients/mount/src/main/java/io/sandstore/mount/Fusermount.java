@@ -30,7 +30,6 @@ final class Fusermount {
   /** By which the program is told its socket. */
   private static final String SOCKET = "_FUSE_COMMFD";
 
-  private static final int ENOENT = 2;
   private static final int AF_UNIX = 1;
   private static final int SOCK_STREAM = 1;
 
@@ -117,7 +116,7 @@ final class Fusermount {
     long error =
         FuseKernel.call(
             state -> (int) spawn.invokeExact(state, child, program, none, none, words, named));
-    if (error == ENOENT) {
+    if (error == KernelException.ENOENT) {
       throw new IOException(MISSING);
     }
     check(PROGRAM, -error);

@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * A directory on which a cluster is mounted, or will be. Does not look at the directory itself:
@@ -17,6 +19,7 @@ public final class MountPoint {
   /** As /proc/self/mountinfo and mount(8) show it. */
   static final String TYPE = "fuse.sandstore";
 
+  private static final Pattern ESCAPE = Pattern.compile("\\\\[0-7]{3}");
   private static final Path MOUNTS = Path.of("/proc/self/mountinfo");
 
   private final Path directory;
@@ -75,16 +78,9 @@ public final class MountPoint {
 
   /** Blanks and the like are three octal digits there. */
   static String unescaped(String word) {
-    StringBuilder out = new StringBuilder();
-    for (int i = 0; i < word.length(); i++) {
-      if (word.charAt(i) == '\\' && i + 3 < word.length()) {
-        out.append((char) Integer.parseInt(word.substring(i + 1, i + 4), 8));
-        i += 3;
-      } else {
-        out.append(word.charAt(i));
-      }
-    }
-    return out.toString();
+    return ESCAPE
+        .matcher(word)
+        .replaceAll(m -> Matcher.quoteReplacement(m.group().translateEscapes()));
   }
 
   /**

@@ -117,7 +117,7 @@ final class Replies {
    */
   static boolean putName(ByteBuffer out, long inode, long next, int mode, String name) {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
-    int size = aligned(Fuse.DIRENT_BYTES + bytes.length);
+    int size = Math.ceilDiv(Fuse.DIRENT_BYTES + bytes.length, 8) * 8;
     if (out.remaining() < size) {
       return false;
     }
@@ -128,9 +128,5 @@ final class Replies {
       out.put((byte) 0);
     }
     return true;
-  }
-
-  private static int aligned(int bytes) {
-    return (bytes + 7) & ~7;
   }
 }

@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -25,12 +24,7 @@ final class ProfileFile {
   private static final String DESCRIPTION = "description";
   private static final String SETTING = "SANDSTORE_";
 
-  private final String origin;
-  private final Map<String, TextFile.Line> entries = new LinkedHashMap<>();
-
-  private ProfileFile(String origin) {
-    this.origin = origin;
-  }
+  private ProfileFile() {}
 
   /**
    * Reads a file.
@@ -65,22 +59,23 @@ final class ProfileFile {
    * @throws IllegalArgumentException with the line that is wrong and what to write instead
    */
   static ConfiguredProfile parse(String origin, String name, byte[] text) {
-    ProfileFile file = new ProfileFile(origin);
     List<String> lines = TextFile.decode(origin, text, BYTES_MAX);
     if (!Profile.isName(name)) {
-      throw file.refused(
+      throw refused(
+          origin,
           "invalid profile name '%s': use 1 to 32 characters from a-z, 0-9 and -".formatted(name));
     }
     for (int i = 0; i < lines.size(); i++) {
       if (lines.get(i).length() > LINE_MAX) {
-        throw file.refused(i + 1, "the line has more than %d characters".formatted(LINE_MAX));
+        throw new TextFile.Line(origin, i + 1, "")
+            .error("the line has more than %d characters".formatted(LINE_MAX));
       }
     }
-    file.entries.putAll(TextFile.settings(origin, lines, DESCRIPTION));
-    return file.profile(name);
+    return profile(origin, name, TextFile.settings(origin, lines, DESCRIPTION));
   }
 
-  private ConfiguredProfile profile(String name) {
+  private static ConfiguredProfile profile(
+      String origin, String name, Map<String, TextFile.Line> entries) {
     Map<String, String> chosen = new TreeMap<>();
     Map<String, String> tuning = new TreeMap<>();
     entries.forEach(
@@ -93,8 +88,7 @@ final class ProfileFile {
           } else if (key.startsWith(SETTING)) {
             tuning.put(key, entry.text());
           } else if (!key.equals(DESCRIPTION)) {
-            throw refused(
-                entry.number(),
+            throw entry.error(
                 "unknown key '%s'; valid keys are %s, %s and settings (%s...)"
                     .formatted(key, String.join(", ", Parts.KEYS), DESCRIPTION, SETTING));
           }
@@ -106,17 +100,13 @@ final class ProfileFile {
     } catch (Refused e) {
       TextFile.Line entry = entries.get(e.key());
       String why = String.valueOf(e.getMessage());
-      throw entry == null ? refused(why) : refused(entry.number(), why);
+      throw entry == null ? refused(origin, why) : entry.error(why);
     } catch (IllegalArgumentException e) {
-      throw refused(String.valueOf(e.getMessage())); // of settings that do not go together
+      throw refused(origin, String.valueOf(e.getMessage())); // of settings that do not go together
     }
   }
 
-  private IllegalArgumentException refused(int line, String why) {
-    return new IllegalArgumentException("%s, line %d: %s".formatted(origin, line, why));
-  }
-
-  private IllegalArgumentException refused(String why) {
+  private static IllegalArgumentException refused(String origin, String why) {
     return new IllegalArgumentException(origin + ": " + why);
   }
 }
