@@ -4,7 +4,7 @@ import io.sandstore.client.BatchLookup.Failed;
 import io.sandstore.client.BatchLookup.Plan;
 import io.sandstore.client.BatchWindow.Slot;
 import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -107,7 +107,7 @@ public final class BatchReader implements Closeable {
     } catch (TimeoutException e) {
       throw new PosixException(Errno.ETIMEDOUT, "timed out reading a batch");
     } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
+      throw Waits.interrupted(e);
     }
   }
 

@@ -4,6 +4,7 @@ import io.sandstore.client.BatchLookup.Plan;
 import io.sandstore.client.BatchLookup.Shared;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.Readers;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.wire.Extent;
@@ -100,7 +101,7 @@ final class BatchWindow {
         offset += part.range.getLength();
       }
     } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
+      throw Waits.interrupted(e);
     }
   }
 }

@@ -26,8 +26,7 @@ public final class ExtendedAttributes {
   private final Location location;
   private final boolean noFollow;
 
-  private ExtendedAttributes(
-      MetadataClient metadata, long inode, Location location, boolean noFollow) {
+  ExtendedAttributes(MetadataClient metadata, long inode, Location location, boolean noFollow) {
     this.metadata = metadata;
     this.inode = inode;
     this.location = location;
@@ -36,10 +35,6 @@ public final class ExtendedAttributes {
 
   static ExtendedAttributes of(MetadataClient metadata, long inode) {
     return new ExtendedAttributes(metadata, inode, Location.getDefaultInstance(), false);
-  }
-
-  static ExtendedAttributes of(MetadataClient metadata, Location location, boolean noFollow) {
-    return new ExtendedAttributes(metadata, 0, location, noFollow);
   }
 
   /**

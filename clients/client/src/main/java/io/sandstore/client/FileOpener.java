@@ -32,17 +32,7 @@ import java.util.function.Consumer;
  * to the open-file table. Each method acts for the identity of the {@link MetadataClient} that it
  * is given. Thread-safe.
  */
-final class FileOpener {
-
-  private final LeasePolicy policy;
-  private final Semaphore readAheadPermits;
-  private final OpenFileTable openFiles;
-
-  FileOpener(LeasePolicy policy, Semaphore readAheadPermits, OpenFileTable openFiles) {
-    this.policy = policy;
-    this.readAheadPermits = readAheadPermits;
-    this.openFiles = openFiles;
-  }
+record FileOpener(LeasePolicy policy, Semaphore readAheadPermits, OpenFileTable openFiles) {
 
   SandFile open(MetadataClient metadata, Location location, Set<OpenFlag> flags, int mode)
       throws IOException {
@@ -91,7 +81,7 @@ final class FileOpener {
             "an unnamed file",
             EnumSet.of(OpenFlag.O_RDWR),
             () -> metadata.create(Command.newBuilder().setCreateUnnamed(op)));
-    file.setNameless(true);
+    file.writer.setNameless(true);
     return file;
   }
 
@@ -133,7 +123,7 @@ final class FileOpener {
                 }
                 return checkType(name, flags, FromWire.stat(found.getAttributes()));
               });
-      file.useContents(contents.get(), version.get());
+      file.reader.useContents(contents.get(), version.get());
       return file;
     } catch (IOException e) {
       Optional.ofNullable(contents.get()).ifPresent(AsOpened::close);
@@ -221,14 +211,8 @@ final class FileOpener {
     if (stat.isSymlink() && !directory) {
       throw new PosixException(Errno.ELOOP, "cannot open file: " + name + " is a symbolic link");
     }
-    if (directory && !stat.isDirectory()) {
-      throw new PosixException(
-          Errno.ENOTDIR,
-          "cannot open directory: "
-              + name
-              + " is not a directory (its type is "
-              + stat.type()
-              + ")");
+    if (directory) {
+      MetadataClient.requireDirectory(name, stat);
     }
     if (stat.isDirectory() && !(directory && flags.contains(OpenFlag.O_RDONLY))) {
       throw new PosixException(Errno.EISDIR, "cannot open file: " + name + " is a directory");

@@ -5,6 +5,7 @@ import io.sandstore.client.internal.io.HandleReader;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
@@ -211,7 +212,7 @@ public final class FrozenTree implements Closeable {
         }
       }
     } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
+      throw Waits.interrupted(e);
     }
   }
 

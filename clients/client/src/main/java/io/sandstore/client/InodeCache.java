@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CachedInode;
@@ -7,7 +8,6 @@ import io.sandstore.client.internal.cache.CachedNames;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Clock;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
@@ -122,7 +122,7 @@ public final class InodeCache {
 
   /** Looks up one name for a caller, without following a symbolic link. */
   public Inode lookup(SandstoreClient caller, long directory, String name) throws IOException {
-    Location location = Location.newBuilder().setBase(directory).setPath(name).build();
+    Location location = MetadataClient.location(directory, name);
     Query query =
         Query.newBuilder()
             .setLookup(Lookup.newBuilder().setLocation(location).setNoFollow(true))
@@ -134,20 +134,12 @@ public final class InodeCache {
     Optional<String> after =
         session.read(Duration.ZERO, store -> store.countMiss(directory).orElse(null));
     if (after.isPresent()) {
-      prefetch(caller, directory, after.get());
+      // A caller that may not list the directory may still be allowed to search it.
+      Attempts.run(
+          () -> caller.metadata().readdir(MetadataClient.location(directory), after.get(), PAGE),
+          Errno.EACCES);
     }
     return Inode.of(caller.metadata().query(query.toBuilder()), 0);
-  }
-
-  private static void prefetch(SandstoreClient caller, long directory, String after)
-      throws IOException {
-    try {
-      caller.metadata().readdir(MetadataClient.location(directory), after, PAGE);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EACCES) { // The caller may still be allowed to search.
-        throw e;
-      }
-    }
   }
 
   /** Returns the clock by which leases are measured. */

@@ -3,11 +3,7 @@ package io.sandstore.client;
 import io.sandstore.client.internal.io.ClosedFileReporter;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Host;
-import io.sandstore.wire.Command;
-import io.sandstore.wire.Header;
-import io.sandstore.wire.Mutate;
 import io.sandstore.wire.RetainOrphans;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -144,21 +140,15 @@ final class OpenFileKeeper {
   private void retain(List<Long> inodes) throws InterruptedException {
     long lowestBlock =
         files.stream()
-            .flatMapToLong(file -> file.lowestUncommittedBlock().stream())
+            .flatMapToLong(file -> file.writer.lowestUncommittedBlock().stream())
             .min()
             .orElse(0);
-    RetainOrphans retain =
+    RetainOrphans.Builder retain =
         RetainOrphans.newBuilder()
             .addAllInodes(inodes)
             .setHolder(holderId)
-            .setLowestBlock(lowestBlock)
-            .build();
-    Mutate.Builder request =
-        Mutate.newBuilder().setCommand(Command.newBuilder().setRetainOrphans(retain));
-    try {
-      cluster.call(Header.newBuilder().setMutate(request), host.clock().deadline(RETAIN_INTERVAL));
-    } catch (IOException e) {
-      // The next round retries well before the retention period expires.
-    }
+            .setLowestBlock(lowestBlock);
+    // After a failure, the next round retries well before the retention period expires.
+    cluster.tryCall(ClosedFileReporter.request(retain), RETAIN_INTERVAL);
   }
 }

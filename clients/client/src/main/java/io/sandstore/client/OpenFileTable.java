@@ -4,6 +4,7 @@ import io.sandstore.client.internal.io.BufferReclaimer;
 import io.sandstore.client.internal.io.ClosedFileReporter;
 import io.sandstore.client.internal.io.WriteBuffers;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.AccessMode;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.FromWire;
@@ -41,9 +42,7 @@ final class OpenFileTable implements BufferReclaimer {
         MetadataClient caller,
         long id,
         FileStat stat,
-        boolean readable,
-        boolean writable,
-        boolean append,
+        AccessMode mode,
         HandoverState.@Nullable Open record);
   }
 
@@ -114,12 +113,10 @@ final class OpenFileTable implements BufferReclaimer {
       long id = lastId.incrementAndGet();
       boolean readable = !flags.contains(OpenFlag.O_WRONLY);
       boolean writable = !flags.contains(OpenFlag.O_RDONLY);
-      boolean append = flags.contains(OpenFlag.O_APPEND);
-      HandoverState.Open record =
-          handover == null ? null : handover.open(id, stat.inode(), readable, writable, append);
-      SandFile file = factory.create(metadata, id, stat, readable, writable, append, record);
-      closedFiles.opened(file.inode());
-      files.add(file);
+      AccessMode mode = new AccessMode(readable, writable, flags.contains(OpenFlag.O_APPEND));
+      HandoverState.Open record = handover == null ? null : handover.open(id, stat.inode(), mode);
+      SandFile file = factory.create(metadata, id, stat, mode, record);
+      add(file);
       keeper.start();
       opened = true;
       return file;
@@ -139,7 +136,12 @@ final class OpenFileTable implements BufferReclaimer {
         handover == null ? List.<HandoverState.Open>of() : handover.files()) {
       Attributes known =
           Attributes.newBuilder().setInode(record.inode()).setType(FileType.REGULAR).build();
-      reopened.add(adopt(metadata, FromWire.stat(known), record));
+      SandFile file =
+          factory.create(metadata, record.id(), FromWire.stat(known), record.mode(), record);
+      permits.acquireUninterruptibly(); // The predecessor had the same limit.
+      file.inherit();
+      add(file);
+      reopened.add(file);
     }
     if (!reopened.isEmpty()) {
       keeper.start();
@@ -149,21 +151,9 @@ final class OpenFileTable implements BufferReclaimer {
     return reopened;
   }
 
-  private SandFile adopt(MetadataClient metadata, FileStat stat, HandoverState.Open record) {
-    SandFile file =
-        factory.create(
-            metadata,
-            record.id(),
-            stat,
-            record.isReadable(),
-            record.isWritable(),
-            record.appends(),
-            record);
-    permits.acquireUninterruptibly(); // The predecessor had the same limit.
-    file.inherit();
+  private void add(SandFile file) {
     closedFiles.opened(file.inode());
     files.add(file);
-    return file;
   }
 
   /** Frees the slot of a closed file, and its handover record if it has one. */
@@ -173,7 +163,7 @@ final class OpenFileTable implements BufferReclaimer {
         record.close();
       }
       permits.release();
-      closedFiles.closed(file.inode(), file.isNameless());
+      closedFiles.closed(file.inode(), file.writer.isNameless());
     }
   }
 

@@ -1,9 +1,19 @@
 package io.sandstore.client;
 
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Exchange;
+import io.sandstore.wire.FileType;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
+import io.sandstore.wire.MakeNode;
+import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.ReadLink;
+import io.sandstore.wire.Rename;
+import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.SetAttributes;
+import io.sandstore.wire.Symlink;
+import io.sandstore.wire.Unlink;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
@@ -34,7 +44,7 @@ public final class SandDirectory {
   }
 
   Location location(String path) {
-    return Location.newBuilder().setBase(path.startsWith("/") ? 0 : inode).setPath(path).build();
+    return MetadataClient.location(path.startsWith("/") ? 0 : inode, path);
   }
 
   /**
@@ -54,11 +64,11 @@ public final class SandDirectory {
    *     symbolic link
    */
   public SandDirectory openDirectory(String path) throws IOException {
-    return client.openDirectory(location(path), true);
+    return client.directory(metadata.lookupDirectory(location(path), true));
   }
 
   public SandFile open(String path, Set<OpenFlag> flags, int mode) throws IOException {
-    return client.opener().open(metadata, location(path), flags, mode);
+    return client.opener.open(metadata, location(path), flags, mode);
   }
 
   public FileStat stat(String path) throws IOException {
@@ -87,25 +97,30 @@ public final class SandDirectory {
   }
 
   public FileStat mkdir(String path, int mode) throws IOException {
-    return metadata.mkdir(location(path), mode);
+    var op = Mkdir.newBuilder().setLocation(location(path)).setMode(metadata.applyUmask(mode));
+    return metadata.create(Command.newBuilder().setMkdir(op));
   }
 
   public void rmdir(String path) throws IOException {
-    metadata.rmdir(location(path));
+    metadata.mutate(Command.newBuilder().setRmdir(Rmdir.newBuilder().setLocation(location(path))));
   }
 
   public void unlink(String path) throws IOException {
-    metadata.unlink(location(path));
+    metadata.mutate(
+        Command.newBuilder().setUnlink(Unlink.newBuilder().setLocation(location(path))));
   }
 
   public void rename(String from, SandDirectory toDirectory, String to, boolean noReplace)
       throws IOException {
-    metadata.rename(location(from), toDirectory.operand(to), noReplace);
+    var op = Rename.newBuilder().setFrom(location(from)).setTo(toDirectory.operand(to));
+    metadata.mutate(Command.newBuilder().setRename(op.setNoReplace(noReplace)));
   }
 
   public void exchange(String first, SandDirectory secondDirectory, String second)
       throws IOException {
-    metadata.exchange(location(first), secondDirectory.operand(second));
+    var op =
+        Exchange.newBuilder().setFirst(location(first)).setSecond(secondDirectory.operand(second));
+    metadata.mutate(Command.newBuilder().setExchange(op));
   }
 
   public void link(String existing, SandDirectory nameDirectory, String name) throws IOException {
@@ -114,20 +129,27 @@ public final class SandDirectory {
 
   /** Names an open file; see {@link SandstoreClient#link(SandFile, String)}. */
   public void link(SandFile file, String name) throws IOException {
-    client.link(file, location(name));
+    Location location = location(name);
+    file.fsync();
+    metadata.link(file.inode(), location);
+    file.writer.setNameless(false);
   }
 
   public FileStat symlink(String target, String path) throws IOException {
-    return metadata.symlink(target, location(path));
+    var op = Symlink.newBuilder().setLocation(location(path)).setTarget(target);
+    return metadata.create(Command.newBuilder().setSymlink(op));
   }
 
   public String readlink(String path) throws IOException {
-    return metadata.readlink(location(path));
+    return metadata.readlink(ReadLink.newBuilder().setLocation(location(path)));
   }
 
   public FileStat makeNode(String path, FileStat.Type type, int mode, long device)
       throws IOException {
-    return metadata.makeNode(location(path), type, mode, device);
+    FileType wireType =
+        type == FileStat.Type.FILE ? FileType.REGULAR : FileType.valueOf(type.name());
+    var op = MakeNode.newBuilder().setLocation(location(path)).setType(wireType).setDevice(device);
+    return metadata.create(Command.newBuilder().setMakeNode(op.setMode(metadata.applyUmask(mode))));
   }
 
   /**
@@ -147,16 +169,16 @@ public final class SandDirectory {
 
   /** A file without a name; see {@link SandstoreClient#createUnnamed}. */
   public SandFile createUnnamed(int mode) throws IOException {
-    return client.opener().createUnnamed(metadata, location(""), mode);
+    return client.opener.createUnnamed(metadata, location(""), mode);
   }
 
   /** Of what a path names; a symbolic link at its end is followed. */
   public ExtendedAttributes xattrs(String path) {
-    return ExtendedAttributes.of(metadata, location(path), false);
+    return new ExtendedAttributes(metadata, 0, location(path), false);
   }
 
   /** Like {@link #xattrs}, but of a symbolic link itself. */
   public ExtendedAttributes lxattrs(String path) {
-    return ExtendedAttributes.of(metadata, location(path), true);
+    return new ExtendedAttributes(metadata, 0, location(path), true);
   }
 }

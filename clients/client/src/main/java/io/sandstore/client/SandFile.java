@@ -1,12 +1,13 @@
 package io.sandstore.client;
 
-import io.sandstore.client.internal.io.AsOpened;
+import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.io.HandleLocks;
 import io.sandstore.client.internal.io.HandleReader;
 import io.sandstore.client.internal.io.HandleWriter;
 import io.sandstore.client.internal.io.LayoutSource;
 import io.sandstore.client.internal.io.ReadPieces;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.AccessMode;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.writeback.WriteBackCache;
@@ -25,10 +26,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,22 +72,19 @@ public final class SandFile implements Closeable {
   record Parts(HandleLocks locks, LayoutSource layouts, HandleReader reader, HandleWriter writer) {}
 
   private final Session session;
-  private final Supplier<@Nullable WriteBackCache> enabledWriteBack;
   private final MetadataClient metadata;
   private final OpenFileTable table;
   private final long id;
   private final long inode;
   private final FileStat statWhenOpened;
-  private final boolean readable;
-  private final boolean writable;
-  private final boolean append;
+  private final AccessMode mode;
 
   /** Guards {@link #position}, {@link #layouts}, {@link #reader} and {@link #writer}. */
-  private final ReentrantLock lock = new ReentrantLock();
+  private final ScopedLock lock = new ScopedLock();
 
   private final LayoutSource layouts;
-  private final HandleReader reader;
-  private final HandleWriter writer;
+  final HandleReader reader;
+  final HandleWriter writer;
   private final HandleLocks locks;
   private final AtomicBoolean committingInBackground = new AtomicBoolean();
 
@@ -107,33 +102,27 @@ public final class SandFile implements Closeable {
 
   SandFile(
       Session session,
-      Supplier<@Nullable WriteBackCache> enabledWriteBack,
       MetadataClient metadata,
       OpenFileTable table,
       long id,
       FileStat stat,
-      boolean readable,
-      boolean writable,
-      boolean append,
+      AccessMode mode,
       HandoverState.@Nullable Open handoverRecord,
       Parts parts) {
     this.session = session;
-    this.enabledWriteBack = enabledWriteBack;
     this.metadata = metadata;
     this.table = table;
     this.id = id;
     this.inode = stat.inode();
     this.statWhenOpened = stat;
-    this.readable = readable;
-    this.writable = writable;
-    this.append = append;
+    this.mode = mode;
     this.handoverRecord = handoverRecord;
     this.locks = parts.locks;
     this.layouts = parts.layouts;
     this.reader = parts.reader;
     this.writer = parts.writer;
-    WriteBackCache writeBack = enabledWriteBack.get();
-    this.descriptor = writeBack == null ? null : writeBack.open(metadata, stat, readable);
+    WriteBackCache writeBack = metadata.writeBack();
+    this.descriptor = writeBack == null ? null : writeBack.open(metadata, stat, mode.readable());
   }
 
   /**
@@ -165,22 +154,14 @@ public final class SandFile implements Closeable {
    * can then return the bytes of the opened version for up to a second after an overwrite.
    */
   public void willRead(long start, long end) {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       reader.willRead(start, end);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** See {@link HandleReader#useSmallReadCache}. */
   void useSmallReadCache(ReadPieces cache) {
     reader.useSmallReadCache(cache);
-  }
-
-  /** See {@link HandleReader#useContents}. */
-  void useContents(@Nullable AsOpened bytes, long version) {
-    reader.useContents(bytes, version);
   }
 
   /** Returns an ID that is unique among the handles of this client and of its successors. */
@@ -190,12 +171,12 @@ public final class SandFile implements Closeable {
 
   /** Returns whether the file was opened with O_APPEND. */
   public boolean appends() {
-    return append;
+    return mode.append();
   }
 
   /** Returns whether the file was opened with O_WRONLY or O_RDWR. */
   public boolean isWritable() {
-    return writable;
+    return mode.writable();
   }
 
   public long inode() {
@@ -216,15 +197,13 @@ public final class SandFile implements Closeable {
 
   /** Writes at the handle's position, or at the end of the file with O_APPEND. */
   public int write(ByteBuffer from) throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("write", Required.WRITE);
       int count = writer.write(from, position);
-      position += append ? 0 : count;
+      position += mode.append() ? 0 : count;
       writer.markAppendPosition();
       return count;
     } finally {
-      lock.unlock();
       writer.yieldBufferIfContended();
     }
   }
@@ -234,12 +213,10 @@ public final class SandFile implements Closeable {
    * regardless, as Linux does.
    */
   public int write(ByteBuffer from, long offset) throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("write", Required.WRITE);
       return writer.write(from, offset);
     } finally {
-      lock.unlock();
       writer.yieldBufferIfContended();
     }
   }
@@ -247,7 +224,7 @@ public final class SandFile implements Closeable {
   /** Makes everything written so far durable and visible. */
   public void fsync() throws IOException {
     flush();
-    WriteBackCache writeBack = enabledWriteBack.get();
+    WriteBackCache writeBack = metadata.writeBack();
     if (descriptor != null) {
       descriptor.sync();
     } else if (writeBack != null) {
@@ -257,12 +234,9 @@ public final class SandFile implements Closeable {
 
   /** As {@link #fsync}, except that with {@link WriteBack} the data may become durable later. */
   public void flush() throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("fsync", Required.ANY);
       writer.flush();
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -275,36 +249,26 @@ public final class SandFile implements Closeable {
 
   /** Reads at the handle's position. Returns the number of bytes, or -1 at the end of the file. */
   public int read(ByteBuffer into) throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("read", Required.READ);
       flushAndUpdatePosition();
-      int count = readAt(into, position);
+      int count = read(into, position);
       position += Math.max(0, count);
       return count;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Reads at an offset. Returns the number of bytes, or -1 at or after the end of the file. */
   public int read(ByteBuffer into, long offset) throws IOException {
-    lock.lock();
-    try {
-      return readAt(into, offset);
-    } finally {
-      lock.unlock();
+    try (var _ = lock.hold()) {
+      checkOpen("read", Required.READ);
+      if (statWhenOpened.isDirectory()) {
+        throw error(Errno.EISDIR, "read", "it is a directory; use readdir");
+      }
+      checkOffset("read", offset);
+      writer.flushIfDirty();
+      return reader.read(into, offset);
     }
-  }
-
-  private int readAt(ByteBuffer into, long offset) throws IOException {
-    checkOpen("read", Required.READ);
-    if (statWhenOpened.isDirectory()) {
-      throw error(Errno.EISDIR, "read", "it is a directory; use readdir");
-    }
-    checkOffset("read", offset);
-    writer.flushIfDirty();
-    return reader.read(into, offset);
   }
 
   /** Reads the file from offset 0 to its end. */
@@ -327,14 +291,11 @@ public final class SandFile implements Closeable {
 
   /** Returns where the next read starts. With O_APPEND this flushes, to learn the file's end. */
   public long position() throws IOException {
-    lock.lock();
-    try {
-      if (append) {
+    try (var _ = lock.hold()) {
+      if (mode.append()) {
         flushAndUpdatePosition();
       }
       return position;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -345,14 +306,11 @@ public final class SandFile implements Closeable {
    */
   public void seek(long newPosition) throws IOException {
     checkOffset("seek in", newPosition);
-    lock.lock();
-    try {
-      if (append) {
+    try (var _ = lock.hold()) {
+      if (mode.append()) {
         flushAndUpdatePosition();
       }
       position = newPosition;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -384,13 +342,10 @@ public final class SandFile implements Closeable {
   }
 
   private long seekInLayout(long offset, boolean toData) throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("seek in", Required.ANY);
       writer.flushIfDirty();
       return layouts.seek(offset, toData);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -398,20 +353,16 @@ public final class SandFile implements Closeable {
 
   /** Returns the current attributes, which reflect this handle's own writes. */
   public FileStat stat() throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("stat", Required.ANY);
       writer.flushIfDirty();
       return layouts.stat();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Flushes, changes attributes and returns the new ones. */
   public FileStat setattr(AttributeChange change) throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("set attributes of", Required.ANY);
       SetAttributes.Builder op = SetAttributes.newBuilder().setInode(inode);
       Optional<FileStat> combined =
@@ -421,8 +372,6 @@ public final class SandFile implements Closeable {
       }
       writer.flush();
       return metadata.setattr(op, change, locks.session());
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -433,16 +382,13 @@ public final class SandFile implements Closeable {
 
   /** Flushes and sets the file's size in bytes. */
   public void truncate(long size) throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("truncate", Required.WRITE);
       writer.flush();
       metadata.setattr(
           SetAttributes.newBuilder().setInode(inode).setSize(size),
           AttributeChange.NONE,
           locks.session());
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -473,8 +419,7 @@ public final class SandFile implements Closeable {
           Errno.EXDEV, "copy to", "source inode " + source.inode + " was opened by another client");
     }
     source.flushAsCopySource();
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("copy to", Required.WRITE_AT_OFFSET);
       writer.flush();
       long wanted = Math.min(length, FILE_BYTES_MAX - Math.max(sourceOffset, offset));
@@ -495,8 +440,6 @@ public final class SandFile implements Closeable {
         copied += more;
       }
       return copied;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -519,12 +462,9 @@ public final class SandFile implements Closeable {
   }
 
   private void flushAsCopySource() throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("copy from", Required.READ);
       writer.flushIfDirty();
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -552,8 +492,7 @@ public final class SandFile implements Closeable {
 
   private void allocate(long offset, long length, Allocate.How how, boolean keepSize)
       throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       checkOpen("fallocate", Required.WRITE);
       writer.flush();
       Allocate.Builder op =
@@ -564,8 +503,6 @@ public final class SandFile implements Closeable {
               .setHow(how)
               .setKeepSize(keepSize);
       changeLayout(Command.newBuilder().setAllocate(op));
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -644,13 +581,8 @@ public final class SandFile implements Closeable {
 
   private void unlock(LockFile.Builder op) throws IOException {
     checkOpen("unlock", Required.ANY);
-    try {
-      lock.lock();
-      try {
-        writer.flushIfDirty();
-      } finally {
-        lock.unlock();
-      }
+    try (var _ = lock.hold()) {
+      writer.flushIfDirty();
     } finally {
       locks.unlock(op);
     }
@@ -680,7 +612,7 @@ public final class SandFile implements Closeable {
     if (descriptor != null) {
       descriptor.inherit();
     }
-    if (writable) {
+    if (mode.writable()) {
       writer.inherit();
     }
   }
@@ -760,21 +692,8 @@ public final class SandFile implements Closeable {
     }
   }
 
-  boolean isNameless() {
-    return writer.isNameless();
-  }
-
-  /** Records that the file was created without a name, or has got one. */
-  void setNameless(boolean nameless) {
-    writer.setNameless(nameless);
-  }
-
   boolean hasPendingBlocks() {
     return writer.hasPendingBlocks();
-  }
-
-  OptionalLong lowestUncommittedBlock() {
-    return writer.lowestUncommittedBlock();
   }
 
   /** Commits old uploads, so that a slow writer's data does not wait for the next full buffer. */
@@ -782,13 +701,11 @@ public final class SandFile implements Closeable {
     if (!committingInBackground.compareAndSet(false, true)) {
       return;
     }
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       writer.commitBlocksSentBefore(nanos);
     } catch (IOException e) {
       // The writer recorded the failure. The next write, fsync or close reports it.
     } finally {
-      lock.unlock();
       committingInBackground.set(false);
     }
   }
@@ -810,11 +727,8 @@ public final class SandFile implements Closeable {
 
   /** Discards unflushed data. If there was any, {@link #close} reports the cause. */
   void abandon(IOException cause) {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       writer.abandon(cause);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -827,18 +741,18 @@ public final class SandFile implements Closeable {
     boolean allowed =
         switch (required) {
           case ANY -> true;
-          case READ -> readable;
-          case WRITE -> writable;
-          case WRITE_AT_OFFSET -> writable && !append;
+          case READ -> mode.readable();
+          case WRITE -> mode.writable();
+          case WRITE_AT_OFFSET -> mode.writable() && !mode.append();
         };
     if (!allowed) {
-      String actual = !writable ? "O_RDONLY" : readable ? "O_RDWR" : "O_WRONLY";
+      String actual = !mode.writable() ? "O_RDONLY" : mode.readable() ? "O_RDWR" : "O_WRONLY";
       throw error(
           Errno.EBADF,
           operation,
           "it was opened with "
               + actual
-              + (append ? " and O_APPEND" : "")
+              + (mode.append() ? " and O_APPEND" : "")
               + ", but this requires "
               + required.flags);
     }
@@ -863,8 +777,7 @@ public final class SandFile implements Closeable {
   /** Flushes and closes the file. A second call does nothing. */
   @Override
   public void close() throws IOException {
-    lock.lock();
-    try {
+    try (var _ = lock.hold()) {
       if (closed) {
         return;
       }
@@ -876,8 +789,6 @@ public final class SandFile implements Closeable {
         locks.close();
         table.remove(this, handoverRecord);
       }
-    } finally {
-      lock.unlock();
     }
   }
 }

@@ -218,7 +218,7 @@ public final class SandFileSystemProvider extends FileSystemProvider {
     @Override
     public SandDirectory openDirectory(SandDirectory parent, String path, boolean noFollow)
         throws IOException {
-      return client.openDirectory(parent.operand(path), noFollow);
+      return client.directory(client.metadata().lookupDirectory(parent.operand(path), noFollow));
     }
   }
 }

@@ -1,12 +1,8 @@
 package io.sandstore.client;
 
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.wire.Access;
-import io.sandstore.wire.Command;
-import io.sandstore.wire.Link;
 import io.sandstore.wire.Lookup;
-import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadLink;
 import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
@@ -37,8 +33,7 @@ public final class SandInode {
    * @throws io.sandstore.rpc.PosixException EACCES if it may not do all of it
    */
   public FileStat access(int mask) throws IOException {
-    Access op = Access.newBuilder().setInode(inode).setMask(mask).build();
-    return FromWire.stat(metadata.query(Query.newBuilder().setAccess(op)).getAttributes());
+    return metadata.access(Access.newBuilder().setInode(inode).setMask(mask));
   }
 
   public FileStat setattr(AttributeChange change) throws IOException {
@@ -61,8 +56,7 @@ public final class SandInode {
 
   /** One more name; see {@link SandstoreClient#link(String, String)}. */
   public FileStat link(SandDirectory directory, String name) throws IOException {
-    Link op = Link.newBuilder().setInode(inode).setTo(directory.operand(name)).build();
-    return FromWire.stat(metadata.mutate(Command.newBuilder().setLink(op)).getAttributes());
+    return metadata.link(inode, directory.operand(name));
   }
 
   public ExtendedAttributes xattrs() {

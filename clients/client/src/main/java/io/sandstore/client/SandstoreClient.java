@@ -21,6 +21,7 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.transport.ClusterRecord;
 import io.sandstore.client.internal.transport.ClusterWatch;
 import io.sandstore.client.internal.transport.DoorSign;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.client.internal.writeback.Journal;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Clock;
@@ -33,8 +34,6 @@ import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.Header;
-import io.sandstore.wire.Location;
-import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Ping;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.SetAttributes;
@@ -85,6 +84,7 @@ public final class SandstoreClient implements Closeable {
   final GroupCommit groupCommit;
   final ShardIndexes shardIndexes;
   final WriteBuffers writeBuffers;
+  final FileOpener opener;
 
   /** One permit for each chunk that a reader keeps on the heap between two reads. */
   final Semaphore readCopyPermits;
@@ -95,7 +95,6 @@ public final class SandstoreClient implements Closeable {
   private final Session session;
   private final AtomicReference<@Nullable WriteBackCache> writeBack;
   private final OpenFileTable openFiles;
-  private final FileOpener opener;
   private final AdminClient admin;
   private final List<DoorSign> doors;
 
@@ -253,12 +252,12 @@ public final class SandstoreClient implements Closeable {
 
   /** Returns the attributes of a file, following symbolic links. */
   public FileStat stat(String path) throws IOException {
-    return metadata.lookup(Lookup.newBuilder().setLocation(location(path)));
+    return root().stat(path);
   }
 
   /** Like {@link #stat}, but does not follow a final symbolic link. */
   public FileStat lstat(String path) throws IOException {
-    return metadata.lookup(Lookup.newBuilder().setLocation(location(path)).setNoFollow(true));
+    return root().lstat(path);
   }
 
   /**
@@ -269,20 +268,17 @@ public final class SandstoreClient implements Closeable {
    * @throws PosixException EACCES if any of the permissions is missing
    */
   public void access(String path, int mask) throws IOException {
-    metadata.query(
-        Query.newBuilder()
-            .setAccess(Access.newBuilder().setLocation(location(path)).setMask(mask)));
+    metadata.access(Access.newBuilder().setLocation(location(path)).setMask(mask));
   }
 
   /** Changes the attributes of a file, following symbolic links, and returns the new ones. */
   public FileStat setattr(String path, AttributeChange change) throws IOException {
-    return metadata.setattr(SetAttributes.newBuilder().setLocation(location(path)), change);
+    return root().setattr(path, change);
   }
 
   /** Like {@link #setattr}, but does not follow a final symbolic link. */
   public FileStat lsetattr(String path, AttributeChange change) throws IOException {
-    return metadata.setattr(
-        SetAttributes.newBuilder().setLocation(location(path)).setNoFollow(true), change);
+    return root().lsetattr(path, change);
   }
 
   /** Sets the size of a file in bytes. */
@@ -293,17 +289,17 @@ public final class SandstoreClient implements Closeable {
 
   /** Returns the extended attributes of a file, following symbolic links. */
   public ExtendedAttributes xattrs(String path) {
-    return ExtendedAttributes.of(metadata, location(path), false);
+    return root().xattrs(path);
   }
 
   /** Like {@link #xattrs}, but does not follow a final symbolic link. */
   public ExtendedAttributes lxattrs(String path) {
-    return ExtendedAttributes.of(metadata, location(path), true);
+    return root().lxattrs(path);
   }
 
   /** Removes a name of anything but a directory. */
   public void unlink(String path) throws IOException {
-    metadata.unlink(location(path));
+    root().unlink(path);
   }
 
   /** Moves a file or directory atomically. Replaces a file or an empty directory at {@code to}. */
@@ -317,7 +313,7 @@ public final class SandstoreClient implements Closeable {
    * @param noReplace fail with EEXIST if {@code to} exists
    */
   public void rename(String from, String to, boolean noReplace) throws IOException {
-    metadata.rename(location(from), location(to), noReplace);
+    root().rename(from, root(), to, noReplace);
   }
 
   /**
@@ -327,7 +323,7 @@ public final class SandstoreClient implements Closeable {
    *     EPROTO below feature level 3
    */
   public void exchange(String first, String second) throws IOException {
-    metadata.exchange(location(first), location(second));
+    root().exchange(first, root(), second);
   }
 
   /**
@@ -356,23 +352,17 @@ public final class SandstoreClient implements Closeable {
    * @throws PosixException EBADF if the file is closed; see also {@link #link(String, String)}
    */
   public void link(SandFile file, String name) throws IOException {
-    link(file, location(name));
-  }
-
-  void link(SandFile file, Location name) throws IOException {
-    file.fsync();
-    metadata.link(file.inode(), name);
-    file.setNameless(false);
+    root().link(file, name);
   }
 
   /** Creates a symbolic link at {@code path} that points to {@code target}. */
   public void symlink(String target, String path) throws IOException {
-    metadata.symlink(target, location(path));
+    root().symlink(target, path);
   }
 
   /** Returns the target of a symbolic link. */
   public String readlink(String path) throws IOException {
-    return metadata.readlink(location(path));
+    return root().readlink(path);
   }
 
   /**
@@ -385,7 +375,7 @@ public final class SandstoreClient implements Closeable {
    *     EPROTO below feature level 3
    */
   public void makeNode(String path, FileStat.Type type, int mode, long device) throws IOException {
-    metadata.makeNode(location(path), type, mode, device);
+    root().makeNode(path, type, mode, device);
   }
 
   // --- Directories ---
@@ -396,16 +386,17 @@ public final class SandstoreClient implements Closeable {
    * @throws PosixException ENOTDIR if the path is not a directory
    */
   public SandDirectory openDirectory(String path) throws IOException {
-    return openDirectory(location(path), false);
-  }
-
-  SandDirectory openDirectory(Location location, boolean noFollow) throws IOException {
-    return directory(metadata.lookupDirectory(location, noFollow));
+    return directory(metadata.lookupDirectory(location(path), false));
   }
 
   /** Returns a reference to a directory whose inode is known. Sends no request. */
   public SandDirectory directory(long inode) {
     return new SandDirectory(this, inode);
+  }
+
+  /** Returns the base of absolute paths. */
+  SandDirectory root() {
+    return directory(0);
   }
 
   /** Returns a reference to an inode of any type. Sends no request. */
@@ -430,7 +421,7 @@ public final class SandstoreClient implements Closeable {
 
   /** Creates a directory with the given permission bits. */
   public void mkdir(String path, int mode) throws IOException {
-    metadata.mkdir(location(path), mode);
+    root().mkdir(path, mode);
   }
 
   /** Creates a directory and its missing ancestors. An existing directory is not an error. */
@@ -458,7 +449,7 @@ public final class SandstoreClient implements Closeable {
 
   /** Removes an empty directory. */
   public void rmdir(String path) throws IOException {
-    metadata.rmdir(location(path));
+    root().rmdir(path);
   }
 
   /**
@@ -671,11 +662,7 @@ public final class SandstoreClient implements Closeable {
    * @param name an ID that is unique among unanswered requests; not 0 or -1
    */
   public <T> T asked(long name, Request<T> request) throws IOException {
-    try {
-      return session.numbers().call(name, request::run);
-    } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
-    }
+    return Waits.interruptibly(() -> session.numbers().call(name, request::run));
   }
 
   /** Records that the application has received a result, so the request will not be repeated. */
@@ -705,10 +692,6 @@ public final class SandstoreClient implements Closeable {
     return metadata;
   }
 
-  FileOpener opener() {
-    return opener;
-  }
-
   WriteBackCache enableWriteBack(ByteBuffer memory, Consumer<String> warnings) {
     if (!cache.isEnabled() || writeBack.get() != null) {
       throw new IllegalStateException(
@@ -723,7 +706,7 @@ public final class SandstoreClient implements Closeable {
 
   private OpenFileTable.Factory fileFactory(LockKeeper lockKeeper, Semaphore readAheadPermits) {
     Clock clock = host.clock();
-    return (caller, id, stat, readable, writable, append, record) -> {
+    return (caller, id, stat, mode, record) -> {
       long inode = stat.inode();
       var locks = new HandleLocks(host, cluster, session, caller, lockKeeper, inode, id, record);
       var layouts = new LayoutSource(clock, cache, caller, inode);
@@ -737,27 +720,15 @@ public final class SandstoreClient implements Closeable {
               session.numbers(),
               writeBuffers,
               groupCommit,
-              writeBack::get,
               caller,
               openFiles,
               locks,
               layouts,
               inode,
-              append,
+              mode.append(),
               record);
       var parts = new SandFile.Parts(locks, layouts, reader, writer);
-      return new SandFile(
-          session,
-          writeBack::get,
-          caller,
-          openFiles,
-          id,
-          stat,
-          readable,
-          writable,
-          append,
-          record,
-          parts);
+      return new SandFile(session, caller, openFiles, id, stat, mode, record, parts);
     };
   }
 }

@@ -2,8 +2,7 @@ package io.sandstore.client;
 
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Host;
 import java.io.IOException;
 import java.time.Duration;
@@ -49,7 +48,7 @@ public final class TreeRemoval {
 
   private void remove(String path) throws IOException {
     ArrayDeque<Level> above = new ArrayDeque<>();
-    Level level = new Level(path, client.openDirectory(MetadataClient.location(path), true));
+    Level level = new Level(path, client.root().openDirectory(path));
     while (true) {
       if (level.inside.isEmpty()) {
         boolean more = removeFiles(level);
@@ -102,7 +101,7 @@ public final class TreeRemoval {
       }
       throw new IllegalStateException(e);
     } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
+      throw Waits.interrupted(e);
     }
   }
 }

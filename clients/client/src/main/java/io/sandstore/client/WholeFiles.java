@@ -245,10 +245,8 @@ public final class WholeFiles {
     EnumSet<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDONLY, OpenFlag.O_AS_OPENED);
     subtree.ifPresent(_ -> flags.add(OpenFlag.O_NOFOLLOW));
     SandFile file =
-        client
-            .opener()
-            .openWithContents(
-                client.metadata(), entry(path), flags, false, stored(xattrs), found::set);
+        client.opener.openWithContents(
+            client.metadata(), entry(path), flags, false, stored(xattrs), found::set);
     Answer answer = requireNonNull(found.get());
     return new Opened(file, map(answer.getAttributes(), answer.getXattrsList(), xattrs));
   }
@@ -341,7 +339,7 @@ public final class WholeFiles {
     file.fsync();
     FileStat published =
         publish(Publish.newBuilder().setInode(file.inode()), to, xattrs, condition);
-    file.setNameless(false);
+    file.writer.setNameless(false);
     return published;
   }
 

@@ -5,7 +5,6 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -32,7 +31,7 @@ public final class ClusterTracker<T> implements Closeable {
 
   private final Operation<SandstoreClient, T> rebuild;
   private final Consumer<T> discard;
-  private final ReentrantLock switching = new ReentrantLock();
+  private final ScopedLock switching = new ScopedLock();
   private volatile Generation<T> current;
 
   /**
@@ -89,8 +88,7 @@ public final class ClusterTracker<T> implements Closeable {
     if (!known.client.isClusterReplaced()) {
       return known;
     }
-    switching.lock();
-    try {
+    try (var _ = switching.hold()) {
       if (current == known && !closed) {
         if (owned == null || owned == known.client) {
           // Not a constant: starting the logger would delay every short program.
@@ -104,22 +102,17 @@ public final class ClusterTracker<T> implements Closeable {
         current = new Generation<>(owned, rebuild.apply(owned));
       }
       return current;
-    } finally {
-      switching.unlock();
     }
   }
 
   /** Stops following, and closes the client if it was created here. */
   @Override
   public void close() throws IOException {
-    switching.lock();
-    try {
+    try (var _ = switching.hold()) {
       closed = true;
       if (owned != null) {
         owned.close();
       }
-    } finally {
-      switching.unlock();
     }
   }
 }

@@ -2,6 +2,7 @@ package io.sandstore.client.internal.cache;
 
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.Moment;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
@@ -216,13 +217,8 @@ public final class CacheSession {
   /** Sends a request just for that purpose. */
   public void announceTenure() throws IOException {
     Query any = Query.newBuilder().setStatFs(StatFs.getDefaultInstance()).build();
-    try {
-      call(
-          Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any)),
-          host.clock().deadline(RENEW_LIMIT));
-    } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
-    }
+    Header.Builder request = Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any));
+    Waits.interruptibly(() -> call(request, host.clock().deadline(RENEW_LIMIT)));
   }
 
   // --- Requests ---
@@ -439,7 +435,7 @@ public final class CacheSession {
       listener.release(renewal.getReleasedList());
     }
     Moment sent = Moment.now(host.clock());
-    Header response = send(renewal, RENEW_LIMIT);
+    Header response = cluster.call(keepLeases(renewal), host.clock().deadline(RENEW_LIMIT));
     synchronized (this) {
       if (response.hasCacheUpdate()
           && apply(renewed.number, sent, response.getCacheUpdate()) != null) {
@@ -459,19 +455,13 @@ public final class CacheSession {
         .setTenure(tenure);
   }
 
-  private Header send(CacheRenewal.Builder renewal, Duration limit)
-      throws IOException, InterruptedException {
-    return cluster.call(
-        Header.newBuilder().setKeepLeases(KeepLeases.newBuilder().setCache(renewal)),
-        host.clock().deadline(limit));
+  private static Header.Builder keepLeases(CacheRenewal.Builder renewal) {
+    return Header.newBuilder().setKeepLeases(KeepLeases.newBuilder().setCache(renewal));
   }
 
   private void release(Epoch ended, Duration limit) throws InterruptedException {
-    try {
-      send(CacheRenewal.newBuilder().setRequest(request(ended)).setDone(true), limit);
-    } catch (IOException e) {
-      // The leases expire.
-    }
+    var done = CacheRenewal.newBuilder().setRequest(request(ended)).setDone(true);
+    cluster.tryCall(keepLeases(done), limit); // If that fails, the leases expire.
   }
 
   /** Returns all leases. */

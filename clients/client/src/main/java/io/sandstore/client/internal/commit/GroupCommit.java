@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.commit;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
@@ -162,7 +162,7 @@ public final class GroupCommit {
             interrupted = true;
             if (step.item.step().hasPublish()) {
               withdraw(step);
-              throw ClusterClient.interrupted(e);
+              throw Waits.interrupted(e);
             }
           }
         }

@@ -8,7 +8,6 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.RetainOrphans;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -112,18 +111,22 @@ public final class ClosedFileReporter {
     return inodes;
   }
 
+  /** Returns the request for a report, which needs no session. */
+  public static Header.Builder request(RetainOrphans.Builder op) {
+    return Header.newBuilder()
+        .setMutate(Mutate.newBuilder().setCommand(Command.newBuilder().setRetainOrphans(op)));
+  }
+
   private void send(List<Long> inodes) {
     Deadline paused = pausedUntil;
     if (closing.getAsBoolean() || (paused != null && !paused.passed())) {
       return;
     }
     RetainOrphans.Builder op = RetainOrphans.newBuilder().addAllInodes(inodes).setClosed(true);
-    Mutate.Builder request =
-        Mutate.newBuilder().setCommand(Command.newBuilder().setRetainOrphans(op));
     try {
-      cluster.call(Header.newBuilder().setMutate(request), host.clock().deadline(TIMEOUT));
-    } catch (IOException e) {
-      pausedUntil = host.clock().deadline(PAUSE);
+      if (!cluster.tryCall(request(op), TIMEOUT)) {
+        pausedUntil = host.clock().deadline(PAUSE);
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

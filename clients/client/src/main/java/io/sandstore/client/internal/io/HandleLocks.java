@@ -1,12 +1,14 @@
 package io.sandstore.client.internal.io;
 
 import io.sandstore.client.LockHolder;
+import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
@@ -24,7 +26,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,7 +54,7 @@ public final class HandleLocks {
   private final long owner;
 
   /** Around a command and what is noted of its outcome. */
-  private final ReentrantLock commands = new ReentrantLock();
+  private final ScopedLock commands = new ScopedLock();
 
   /** An owner waits for one lock at a time. */
   private final Semaphore waiting = new Semaphore(1);
@@ -155,7 +156,7 @@ public final class HandleLocks {
         waiting.release();
       }
     } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
+      throw Waits.interrupted(e);
     }
   }
 
@@ -216,12 +217,9 @@ public final class HandleLocks {
 
   /** True if the lock came before. */
   private boolean cancel(long ticket) throws IOException {
-    commands.lock();
-    try {
+    try (var _ = commands.hold()) {
       abandoned = ticket;
       return cancelAbandoned();
-    } finally {
-      commands.unlock();
     }
   }
 
@@ -242,8 +240,7 @@ public final class HandleLocks {
 
   /** One that waits for the answer holds up others, but not one that waits for its lock. */
   private Outcome command(LockFile.Builder op, Deadline deadline) throws IOException {
-    commands.lock();
-    try {
+    try (var _ = commands.hold()) {
       checkOpen();
       if (inherited) {
         abandoned = inheritedWait();
@@ -269,8 +266,6 @@ public final class HandleLocks {
       }
       note(outcome);
       return outcome;
-    } finally {
-      commands.unlock();
     }
   }
 
@@ -333,8 +328,7 @@ public final class HandleLocks {
 
   /** Gives up all; if that cannot be said now, it is said later. */
   public void close() {
-    commands.lock();
-    try {
+    try (var _ = commands.hold()) {
       closed = true;
       if (session == 0) {
         return;
@@ -347,8 +341,6 @@ public final class HandleLocks {
               .build();
       keeper.remove(this);
       keeper.release(release, session, RELEASE_LIMIT);
-    } finally {
-      commands.unlock();
     }
   }
 }

@@ -1,8 +1,7 @@
 package io.sandstore.client.internal.io;
 
-import static io.sandstore.client.internal.transport.ClusterClient.interrupted;
-
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
@@ -143,7 +142,8 @@ public final class HandleReader {
         }
         sequential = false; // Fetch the first block alone, before it too is overwritten.
         if (layout.getExtentsList().equals(failedExtents)) {
-          pauseForReplica(); // The layout is unchanged: the block is lost or its replicas are down.
+          // The layout is unchanged: the block is lost or its replicas are down.
+          Waits.sleep(clock, MISSING_BLOCK_RETRY);
         }
         failedExtents = layout.getExtentsList();
       }
@@ -153,14 +153,6 @@ public final class HandleReader {
   /** See {@code SandFile.sizeWhenRead}. Needs no lock. */
   public long lastSize() {
     return lastSize;
-  }
-
-  private void pauseForReplica() throws IOException {
-    try {
-      clock.sleep(MISSING_BLOCK_RETRY);
-    } catch (InterruptedException e) {
-      throw interrupted(e);
-    }
   }
 
   /** Returns the offset up to which a possibly truncated layout describes the file. */

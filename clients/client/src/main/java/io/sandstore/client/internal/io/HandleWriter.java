@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.io;
 
-import static io.sandstore.client.internal.transport.ClusterClient.interrupted;
+import static io.sandstore.client.internal.transport.Waits.interrupted;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
@@ -41,7 +41,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,7 +82,6 @@ public final class HandleWriter {
   private final Numbers numbers;
   private final WriteBuffers writeBuffers;
   private final GroupCommit groupCommit;
-  private final Supplier<@Nullable WriteBackCache> enabledWriteBack;
   private final MetadataClient metadata;
   private final BufferReclaimer reclaimer;
   private final HandleLocks locks;
@@ -138,7 +136,6 @@ public final class HandleWriter {
       Numbers numbers,
       WriteBuffers writeBuffers,
       GroupCommit groupCommit,
-      Supplier<@Nullable WriteBackCache> enabledWriteBack,
       MetadataClient metadata,
       BufferReclaimer reclaimer,
       HandleLocks locks,
@@ -152,7 +149,6 @@ public final class HandleWriter {
     this.numbers = numbers;
     this.writeBuffers = writeBuffers;
     this.groupCommit = groupCommit;
-    this.enabledWriteBack = enabledWriteBack;
     this.metadata = metadata;
     this.reclaimer = reclaimer;
     this.locks = locks;
@@ -492,7 +488,7 @@ public final class HandleWriter {
 
   /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
   private boolean writeBack(ByteBuffer rest) throws IOException {
-    WriteBackCache writeBack = enabledWriteBack.get();
+    WriteBackCache writeBack = metadata.writeBack();
     int bytes = rest.position();
     if (writeBack == null || !isShareable(rest)) {
       return false;
@@ -589,7 +585,7 @@ public final class HandleWriter {
 
   /** A write must not be committed if an earlier one of this handle is lost. */
   private void awaitWrittenBack() throws IOException {
-    WriteBackCache writeBack = enabledWriteBack.get();
+    WriteBackCache writeBack = metadata.writeBack();
     if (writeBack != null && lossesBefore >= 0) {
       writeBack.drain();
       checkNotFailed("write");
@@ -632,7 +628,7 @@ public final class HandleWriter {
   }
 
   private @Nullable IOException failure() {
-    WriteBackCache writeBack = enabledWriteBack.get();
+    WriteBackCache writeBack = metadata.writeBack();
     return (failure != null || writeBack == null || lossesBefore < 0)
         ? failure
         : writeBack.journal().lossSince(inode, lossesBefore);

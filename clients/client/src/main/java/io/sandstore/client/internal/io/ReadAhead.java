@@ -3,6 +3,7 @@ package io.sandstore.client.internal.io;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.HedgedRead;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
@@ -272,17 +273,14 @@ public final class ReadAhead {
     }
 
     ByteBuffer bytes(List<String> holders) throws IOException {
-      ByteBuffer known = bytes;
-      if (known != null) {
-        return known;
-      }
       try {
-        ByteBuffer fetched = awaited(holders);
-        fetched = fetched == null ? fetched(holders) : fetched;
-        bytes = fetched;
-        return fetched;
+        if (bytes == null) {
+          ByteBuffer early = awaited(holders);
+          bytes = early == null ? fetched(holders) : early;
+        }
+        return bytes;
       } catch (InterruptedException e) {
-        throw ClusterClient.interrupted(e);
+        throw Waits.interrupted(e);
       }
     }
 

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.metadata;
 
-import static io.sandstore.client.internal.transport.ClusterClient.interrupted;
+import static io.sandstore.client.internal.transport.Waits.interrupted;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
@@ -13,35 +13,29 @@ import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Exchange;
-import io.sandstore.wire.FileType;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Layout;
 import io.sandstore.wire.Link;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
-import io.sandstore.wire.MakeNode;
-import io.sandstore.wire.Mkdir;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.ReadLink;
-import io.sandstore.wire.Rename;
-import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.SetAttributes;
-import io.sandstore.wire.Symlink;
-import io.sandstore.wire.Unlink;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -114,6 +108,11 @@ public final class MetadataClient implements Requester {
     return credentials;
   }
 
+  /** Returns null until write-back is enabled. */
+  public @Nullable WriteBackCache writeBack() {
+    return enabledWriteBack.get();
+  }
+
   public int applyUmask(int mode) {
     return mode & ~umask;
   }
@@ -179,20 +178,21 @@ public final class MetadataClient implements Requester {
       throw new PosixException(
           Errno.ELOOP, "cannot open directory: " + location.getPath() + " is a symbolic link");
     }
-    if (!stat.isDirectory()) {
-      throw new PosixException(
-          Errno.ENOTDIR,
-          "cannot open directory: "
-              + location.getPath()
-              + " is not a directory (its type is "
-              + stat.type()
-              + ")");
-    }
+    requireDirectory(location.getPath(), stat);
     return stat.inode();
   }
 
-  public String readlink(Location location) throws IOException {
-    return readlink(ReadLink.newBuilder().setLocation(location));
+  public static void requireDirectory(String name, FileStat stat) throws PosixException {
+    if (!stat.isDirectory()) {
+      throw new PosixException(
+          Errno.ENOTDIR,
+          "cannot open directory: %s is not a directory (its type is %s)"
+              .formatted(name, stat.type()));
+    }
+  }
+
+  public FileStat access(Access.Builder op) throws IOException {
+    return FromWire.stat(query(Query.newBuilder().setAccess(op)).getAttributes());
   }
 
   public String readlink(ReadLink.Builder op) throws IOException {
@@ -220,6 +220,10 @@ public final class MetadataClient implements Requester {
     return all.entries().size() <= count
         ? all
         : new DirectoryPage(all.entries().subList(0, count), true);
+  }
+
+  public static Location location(long directory, String path) {
+    return Location.newBuilder().setBase(directory).setPath(path).build();
   }
 
   /** Returns the location of an inode itself. */
@@ -257,11 +261,7 @@ public final class MetadataClient implements Requester {
   }
 
   public Answer query(Query.Builder query) throws IOException {
-    try {
-      return queryInterruptibly(query);
-    } catch (InterruptedException e) {
-      throw interrupted(e);
-    }
+    return Waits.interruptibly(() -> queryInterruptibly(query));
   }
 
   public Answer queryInterruptibly(Query.Builder query) throws IOException, InterruptedException {
@@ -274,16 +274,7 @@ public final class MetadataClient implements Requester {
     if (writeBack == null) {
       return throwIfFault(ask(built));
     }
-    return throwIfFault(
-        writeBack.query(
-            built,
-            () -> {
-              try {
-                return ask(built);
-              } catch (InterruptedException e) {
-                throw interrupted(e);
-              }
-            }));
+    return throwIfFault(writeBack.query(built, () -> Waits.interruptibly(() -> ask(built))));
   }
 
   /** Adds the credentials, and waits for commands whose outcome the query must reflect. */
@@ -367,72 +358,17 @@ public final class MetadataClient implements Requester {
     return op;
   }
 
-  public void unlink(Location location) throws IOException {
-    mutate(Command.newBuilder().setUnlink(Unlink.newBuilder().setLocation(location)));
-  }
-
-  public void rename(Location from, Location to, boolean noReplace) throws IOException {
-    mutate(
-        Command.newBuilder()
-            .setRename(Rename.newBuilder().setFrom(from).setTo(to).setNoReplace(noReplace)));
-  }
-
-  public void exchange(Location first, Location second) throws IOException {
-    mutate(
-        Command.newBuilder().setExchange(Exchange.newBuilder().setFirst(first).setSecond(second)));
-  }
-
   public void link(Location existing, Location name, boolean follow) throws IOException {
     mutate(
         Command.newBuilder()
             .setLink(Link.newBuilder().setFrom(existing).setTo(name).setFollow(follow)));
   }
 
-  public void link(long inode, Location name) throws IOException {
-    mutate(Command.newBuilder().setLink(Link.newBuilder().setInode(inode).setTo(name)));
+  public FileStat link(long inode, Location name) throws IOException {
+    return create(Command.newBuilder().setLink(Link.newBuilder().setInode(inode).setTo(name)));
   }
 
-  public FileStat symlink(String target, Location location) throws IOException {
-    return create(
-        Command.newBuilder()
-            .setSymlink(Symlink.newBuilder().setLocation(location).setTarget(target)));
-  }
-
-  public FileStat makeNode(Location location, FileStat.Type type, int mode, long device)
-      throws IOException {
-    return create(
-        Command.newBuilder()
-            .setMakeNode(
-                MakeNode.newBuilder()
-                    .setLocation(location)
-                    .setType(wire(type))
-                    .setMode(applyUmask(mode))
-                    .setDevice(device)));
-  }
-
-  private static FileType wire(FileStat.Type type) {
-    return switch (type) {
-      case FILE -> FileType.REGULAR;
-      case DIRECTORY -> FileType.DIRECTORY;
-      case SYMLINK -> FileType.SYMLINK;
-      case FIFO -> FileType.FIFO;
-      case SOCKET -> FileType.SOCKET;
-      case CHARACTER_DEVICE -> FileType.CHARACTER_DEVICE;
-      case BLOCK_DEVICE -> FileType.BLOCK_DEVICE;
-    };
-  }
-
-  public FileStat mkdir(Location location, int mode) throws IOException {
-    return create(
-        Command.newBuilder()
-            .setMkdir(Mkdir.newBuilder().setLocation(location).setMode(applyUmask(mode))));
-  }
-
-  public void rmdir(Location location) throws IOException {
-    mutate(Command.newBuilder().setRmdir(Rmdir.newBuilder().setLocation(location)));
-  }
-
-  /** Applies a command that creates an inode and returns the inode's attributes. */
+  /** Applies a command that creates an inode or a name, and returns the inode's attributes. */
   public FileStat create(Command.Builder command) throws IOException {
     return FromWire.stat(mutate(command).getAttributes());
   }

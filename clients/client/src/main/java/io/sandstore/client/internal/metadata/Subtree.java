@@ -1,5 +1,7 @@
 package io.sandstore.client.internal.metadata;
 
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
+
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
@@ -31,12 +33,12 @@ public final class Subtree {
   public Location entry(String path) throws IOException {
     int slash = path.lastIndexOf('/');
     return path.equals(top)
-        ? at(topInode, "")
-        : at(inode(path.substring(0, Math.max(0, slash))), path.substring(slash + 1));
+        ? location(topInode, "")
+        : location(inode(path.substring(0, Math.max(0, slash))), path.substring(slash + 1));
   }
 
   public Location directory(String path) throws IOException {
-    return at(inode(path), "");
+    return location(inode(path), "");
   }
 
   private long inode(String directory) throws IOException {
@@ -56,7 +58,7 @@ public final class Subtree {
     Long inode = directories.get(child);
     if (inode == null) {
       try {
-        inode = metadata.lookupDirectory(at(child.parent, child.name), true);
+        inode = metadata.lookupDirectory(location(child.parent, child.name), true);
       } catch (PosixException e) {
         throw e.errno() == Errno.ELOOP
             ? new PosixException(Errno.ENOTDIR, child.name + " is a symbolic link")
@@ -65,9 +67,5 @@ public final class Subtree {
       directories.put(child, inode);
     }
     return inode;
-  }
-
-  private static Location at(long directory, String name) {
-    return Location.newBuilder().setBase(directory).setPath(name).build();
   }
 }

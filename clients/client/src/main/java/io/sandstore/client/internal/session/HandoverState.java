@@ -219,7 +219,7 @@ public final class HandoverState {
     files.forEach(file -> file.forgetLossToldBut(requests));
   }
 
-  public Open open(long id, long inode, boolean readable, boolean writable, boolean appends) {
+  public Open open(long id, long inode, AccessMode mode) {
     synchronized (this) {
       store(SERIAL, Math.max(serial(), id));
     }
@@ -229,9 +229,8 @@ public final class HandoverState {
       store(at + field, 0);
     }
     store(at + INODE, inode);
-    store(
-        at + FLAGS,
-        (readable ? READABLE : 0) | (writable ? WRITABLE : 0) | (appends ? APPENDS : 0));
+    int access = (mode.readable() ? READABLE : 0) | (mode.writable() ? WRITABLE : 0);
+    store(at + FLAGS, access | (mode.append() ? APPENDS : 0));
     store(at + ID, id);
     return new Open(place);
   }
@@ -268,16 +267,8 @@ public final class HandoverState {
       return load(at + INODE);
     }
 
-    public boolean isReadable() {
-      return is(READABLE);
-    }
-
-    public boolean isWritable() {
-      return is(WRITABLE);
-    }
-
-    public boolean appends() {
-      return is(APPENDS);
+    public AccessMode mode() {
+      return new AccessMode(is(READABLE), is(WRITABLE), is(APPENDS));
     }
 
     public boolean isLocked() {

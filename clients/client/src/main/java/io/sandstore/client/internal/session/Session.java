@@ -1,8 +1,10 @@
 package io.sandstore.client.internal.session;
 
+import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.Moment;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
@@ -17,7 +19,6 @@ import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,7 +50,7 @@ public final class Session {
   private final Host host;
   private final ClusterClient clusterClient;
   private final CacheSession cache;
-  private final ReentrantLock opening = new ReentrantLock();
+  private final ScopedLock opening = new ScopedLock();
   private final Semaphore outstandingPermits = new Semaphore(OUTSTANDING_MAX);
   private final @Nullable HandoverState handover;
   private final Numbers numbers;
@@ -187,23 +188,17 @@ public final class Session {
   }
 
   private void confirm(long session, Moment sent) {
-    opening.lock();
-    try {
+    try (var _ = opening.hold()) {
       if (id == session && (confirmed == null || sent.nanos() - confirmed.sent.nanos() > 0)) {
         confirmed = new Confirmation(session, sent);
       }
-    } finally {
-      opening.unlock();
     }
   }
 
   /** False of one that ended, as far as is known here. */
   public boolean isCurrent(long session) {
-    opening.lock();
-    try {
+    try (var _ = opening.hold()) {
       return id == session && !closed;
-    } finally {
-      opening.unlock();
     }
   }
 
@@ -228,16 +223,11 @@ public final class Session {
 
   /** Returns the session's ID, and opens the session first if there is none. */
   public long id(Deadline deadline) throws IOException {
-    try {
-      return open(deadline);
-    } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
-    }
+    return Waits.interruptibly(() -> open(deadline));
   }
 
   long open(Deadline deadline) throws IOException, InterruptedException {
-    opening.lockInterruptibly();
-    try {
+    try (var _ = opening.holdInterruptibly()) {
       if (closed) {
         clusterClient.requireNotAbandoned();
         throw new PosixException(Errno.EBADF, "the client is closed");
@@ -248,8 +238,6 @@ public final class Session {
         note();
       }
       return id;
-    } finally {
-      opening.unlock();
     }
   }
 
@@ -266,11 +254,8 @@ public final class Session {
    */
   public void settle(Deadline deadline) throws IOException, InterruptedException {
     if (!numbers.isSettled()) {
-      opening.lockInterruptibly();
-      try {
+      try (var _ = opening.holdInterruptibly()) {
         settleLeft(deadline);
-      } finally {
-        opening.unlock();
       }
     }
   }
@@ -318,8 +303,7 @@ public final class Session {
 
   /** Has the cluster forget this client; if that cannot be said now, it will by itself. */
   public void close() throws InterruptedException {
-    opening.lockInterruptibly();
-    try {
+    try (var _ = opening.holdInterruptibly()) {
       closed = true;
       if (nonce != 0) {
         Deadline deadline = host.clock().deadline(CLOSE_LIMIT);
@@ -331,23 +315,18 @@ public final class Session {
       }
     } catch (IOException e) {
       // It expires.
-    } finally {
-      opening.unlock();
     }
   }
 
   /** It is gone, as the cluster says. */
   public void forget(long session) {
-    opening.lock();
-    try {
+    try (var _ = opening.hold()) {
       if (id == session) {
         id = 0;
         nonce = 0;
         confirmed = null;
         note();
       }
-    } finally {
-      opening.unlock();
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.transport;
 
-import static io.sandstore.client.internal.transport.ClusterClient.interrupted;
+import static io.sandstore.client.internal.transport.Waits.interrupted;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
@@ -22,7 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Sends administrative requests to individual nodes. Thread-safe. */
-public final class AdminClient {
+public record AdminClient(Clock clock, ClusterClient cluster) {
 
   /** How long {@link #status} waits for one node before it tries the next. */
   private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(3);
@@ -32,14 +32,6 @@ public final class AdminClient {
 
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration CHANGE_RETRY = Duration.ofMillis(100);
-
-  private final Clock clock;
-  private final ClusterClient cluster;
-
-  public AdminClient(Clock clock, ClusterClient cluster) {
-    this.clock = clock;
-    this.cluster = cluster;
-  }
 
   public ClusterStatus status() throws IOException {
     ClusterStatus.Builder unresponsive = ClusterStatus.newBuilder();

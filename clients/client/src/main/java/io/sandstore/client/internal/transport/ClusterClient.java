@@ -31,7 +31,6 @@ import io.sandstore.wire.WriteBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Comparator;
@@ -102,12 +101,14 @@ public final class ClusterClient implements Closeable {
     return clock.deadline(timeout);
   }
 
-  /** Restores the thread's interrupt status and returns the exception for the caller to throw. */
-  public static InterruptedIOException interrupted(InterruptedException e) {
-    Thread.currentThread().interrupt();
-    InterruptedIOException wrapped = new InterruptedIOException("interrupted");
-    wrapped.initCause(e);
-    return wrapped;
+  /** Sends a request whose failure the caller can tolerate. Returns false if it failed. */
+  public boolean tryCall(Header.Builder request, Duration limit) throws InterruptedException {
+    try {
+      call(request, clock.deadline(limit));
+      return true;
+    } catch (IOException _) {
+      return false;
+    }
   }
 
   /** Returns the highest feature level that a node has reported, or 0. */
@@ -233,11 +234,7 @@ public final class ClusterClient implements Closeable {
 
   /** Sends a request with the client's timeout. */
   public Header call(Header.Builder request) throws IOException {
-    try {
-      return call(request, deadline());
-    } catch (InterruptedException e) {
-      throw interrupted(e);
-    }
+    return Waits.interruptibly(() -> call(request, deadline()));
   }
 
   /**
@@ -308,7 +305,7 @@ public final class ClusterClient implements Closeable {
           .setCapability(stored.getCapability())
           .setWhere(stored.getWhere());
     } catch (InterruptedException e) {
-      throw interrupted(e);
+      throw Waits.interrupted(e);
     }
   }
 
@@ -351,7 +348,7 @@ public final class ClusterClient implements Closeable {
     try (Frame response = fetch(part, extent.getHoldersList(), deadline())) {
       into.put(asked(response, part));
     } catch (InterruptedException e) {
-      throw interrupted(e);
+      throw Waits.interrupted(e);
     }
   }
 
@@ -528,8 +525,9 @@ public final class ClusterClient implements Closeable {
         if (!elsewhere && !isTransient(e.errno()) && !open) {
           if (e.errno() == Errno.MISMATCH) {
             replaced = true;
+            throw otherCluster(e);
           }
-          throw e.errno() == Errno.MISMATCH ? otherCluster(e) : e;
+          throw e;
         }
         if (request.hasAsk()) {
           readers.failed(peer);
@@ -547,11 +545,8 @@ public final class ClusterClient implements Closeable {
         routes.failed(peer);
         mayHaveHappened |= request.hasMutate();
         last = e;
-      } catch (UntrustedException e) {
-        untrusted++;
-        routes.failed(peer);
-        last = e;
       } catch (IOException e) {
+        untrusted += e instanceof UntrustedException ? 1 : 0;
         routes.failed(peer);
         last = e;
       }

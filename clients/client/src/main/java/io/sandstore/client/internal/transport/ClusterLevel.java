@@ -62,7 +62,7 @@ public final class ClusterLevel {
         querying.unlock();
       }
     } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
+      throw Waits.interrupted(e);
     }
     return cluster.reportedLevel() >= level;
   }

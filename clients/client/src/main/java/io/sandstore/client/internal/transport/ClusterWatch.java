@@ -1,11 +1,11 @@
 package io.sandstore.client.internal.transport;
 
 import io.sandstore.client.ClientConfig;
+import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.host.Host;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -21,7 +21,7 @@ public final class ClusterWatch {
   private final ClientConfig config;
   private final ClusterClient cluster;
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
-  private final ReentrantLock probing = new ReentrantLock();
+  private final ScopedLock probing = new ScopedLock();
   private volatile Probe latest = new Probe(false, null);
 
   private record Probe(boolean replaced, @Nullable IOException failure) {}
@@ -65,8 +65,7 @@ public final class ClusterWatch {
     if (before.replaced || !cluster.isReplaced()) {
       return before.replaced;
     }
-    probing.lock();
-    try {
+    try (var _ = probing.hold()) {
       if (latest == before) {
         latest = probe();
       }
@@ -74,8 +73,6 @@ public final class ClusterWatch {
         throw latest.failure;
       }
       return latest.replaced;
-    } finally {
-      probing.unlock();
     }
   }
 
@@ -95,7 +92,7 @@ public final class ClusterWatch {
     } catch (IOException e) {
       return new Probe(false, e);
     } catch (InterruptedException e) {
-      return new Probe(false, ClusterClient.interrupted(e));
+      return new Probe(false, Waits.interrupted(e));
     }
   }
 

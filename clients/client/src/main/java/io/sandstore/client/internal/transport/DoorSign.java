@@ -4,7 +4,6 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
 import io.sandstore.wire.Door;
 import io.sandstore.wire.Header;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
@@ -21,20 +20,12 @@ public record DoorSign(String kind, String name, IntSupplier users) {
   private void loop(Clock clock, ClusterClient cluster, BooleanSupplier closing) {
     try {
       while (!closing.getAsBoolean()) {
-        say(clock, cluster);
+        var door = Door.newBuilder().setKind(kind).setName(name).setClients(users.getAsInt());
+        cluster.tryCall(Header.newBuilder().setDoor(door), EVERY); // Older releases reject it.
         clock.sleep(EVERY);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-    }
-  }
-
-  private void say(Clock clock, ClusterClient cluster) throws InterruptedException {
-    Door door = Door.newBuilder().setKind(kind).setName(name).setClients(users.getAsInt()).build();
-    try {
-      cluster.call(Header.newBuilder().setDoor(door), clock.deadline(EVERY));
-    } catch (IOException e) {
-      // It is said again; a release before this does not want to hear it.
     }
   }
 }

@@ -5,10 +5,8 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.LockHolder;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
-import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.FileLock;
 import io.sandstore.wire.FileType;
-import java.util.List;
 
 /** Converts the messages of the protocol to the values of the API. */
 public final class FromWire {
@@ -43,13 +41,10 @@ public final class FromWire {
   }
 
   public static DirectoryPage page(Answer answer) {
-    return new DirectoryPage(stats(answer.getEntriesList()), answer.getMore());
-  }
-
-  private static List<DirectoryPage.Entry> stats(List<DirectoryEntry> entries) {
-    return entries.stream()
-        .map(e -> new DirectoryPage.Entry(e.getName(), stat(e.getAttributes())))
-        .toList();
+    var entries =
+        answer.getEntriesList().stream()
+            .map(e -> new DirectoryPage.Entry(e.getName(), stat(e.getAttributes())));
+    return new DirectoryPage(entries.toList(), answer.getMore());
   }
 
   public static LockHolder holder(FileLock lock, boolean own) {

@@ -117,12 +117,8 @@ final class Routes implements Closeable {
   /** Returns the node with this name. A learned address supersedes a seed's. */
   Optional<RpcClient> named(String name) {
     return peers.reversed().stream()
-        .filter(peer -> Optional.ofNullable(peer.greeting()).filter(is(name)).isPresent())
+        .filter(peer -> peer.greeting() != null && Readers.name(peer).equals(name))
         .findFirst();
-  }
-
-  private static Predicate<HelloReply> is(String name) {
-    return greeting -> greeting.getName().equals(name);
   }
 
   /** A node answered, and had greeted with this. */

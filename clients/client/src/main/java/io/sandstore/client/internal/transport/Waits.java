@@ -1,15 +1,46 @@
 package io.sandstore.client.internal.transport;
 
 import io.sandstore.host.Clock;
+import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 
-/** Timed waits for events that may not happen. */
+/** Timed waits, and the conversion of interrupts to I/O errors. */
 public final class Waits {
 
+  public interface Blocking<T> {
+    T run() throws IOException, InterruptedException;
+  }
+
   private Waits() {}
+
+  /** Restores the thread's interrupt status and returns the exception for the caller to throw. */
+  public static InterruptedIOException interrupted(InterruptedException e) {
+    Thread.currentThread().interrupt();
+    InterruptedIOException wrapped = new InterruptedIOException("interrupted");
+    wrapped.initCause(e);
+    return wrapped;
+  }
+
+  /** Runs a call, and reports an interrupt as {@link #interrupted} does. */
+  public static <T> T interruptibly(Blocking<T> call) throws IOException {
+    try {
+      return call.run();
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  public static void sleep(Clock clock, Duration time) throws IOException {
+    try {
+      clock.sleep(time);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
 
   /** Returns false if the future fails, or is still incomplete after the time limit. */
   public static boolean succeeds(Clock clock, CompletableFuture<?> event, Duration limit)

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.writeback;
 
+import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
@@ -7,7 +8,6 @@ import io.sandstore.host.Deadline;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.ReserveInodes;
 import java.io.IOException;
-import java.util.concurrent.locks.ReentrantLock;
 
 /** The inode numbers that this client's session has reserved for local creates. Thread-safe. */
 final class InodeReservation {
@@ -17,7 +17,7 @@ final class InodeReservation {
   private final ClusterClient cluster;
   private final Session clientSession;
   private final Journal journal;
-  private final ReentrantLock renewing = new ReentrantLock();
+  private final ScopedLock renewing = new ScopedLock();
 
   // Guarded by the journal, so that the numbers are used in the order of the changes.
   private long session;
@@ -42,8 +42,7 @@ final class InodeReservation {
 
   /** Reserves new numbers unless some are left. */
   void renew(Requester caller) throws IOException {
-    renewing.lock();
-    try {
+    try (var _ = renewing.hold()) {
       synchronized (journal) {
         if (peek() != 0) {
           return;
@@ -61,8 +60,6 @@ final class InodeReservation {
         next = first;
         end = first + COUNT;
       }
-    } finally {
-      renewing.unlock();
     }
   }
 }

@@ -187,23 +187,19 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   /** Waits until all earlier changes are committed or lost. */
   void drain() throws IOException {
-    long through;
-    synchronized (this) {
-      through = record.appended();
-    }
-    awaitSettled(through);
+    awaitOldest(Long.MAX_VALUE);
   }
 
   /** Waits until the oldest change is committed or lost. */
   void awaitRoom() throws IOException {
-    long through;
-    synchronized (this) {
-      through = Math.min(record.appended(), record.settled() + 1);
-    }
-    awaitSettled(through);
+    awaitOldest(1);
   }
 
-  private void awaitSettled(long through) throws IOException {
+  private void awaitOldest(long count) throws IOException {
+    long through;
+    synchronized (this) {
+      through = record.settled() + Math.min(count, record.appended() - record.settled());
+    }
     while (true) {
       CompletableFuture<Boolean> next;
       synchronized (this) {
@@ -219,11 +215,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   }
 
   private void await(CompletableFuture<Boolean> event, Duration limit) throws IOException {
-    try {
-      Waits.succeeds(host.clock(), event, limit); // The caller checks the state again.
-    } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
-    }
+    // The caller checks the state again.
+    Waits.interruptibly(() -> Waits.succeeds(host.clock(), event, limit));
   }
 
   // --- Committing ---
@@ -274,11 +267,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
           return Outcome.newBuilder().setStepFault(full.fault()).build();
         }
       }
-      try {
-        host.clock().sleep(SPACE_RETRY);
-      } catch (InterruptedException e) {
-        throw ClusterClient.interrupted(e);
-      }
+      Waits.sleep(host.clock(), SPACE_RETRY);
       attempt = attempt.uploaded.isCompletedExceptionally() ? upload(batch.entries) : attempt;
     }
   }

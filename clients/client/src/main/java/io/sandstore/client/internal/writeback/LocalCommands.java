@@ -25,8 +25,10 @@ import org.jspecify.annotations.Nullable;
  * Computes the result of one command from cached state, exactly as the cluster will. It handles
  * only the plain cases that are sure to succeed. For all others, including every error, it returns
  * null, and the cluster decides.
+ *
+ * @param newInode the number for a file that the command creates
  */
-final class LocalCommands {
+record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode) {
 
   private static final int SET_IDS = 06000;
   private static final int SET_GID = 02000;
@@ -35,21 +37,6 @@ final class LocalCommands {
   private static final int NANOS_MAX = 999_999;
   private static final int TARGET_BYTES_MAX = 4095;
   private static final long FILE_BYTES_MAX = 1L << 60;
-
-  private final Overlay.View view;
-  private final Writer writer;
-  private final long nowMs;
-  private final long newInode;
-
-  /**
-   * @param newInode the number for a file that the command creates
-   */
-  LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode) {
-    this.view = view;
-    this.writer = writer;
-    this.nowMs = nowMs;
-    this.newInode = newInode;
-  }
 
   /**
    * Returns false if no state lets this command complete locally, so no lease is worth a request.

@@ -8,6 +8,7 @@ import io.sandstore.client.internal.cache.CacheView;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Access;
@@ -371,7 +372,7 @@ public final class WriteBackCache implements CacheSession.Owner {
     try {
       response = cache.call(Header.newBuilder().setAsk(ask), cluster.deadline());
     } catch (InterruptedException e) {
-      throw ClusterClient.interrupted(e);
+      throw Waits.interrupted(e);
     }
     synchronized (journal) {
       boolean first = leases.grant() == 0;

@@ -1,0 +1,4 @@
+package io.sandstore.client.internal.session;
+
+/** The operations that an open file allows. */
+public record AccessMode(boolean readable, boolean writable, boolean append) {}
