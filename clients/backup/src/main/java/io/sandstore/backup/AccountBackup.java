@@ -1,9 +1,9 @@
 package io.sandstore.backup;
 
 import io.sandstore.client.AccountBook;
-import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
@@ -29,8 +29,6 @@ import java.util.function.Consumer;
  * The two are matched by path, which must be the same before and after the snapshot.
  */
 final class AccountBackup {
-
-  private static final int PAGE_ENTRIES = 1000;
 
   private record Directory(long inode, String path) {}
 
@@ -82,17 +80,12 @@ final class AccountBackup {
 
   private void addSubdirectories(Directory parent, ArrayDeque<Directory> pending)
       throws IOException {
-    DirectoryPage page;
-    String after = "";
-    do {
-      page = client.directory(parent.inode).readdir(after, PAGE_ENTRIES);
-      for (DirectoryPage.Entry entry : page.entries()) {
-        after = entry.name();
-        if (entry.stat().isDirectory()) {
-          pending.add(new Directory(entry.stat().inode(), parent.path + "/" + entry.name()));
-        }
+    DirectoryCursor entries = new DirectoryCursor(client.directory(parent.inode)::readdir);
+    for (var entry = entries.next(); entry != null; entry = entries.next()) {
+      if (entry.stat().isDirectory()) {
+        pending.add(new Directory(entry.stat().inode(), parent.path + "/" + entry.name()));
       }
-    } while (page.more());
+    }
   }
 
   /** Returns the accounts with grants that refer to the directories of a backup. */

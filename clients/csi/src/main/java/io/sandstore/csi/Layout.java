@@ -1,10 +1,7 @@
 package io.sandstore.csi;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.grpc.Status.Code;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import io.sandstore.host.internal.Digests;
 import java.util.HexFormat;
 import java.util.regex.Pattern;
 
@@ -26,13 +23,7 @@ record Layout(String root) {
   }
 
   static String digest(String text) {
-    try {
-      return "_"
-          + HexFormat.of()
-              .formatHex(MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8)));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
-    }
+    return "_" + HexFormat.of().formatHex(Digests.sha256(text));
   }
 
   static boolean isId(String text) {

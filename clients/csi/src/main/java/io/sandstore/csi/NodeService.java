@@ -5,6 +5,7 @@ import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.internal.ClusterTracker;
+import io.sandstore.host.internal.MountEntry;
 import io.sandstore.wire.csi.Empty;
 import io.sandstore.wire.csi.NodeGetInfoResponse;
 import io.sandstore.wire.csi.NodeGetVolumeStatsResponse;

@@ -2,7 +2,6 @@ package io.sandstore.csi;
 
 import io.grpc.Status.Code;
 import io.sandstore.client.AttributeChange;
-import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandDirectory;
@@ -10,7 +9,8 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Workspaces;
-import io.sandstore.rpc.PosixException;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -30,7 +30,6 @@ final class VolumeStore {
   /** The size of the largest tree that can be cloned. */
   static final long DEFAULT_FILES = 100_000;
 
-  private static final int PAGE = 1000;
   private static final Logger LOG = LoggerFactory.getLogger(VolumeStore.class);
 
   private final SandstoreClient client;
@@ -126,17 +125,12 @@ final class VolumeStore {
             "cannot delete %s: remove the snapshots in it with 'sandstore snapshot delete'",
             path);
       }
-      DirectoryPage page;
-      String after = "";
-      do {
-        page = directory.readdir(after, PAGE);
-        for (DirectoryPage.Entry entry : page.entries()) {
-          after = entry.name();
-          if (entry.stat().isDirectory()) {
-            pending.add(client.directory(entry.stat().inode()));
-          }
+      DirectoryCursor entries = new DirectoryCursor(directory::readdir);
+      for (var entry = entries.next(); entry != null; entry = entries.next()) {
+        if (entry.stat().isDirectory()) {
+          pending.add(client.directory(entry.stat().inode()));
         }
-      } while (page.more());
+      }
     }
   }
 
@@ -173,17 +167,10 @@ final class VolumeStore {
   }
 
   private Optional<FileStat> directory(String path) throws IOException {
-    try {
-      FileStat stat = client.lstat(path);
-      if (!stat.isDirectory()) {
-        throw Errors.of(Code.FAILED_PRECONDITION, "%s is not a directory", path);
-      }
-      return Optional.of(stat);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-      return Optional.empty();
+    Optional<FileStat> stat = Attempts.get(() -> client.lstat(path), Errno.ENOENT);
+    if (stat.isPresent() && !stat.get().isDirectory()) {
+      throw Errors.of(Code.FAILED_PRECONDITION, "%s is not a directory", path);
     }
+    return stat;
   }
 }

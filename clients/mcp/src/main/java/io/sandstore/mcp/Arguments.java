@@ -1,9 +1,8 @@
 package io.sandstore.mcp;
 
+import io.sandstore.host.internal.Digests;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -48,12 +47,7 @@ final class Arguments {
   String digest() {
     Map<String, Object> bound = new TreeMap<>(values);
     bound.remove("token");
-    try {
-      return HexFormat.of()
-          .formatHex(MessageDigest.getInstance("SHA-256").digest(Json.bytes(bound)));
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError(e);
-    }
+    return HexFormat.of().formatHex(Digests.create("SHA-256").digest(Json.bytes(bound)));
   }
 
   static PosixException invalid(String message) {

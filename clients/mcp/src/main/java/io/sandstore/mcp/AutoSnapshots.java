@@ -2,6 +2,7 @@ package io.sandstore.mcp;
 
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -67,7 +68,7 @@ final class AutoSnapshots {
   }
 
   /** Takes a snapshot and runs an action. Without a snapshot the action does not run. */
-  Taken around(Scope scope, Change.Action action) throws IOException {
+  Taken around(Scope scope, Attempts.Task action) throws IOException {
     Taken taken = take(scope);
     recent.addLast(taken);
     try {
@@ -126,7 +127,7 @@ final class AutoSnapshots {
   }
 
   /** Creates a snapshot, deleting automatic ones other than {@code needed} until it fits. */
-  void withSpace(String directory, String needed, Change.Action creation) throws IOException {
+  void withSpace(String directory, String needed, Attempts.Task creation) throws IOException {
     while (true) {
       try {
         creation.run();
@@ -213,14 +214,7 @@ final class AutoSnapshots {
   /** Returns false if the snapshot is gone or belongs to another user. */
   private boolean delete(Taken taken) throws IOException {
     recent.remove(taken);
-    try {
-      cluster.snapshots().delete(taken.directory(), taken.name());
-      return true;
-    } catch (PosixException e) {
-      return switch (e.errno()) {
-        case ENOENT, ENOTDIR, EPERM, EACCES -> false;
-        default -> throw e;
-      };
-    }
+    Attempts.Task deletion = () -> cluster.snapshots().delete(taken.directory(), taken.name());
+    return Attempts.run(deletion, Errno.ENOENT, Errno.ENOTDIR, Errno.EPERM, Errno.EACCES);
   }
 }

@@ -1,21 +1,19 @@
 package io.sandstore.mcp;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.internal.Attempts.Task;
 import java.io.IOException;
 import java.util.Optional;
 
 /** The effect that a tool call would have on the current state. Creating one changes nothing. */
 sealed interface Change {
-  interface Action {
-    void run() throws IOException;
-  }
 
   interface Preview {
     ObjectNode describe() throws IOException;
   }
 
   /** A change that loses nothing. Its action must fail rather than replace anything. */
-  record Additive(Action action) implements Change {}
+  record Additive(Task action) implements Change {}
 
   /**
    * A change that needs a plan.
@@ -24,7 +22,7 @@ sealed interface Change {
    * @param scope where to take the automatic snapshot; empty if none could undo the change
    */
   record Destructive(
-      String state, Preview preview, Optional<AutoSnapshots.Scope> scope, Action action)
+      String state, Preview preview, Optional<AutoSnapshots.Scope> scope, Task action)
       implements Change {}
 
   static ObjectNode summary(String text) {

@@ -7,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -89,14 +90,8 @@ final class Cluster implements Closeable {
 
   /** Returns the origin of a clone, or empty if the directory is not one or is unreadable. */
   Optional<Workspaces.Origin> origin(String directory) throws IOException {
-    try {
-      return workspaces().origin(directory);
-    } catch (PosixException e) {
-      return switch (e.errno()) {
-        case EACCES, EPROTO -> Optional.empty();
-        default -> throw e;
-      };
-    }
+    return Attempts.get(() -> workspaces().origin(directory), Errno.EACCES, Errno.EPROTO)
+        .orElse(Optional.empty());
   }
 
   /** Describes a path, with its count of overwrites. Does not follow a final link. */

@@ -3,6 +3,7 @@ package io.sandstore.mcp;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.Wildcards;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Iterator;
@@ -88,7 +89,9 @@ final class Search {
   private int examine(TreeWalker.Entry entry, int firstLine) throws IOException {
     String path = Cluster.child(top, entry.path());
     boolean isTop = entry.path().isEmpty() && entry.stat().isDirectory();
-    if (isTop || (!glob.isEmpty() && !matches(glob, path.substring(path.lastIndexOf('/') + 1)))) {
+    if (isTop
+        || (!glob.isEmpty()
+            && !Wildcards.matches(glob, path.substring(path.lastIndexOf('/') + 1)))) {
       return 0;
     }
     ObjectNode hit = Json.object().put("path", entry.path());
@@ -124,24 +127,5 @@ final class Search {
     }
     skippedFiles++;
     return "";
-  }
-
-  /** Matches * and ? without backtracking, which a pattern could make exponential. */
-  static boolean matches(String glob, String name) {
-    int[] chars = name.codePoints().toArray();
-    boolean[] prefixMatches = new boolean[chars.length + 1];
-    prefixMatches[0] = true;
-    for (int symbol : glob.codePoints().toArray()) {
-      boolean[] next = new boolean[chars.length + 1];
-      next[0] = symbol == '*' && prefixMatches[0];
-      for (int i = 1; i <= chars.length; i++) {
-        next[i] =
-            symbol == '*'
-                ? (prefixMatches[i] || next[i - 1])
-                : (prefixMatches[i - 1] && (symbol == '?' || symbol == chars[i - 1]));
-      }
-      prefixMatches = next;
-    }
-    return prefixMatches[chars.length];
   }
 }

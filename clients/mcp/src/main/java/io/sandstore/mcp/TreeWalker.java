@@ -3,6 +3,7 @@ package io.sandstore.mcp;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -16,17 +17,7 @@ final class TreeWalker {
   /** A file or directory. The path is relative to the top, whose own path is "". */
   record Entry(String path, FileStat stat) {}
 
-  private static final class Level {
-    final String path;
-    final Deque<DirectoryPage.Entry> pending = new ArrayDeque<>();
-    String after;
-    boolean more = true;
-
-    Level(String path, String after) {
-      this.path = path;
-      this.after = after;
-    }
-  }
+  private record Level(String path, DirectoryCursor entries) {}
 
   private final SandstoreClient client;
   private final String top;
@@ -40,7 +31,7 @@ final class TreeWalker {
     this.top = top;
     String at = "";
     for (String name : Cluster.names(start)) {
-      levels.addLast(new Level(at, name));
+      enter(at, name);
       at = Cluster.child(at, name);
     }
     first = cluster.find(Cluster.child(top, start)).map(found -> new Entry(start, found.stat()));
@@ -49,8 +40,7 @@ final class TreeWalker {
   Optional<Entry> next() throws IOException {
     Optional<Entry> next = first.isPresent() ? first : advance();
     first = Optional.empty();
-    next.filter(entry -> entry.stat().isDirectory())
-        .ifPresent(entry -> levels.addLast(new Level(entry.path(), "")));
+    next.filter(entry -> entry.stat().isDirectory()).ifPresent(entry -> enter(entry.path(), ""));
     return next;
   }
 
@@ -62,31 +52,27 @@ final class TreeWalker {
   private Optional<Entry> advance() throws IOException {
     while (!levels.isEmpty()) {
       Level level = levels.getLast();
-      if (!level.pending.isEmpty()) {
-        DirectoryPage.Entry entry = level.pending.removeFirst();
-        level.after = entry.name();
-        return Optional.of(new Entry(Cluster.child(level.path, entry.name()), entry.stat()));
-      } else if (level.more) {
-        fetch(level);
-      } else {
-        levels.removeLast();
+      try {
+        DirectoryPage.Entry entry = level.entries.next();
+        if (entry != null) {
+          return Optional.of(new Entry(Cluster.child(level.path, entry.name()), entry.stat()));
+        }
+      } catch (PosixException e) {
+        if (level.path.isEmpty() || !isUnreadable(e)) {
+          throw e;
+        }
+        skipped++;
       }
+      levels.removeLast();
     }
     return Optional.empty();
   }
 
-  private void fetch(Level level) throws IOException {
-    try {
-      DirectoryPage page = client.readdir(Cluster.child(top, level.path), level.after, PAGE);
-      level.pending.addAll(page.entries());
-      level.more = page.more();
-    } catch (PosixException e) {
-      if (level.path.isEmpty() || !isUnreadable(e)) {
-        throw e;
-      }
-      level.more = false;
-      skipped++;
-    }
+  private void enter(String path, String from) {
+    DirectoryCursor.Pages pages =
+        (after, _) ->
+            client.readdir(Cluster.child(top, path), after.isEmpty() ? from : after, PAGE);
+    levels.addLast(new Level(path, new DirectoryCursor(pages)));
   }
 
   /** Returns true for an error that concerns one entry and not the whole walk. */

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -126,7 +127,7 @@ final class WorkspaceTools {
           source + " has changed since it was cloned: clone it again and repeat the changes there");
     }
     String version = workspaces.version(path);
-    Change.Action promotion = () -> workspaces.promote(path, source, false, Optional.of(version));
+    Attempts.Task promotion = () -> workspaces.promote(path, source, false, Optional.of(version));
     String summary =
         "Apply the changes to %s, and remove %s with its snapshots.".formatted(source, path);
     return new Change.Destructive(
@@ -171,14 +172,9 @@ final class WorkspaceTools {
    * subdirectories.
    */
   private void replaceTree(
-      String directory, String version, String replacement, Change.Action action)
+      String directory, String version, String replacement, Attempts.Task action)
       throws IOException {
-    try {
-      action.run();
-    } catch (PosixException e) {
-      if (e.errno() != Errno.ENOTEMPTY) {
-        throw e;
-      }
+    if (!Attempts.run(action, Errno.ENOTEMPTY)) {
       TreeWalker walker = new TreeWalker(cluster, directory, "");
       for (var next = walker.next(); next.isPresent(); next = walker.next()) {
         String path = next.get().path();

@@ -2,6 +2,7 @@ package io.sandstore.mcp;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.text.internal.Wildcards;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -22,7 +23,7 @@ class MatchingTest {
       String text = word("ab", 16);
       String glob = word("ab*?", 6);
       String separator = word("ab", 5);
-      assertThat(Search.matches(glob, text))
+      assertThat(Wildcards.matches(glob, text))
           .as("%s on %s", glob, text)
           .isEqualTo(text.matches(glob.replace("?", ".").replace("*", ".*")));
       assertThat(new LiteralSplitter(separator).split(text))

@@ -1,14 +1,11 @@
 package io.sandstore.mount;
 
+import io.sandstore.host.internal.MountEntry;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * A directory on which a cluster is mounted, or will be. Does not look at the directory itself:
@@ -18,9 +15,6 @@ public final class MountPoint {
 
   /** As /proc/self/mountinfo and mount(8) show it. */
   static final String TYPE = "fuse.sandstore";
-
-  private static final Pattern ESCAPE = Pattern.compile("\\\\[0-7]{3}");
-  private static final Path MOUNTS = Path.of("/proc/self/mountinfo");
 
   private final Path directory;
 
@@ -47,18 +41,16 @@ public final class MountPoint {
 
   /** Numbers the mount that is on top; empty if what is there is no cluster. */
   public OptionalLong mounted() throws IOException {
-    return mountInfo()
-        .map(words -> OptionalLong.of(Long.parseLong(words.getFirst())))
-        .orElse(OptionalLong.empty());
+    return mountInfo().stream().mapToLong(MountEntry::id).findFirst();
   }
 
   /** Lets the kernel read ahead one whole request instead of 128 KiB. Only root may set this. */
   void raiseReadAhead() {
     try {
       Files.getLastModifiedTime(directory); // Waits for INIT, which would reset the value.
-      Optional<List<String>> info = mountInfo();
+      Optional<MountEntry> info = mountInfo();
       if (info.isPresent()) {
-        Path setting = Path.of("/sys/class/bdi", info.get().get(2), "read_ahead_kb");
+        Path setting = Path.of("/sys/class/bdi", info.get().device(), "read_ahead_kb");
         Files.writeString(setting, Integer.toString(FuseSession.IO_BYTES_MAX >> 10));
       }
     } catch (IOException e) {
@@ -66,21 +58,8 @@ public final class MountPoint {
     }
   }
 
-  private Optional<List<String>> mountInfo() throws IOException {
-    // Others may be mounted under names that are no UTF-8.
-    return new String(Files.readAllBytes(MOUNTS), StandardCharsets.UTF_8)
-        .lines()
-        .map(line -> List.of(line.split(" ", -1)))
-        .filter(words -> words.size() > 9 && unescaped(words.get(4)).equals(directory.toString()))
-        .reduce((lower, upper) -> upper)
-        .filter(words -> words.get(words.indexOf("-") + 1).equals(TYPE));
-  }
-
-  /** Blanks and the like are three octal digits there. */
-  static String unescaped(String word) {
-    return ESCAPE
-        .matcher(word)
-        .replaceAll(m -> Matcher.quoteReplacement(m.group().translateEscapes()));
+  private Optional<MountEntry> mountInfo() throws IOException {
+    return MountEntry.atRealPath(directory.toString()).filter(MountEntry::isSandstore);
   }
 
   /**

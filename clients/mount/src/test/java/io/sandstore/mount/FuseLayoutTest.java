@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.host.internal.MountEntry;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.time.Duration;
@@ -141,6 +142,6 @@ class FuseLayoutTest {
 
   @Test
   void mountPointsWithBlanksAreFound() {
-    assertThat(MountPoint.unescaped("/mnt/a\\040b\\134c")).isEqualTo("/mnt/a b\\c");
+    assertThat(MountEntry.unescape("/mnt/a\\040b\\134c")).isEqualTo("/mnt/a b\\c");
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.host;
 
+import io.sandstore.host.internal.CrcPolynomial;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,12 +61,13 @@ public record ChunkSums(int chunkBytes, List<Integer> crcs) {
    * @param length of the bytes, which these sums {@link #fit}
    */
   public int whole(int length) {
-    int shift = Crc32c.shift(chunkBytes);
-    int whole = 0;
+    CrcPolynomial crc = CrcPolynomial.CRC32C;
+    long shift = crc.shift(chunkBytes);
+    long whole = 0;
     for (int i = 0; i < crcs.size() - 1; i++) {
-      whole = Crc32c.combine(whole, crcs.get(i), shift);
+      whole = crc.combine(whole, Integer.toUnsignedLong(crcs.get(i)), shift);
     }
     int last = length - (crcs.size() - 1) * chunkBytes;
-    return Crc32c.combine(whole, crcs.getLast(), Crc32c.shift(last));
+    return (int) crc.combine(whole, Integer.toUnsignedLong(crcs.getLast()), crc.shift(last));
   }
 }

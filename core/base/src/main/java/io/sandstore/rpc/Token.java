@@ -1,8 +1,6 @@
 package io.sandstore.rpc;
 
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import io.sandstore.host.internal.Digests;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.Optional;
@@ -41,11 +39,7 @@ public record Token(String name, String secret) {
 
   /** SHA-256 of its text. */
   public byte[] hash() {
-    try {
-      return MessageDigest.getInstance("SHA-256").digest(text().getBytes(StandardCharsets.UTF_8));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
-    }
+    return Digests.sha256(text());
   }
 
   /** Without its secret. */

@@ -1,13 +1,11 @@
 package io.sandstore.replication;
 
 import io.sandstore.host.Disk;
+import io.sandstore.host.internal.Digests;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Identity;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
@@ -73,13 +71,7 @@ public interface Profile {
 
   /** The name, and a digest of {@link #form}: what disks and clusters remember. */
   default String id() {
-    try {
-      byte[] digest =
-          MessageDigest.getInstance("SHA-256").digest(form().getBytes(StandardCharsets.UTF_8));
-      return name() + "@" + HexFormat.of().formatHex(digest, 0, 4);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
-    }
+    return name() + "@" + HexFormat.of().formatHex(Digests.sha256(form()), 0, 4);
   }
 
   /**

@@ -2,14 +2,13 @@ package io.sandstore.control;
 
 import com.sun.net.httpserver.HttpExchange;
 import io.sandstore.config.NodeConfig;
+import io.sandstore.host.internal.Digests;
 import io.sandstore.node.Node;
 import io.sandstore.wire.ClusterStatus;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.LinkedHashMap;
@@ -49,13 +48,7 @@ final class Dashboard {
   /** Names the page's one element of a kind by its digest: a browser heeds no other. */
   private String own(String tag) {
     String content = new String(page, StandardCharsets.UTF_8).split("</?" + tag + ">", -1)[1];
-    try {
-      byte[] digest =
-          MessageDigest.getInstance("SHA-256").digest(content.getBytes(StandardCharsets.UTF_8));
-      return "'sha256-" + Base64.getEncoder().encodeToString(digest) + "'";
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
-    }
+    return "'sha256-" + Base64.getEncoder().encodeToString(Digests.sha256(content)) + "'";
   }
 
   /** The page; it needs nothing else from anywhere. */

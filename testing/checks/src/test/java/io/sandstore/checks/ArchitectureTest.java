@@ -217,7 +217,7 @@ class ArchitectureTest {
         .whereLayer("mcp")
         .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("csi")
-        .mayOnlyAccessLayers("rpc", "client")
+        .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("backup")
         .mayOnlyAccessLayers("rpc", "client")
         .whereLayer("s3")

@@ -3,6 +3,7 @@ package io.sandstore.bench;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts.Task;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;
@@ -22,10 +23,6 @@ public final class Latencies {
 
   /** One operation's figures, in milliseconds. */
   public record Row(long count, double p50, double p99, double max) {}
-
-  private interface Operation {
-    void run() throws IOException;
-  }
 
   private final SandstoreClient client;
   private final Map<String, Histogram> histograms = new LinkedHashMap<>();
@@ -75,7 +72,7 @@ public final class Latencies {
     time("remove", () -> client.unlink(path + "-renamed"));
   }
 
-  private void time(String name, Operation operation) throws IOException {
+  private void time(String name, Task operation) throws IOException {
     long begin = System.nanoTime();
     operation.run();
     long micros = (System.nanoTime() - begin) / 1000;

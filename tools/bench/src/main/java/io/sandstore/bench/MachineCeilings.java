@@ -1,5 +1,6 @@
 package io.sandstore.bench;
 
+import io.sandstore.client.internal.Attempts.Task;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -56,10 +57,6 @@ public record MachineCeilings(
   private static final Duration SAMPLE = Duration.ofSeconds(2);
 
   private record Pace(double perSecond, double medianMillis) {}
-
-  private interface Step {
-    void run() throws IOException;
-  }
 
   private interface Probe<C, T> {
     T measure(C channel) throws IOException;
@@ -121,7 +118,7 @@ public record MachineCeilings(
         });
   }
 
-  private static Pace pace(Step step) throws IOException {
+  private static Pace pace(Task step) throws IOException {
     long[] nanos = new long[1 << 20];
     int count = 0;
     long begin = System.nanoTime();

@@ -6,6 +6,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -28,10 +29,6 @@ public final class Smoke {
     public boolean passed() {
       return failure.isEmpty();
     }
-  }
-
-  private interface Check {
-    void run() throws IOException;
   }
 
   private static final Set<OpenFlag> READ = EnumSet.of(OpenFlag.O_RDONLY);
@@ -63,7 +60,7 @@ public final class Smoke {
     return List.copyOf(steps);
   }
 
-  private void step(String name, Check check) {
+  private void step(String name, Task check) {
     long begin = System.nanoTime();
     String failure = "";
     try {
@@ -344,7 +341,7 @@ public final class Smoke {
     }
   }
 
-  private static void refused(Errno errno, Check check) throws IOException {
+  private static void refused(Errno errno, Task check) throws IOException {
     try {
       check.run();
     } catch (PosixException e) {

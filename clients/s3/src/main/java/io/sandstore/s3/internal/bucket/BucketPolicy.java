@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.sandstore.s3.internal.protocol.Json;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.text.internal.Wildcards;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;

@@ -1,10 +1,10 @@
 package io.sandstore.s3.internal.lifecycle;
 
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.multipart.Uploads;
-import io.sandstore.s3.internal.store.Errnos;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.UserStores;
 import java.io.IOException;
@@ -51,17 +51,17 @@ public final class Sweeper implements AutoCloseable {
   public void start() {
     schedule("remove abandoned uploads", this::sweepUploads, SWEEP_EVERY, SWEEP_EVERY);
     schedule("apply lifecycle rules", this::expireAll, FIRST_EXPIRY_AFTER, SWEEP_EVERY);
-    Errnos.Action expireChanged = () -> lifecycles.takeChanged().forEach(this::expire);
+    Attempts.Task expireChanged = () -> lifecycles.takeChanged().forEach(this::expire);
     schedule("apply new lifecycle rules", expireChanged, NEW_RULES_EVERY, NEW_RULES_EVERY);
   }
 
-  private void schedule(String job, Errnos.Action task, Duration first, Duration pause) {
+  private void schedule(String job, Attempts.Task task, Duration first, Duration pause) {
     var _ =
         executor.scheduleWithFixedDelay(
             () -> attempt(job, task), first.toSeconds(), pause.toSeconds(), TimeUnit.SECONDS);
   }
 
-  private static void attempt(String job, Errnos.Action task) {
+  private static void attempt(String job, Attempts.Task task) {
     try {
       task.run();
     } catch (IOException | RuntimeException | Error e) { // would cancel the schedule

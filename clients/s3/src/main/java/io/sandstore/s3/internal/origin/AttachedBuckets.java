@@ -3,6 +3,7 @@ package io.sandstore.s3.internal.origin;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.object.ObjectCopies;
 import io.sandstore.s3.internal.protocol.Exchange;
@@ -11,7 +12,6 @@ import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Target;
 import io.sandstore.s3.internal.store.Errnos;
-import io.sandstore.s3.internal.store.Errnos.Action;
 import io.sandstore.s3.internal.store.ObjectStore;
 import java.io.IOException;
 import java.util.Map;
@@ -49,7 +49,7 @@ public final class AttachedBuckets {
   }
 
   /** Answers any request, for any bucket. {@code local} answers it from the cluster alone. */
-  public void answer(Operation operation, Exchange exchange, ObjectStore caller, Action local)
+  public void answer(Operation operation, Exchange exchange, ObjectStore caller, Task local)
       throws IOException {
     if (!exchange.message().isRead()) {
       requireWritable(exchange.bucket());
@@ -76,7 +76,7 @@ public final class AttachedBuckets {
   /**
    * @param relayable whether the origin can answer the request if the object cannot be cached
    */
-  private void read(boolean relayable, Exchange exchange, ObjectStore caller, Action local)
+  private void read(boolean relayable, Exchange exchange, ObjectStore caller, Task local)
       throws IOException {
     try {
       if (readThrough(exchange, caller, local)) {
@@ -95,7 +95,7 @@ public final class AttachedBuckets {
   }
 
   /** Returns false if the copy was evicted before it could be sent. */
-  private boolean readThrough(Exchange exchange, ObjectStore caller, Action local)
+  private boolean readThrough(Exchange exchange, ObjectStore caller, Task local)
       throws IOException {
     try {
       local.run();

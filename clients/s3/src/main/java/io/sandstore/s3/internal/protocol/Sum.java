@@ -1,8 +1,8 @@
 package io.sandstore.s3.internal.protocol;
 
+import io.sandstore.host.internal.Digests;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
@@ -117,12 +117,8 @@ public enum Sum {
   }
 
   private static Digest message(String algorithm) {
-    try {
-      MessageDigest digest = MessageDigest.getInstance(algorithm);
-      return new Digest(digest::update, digest::digest);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // every JDK has it
-    }
+    MessageDigest digest = Digests.create(algorithm);
+    return new Digest(digest::update, digest::digest);
   }
 
   private static Digest checksum(Checksum crc) {

@@ -1,5 +1,7 @@
 package io.sandstore.s3.internal.store;
 
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted.Action;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
@@ -19,14 +21,6 @@ public record Errnos(Predicate<IOException> expected) {
   /** The errors of opening a path that leads to no regular file. */
   public static final Errnos NO_FILE = MISSING.or(Errno.EISDIR, Errno.ENXIO);
 
-  public interface Action {
-    void run() throws IOException;
-  }
-
-  public interface Call<T> {
-    T get() throws IOException;
-  }
-
   public static Errnos of(Errno first, Errno... others) {
     Set<Errno> errnos = EnumSet.of(first, others);
     return new Errnos(e -> e instanceof PosixException posix && errnos.contains(posix.errno()));
@@ -45,22 +39,14 @@ public record Errnos(Predicate<IOException> expected) {
   }
 
   /** Runs an action. Returns false if it fails with one of these errors, and throws any other. */
-  public boolean tolerate(Action action) throws IOException {
-    try {
-      action.run();
-      return true;
-    } catch (IOException e) {
-      if (!has(e)) {
-        throw e;
-      }
-      return false;
-    }
+  public boolean tolerate(Attempts.Task task) throws IOException {
+    return get(task.asAction()).isPresent();
   }
 
   /** Returns the result of a lookup, or empty if it fails with one of these errors. */
-  <T> Optional<T> find(Call<Optional<T>> lookup) throws IOException {
+  <T> Optional<T> find(Action<Optional<T>> lookup) throws IOException {
     try {
-      return lookup.get();
+      return lookup.run();
     } catch (IOException e) {
       if (!has(e)) {
         throw e;
@@ -70,7 +56,7 @@ public record Errnos(Predicate<IOException> expected) {
   }
 
   /** Like {@link #find}, for a call that always has a result. */
-  public <T> Optional<T> get(Call<T> call) throws IOException {
-    return find(() -> Optional.of(call.get()));
+  public <T> Optional<T> get(Action<T> call) throws IOException {
+    return find(() -> Optional.of(call.run()));
   }
 }

@@ -3,13 +3,13 @@ package io.sandstore.namespace.internal.effect;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.host.internal.Digests;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Packed;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HashSet;
 import java.util.Set;
 
@@ -31,11 +31,7 @@ public final class TreeVersion {
   TreeVersion(Xattrs xattrs, Inode top) {
     buffer.unsigned(top.id());
     this.xattrs = xattrs;
-    try {
-      digest = MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError(e);
-    }
+    digest = Digests.create("SHA-256");
   }
 
   public static ByteString of(NamespaceState state, Inode top, Access caller) {

@@ -4,12 +4,11 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.rpc.PosixException;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;
-import java.util.List;
 import java.util.Optional;
 
 /** Operations on paths and files in a cluster that several commands need. */
@@ -20,24 +19,7 @@ public final class ClusterFiles {
     int read(ByteBuffer into, long offset) throws IOException;
   }
 
-  public interface Call {
-    void run() throws IOException;
-  }
-
   private ClusterFiles() {}
-
-  /** Runs a call. Returns false if it fails with an expected error, and throws any other. */
-  public static boolean attempt(Call call, Errno... expected) throws IOException {
-    try {
-      call.run();
-      return true;
-    } catch (PosixException e) {
-      if (List.of(expected).contains(e.errno())) {
-        return false;
-      }
-      throw e;
-    }
-  }
 
   public static String join(String directory, String name) {
     if (name.isEmpty()) {
@@ -58,14 +40,7 @@ public final class ClusterFiles {
   /** Returns the attributes of a path, or empty on ENOENT. */
   public static Optional<FileStat> find(SandstoreClient client, String path, boolean followLink)
       throws IOException {
-    try {
-      return Optional.of(followLink ? client.stat(path) : client.lstat(path));
-    } catch (PosixException e) {
-      if (e.errno() == Errno.ENOENT) {
-        return Optional.empty();
-      }
-      throw e;
-    }
+    return Attempts.get(() -> followLink ? client.stat(path) : client.lstat(path), Errno.ENOENT);
   }
 
   /** Returns true for a directory or a link to one. */
@@ -75,7 +50,7 @@ public final class ClusterFiles {
   }
 
   public static void unlinkIfExists(SandstoreClient client, String path) throws IOException {
-    attempt(() -> client.unlink(path), Errno.ENOENT);
+    Attempts.run(() -> client.unlink(path), Errno.ENOENT);
   }
 
   public static SandFile openToRead(SandstoreClient client, String path) throws IOException {

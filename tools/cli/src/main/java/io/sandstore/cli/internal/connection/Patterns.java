@@ -1,7 +1,8 @@
 package io.sandstore.cli.internal.connection;
 
-import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -16,8 +17,6 @@ import java.util.regex.PatternSyntaxException;
  * name that begins with a dot is fitted only by a pattern that does.
  */
 public final class Patterns {
-
-  private static final int PAGE = 1000;
 
   private Patterns() {}
 
@@ -59,20 +58,16 @@ public final class Patterns {
     for (String directory : directories) {
       if (isPattern(name)) {
         Pattern pattern = compile(name);
-        String after = "";
-        DirectoryPage page;
-        do {
-          page = client.readdir(directory, after, PAGE);
-          for (DirectoryPage.Entry entry : page.entries()) {
-            after = entry.name();
-            String path = ClusterFiles.join(directory, after);
-            if (pattern.matcher(after).matches()
-                && (after.charAt(0) != '.' || name.startsWith("."))
-                && (!more || ClusterFiles.isDirectory(client, path))) {
-              fitting.add(path);
-            }
+        DirectoryCursor entries =
+            new DirectoryCursor((after, limit) -> client.readdir(directory, after, limit));
+        for (var entry = entries.next(); entry != null; entry = entries.next()) {
+          String path = ClusterFiles.join(directory, entry.name());
+          if (pattern.matcher(entry.name()).matches()
+              && (entry.name().charAt(0) != '.' || name.startsWith("."))
+              && (!more || ClusterFiles.isDirectory(client, path))) {
+            fitting.add(path);
           }
-        } while (page.more());
+        }
       } else {
         String path = ClusterFiles.join(directory, plain(name));
         if (more ? ClusterFiles.isDirectory(client, path) : exists(client, path)) {
@@ -84,8 +79,7 @@ public final class Patterns {
   }
 
   private static boolean exists(SandstoreClient client, String path) throws IOException {
-    return ClusterFiles.attempt(
-        () -> client.lstat(path), Errno.ENOENT, Errno.ENOTDIR, Errno.ENAMETOOLONG);
+    return Attempts.run(() -> client.lstat(path), Errno.ENOENT, Errno.ENOTDIR, Errno.ENAMETOOLONG);
   }
 
   /** True if a pattern such as {@code /*} fits whatever is in the root, without naming any. */

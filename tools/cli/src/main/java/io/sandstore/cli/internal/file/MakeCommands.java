@@ -9,6 +9,7 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
@@ -248,11 +249,11 @@ public final class MakeCommands {
       var exclusive = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
       for (int i = 0; i < TRIES; i++) {
         String path = place.group(1) + letters(place.group(2).length()) + place.group(3);
-        ClusterFiles.Call create =
+        Attempts.Task create =
             directory
                 ? () -> client.mkdir(path, 0700)
                 : () -> client.open(path, exclusive, 0600).close();
-        if (ClusterFiles.attempt(create, Errno.EEXIST)) {
+        if (Attempts.run(create, Errno.EEXIST)) {
           System.out.println(Escapes.value(path));
           return;
         }

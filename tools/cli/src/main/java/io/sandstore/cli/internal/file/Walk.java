@@ -5,20 +5,17 @@ import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;
-import java.util.Collections;
-import java.util.Iterator;
 import java.util.Optional;
 
 /**
  * Goes through trees of the cluster, of any depth, in the order of names; links are not followed.
  */
 final class Walk {
-
-  private static final int PAGE = 1000;
 
   /**
    * @param path for people: it may be longer than the cluster takes
@@ -56,7 +53,8 @@ final class Walk {
         }
         boolean enter =
             found.stat.isDirectory() && found.depth < maxDepth && !System.out.checkError();
-        levels.push(new Level(found, client.directory(found.stat.inode()), enter));
+        SandDirectory directory = client.directory(found.stat.inode());
+        levels.push(new Level(found, directory, new DirectoryCursor(directory::readdir), enter));
       } else {
         Found done = levels.pop().found;
         if (contentsFirst) {
@@ -67,48 +65,23 @@ final class Walk {
     }
   }
 
-  /** Something on the way down, and one page of what is in it. */
-  private static final class Level {
-    private final Found found;
-    private final SandDirectory directory;
-    private Iterator<DirectoryPage.Entry> page = Collections.emptyIterator();
-    private String after = "";
-    private boolean more;
-
-    Level(Found found, SandDirectory directory, boolean enter) {
-      this.found = found;
-      this.directory = directory;
-      this.more = enter;
-    }
-
+  /** An entry on the way down, and the position in it if it is entered. */
+  private record Level(
+      Found found, SandDirectory directory, DirectoryCursor entries, boolean enter) {
     Optional<Found> next() throws IOException {
-      if (!page.hasNext() && more) {
-        turnPage();
-      }
-      if (!page.hasNext()) {
-        return Optional.empty();
-      }
-      DirectoryPage.Entry entry = page.next();
-      after = entry.name();
-      return Optional.of(
-          new Found(
-              ClusterFiles.join(found.path, after),
-              directory,
-              after,
-              entry.stat(),
-              found.depth + 1));
-    }
-
-    private void turnPage() throws IOException {
       try {
-        DirectoryPage read = directory.readdir(after, PAGE);
-        page = read.entries().iterator();
-        more = read.more();
+        return enter ? Optional.ofNullable(entries.next()).map(this::child) : Optional.empty();
       } catch (PosixException e) {
-        if (e.errno() != Errno.ESTALE || found.depth == 0) { // else somebody removed it meanwhile
+        if (e.errno() != Errno.ESTALE || found.depth == 0) {
           throw new PosixException(e.errno(), found.path + ": " + e.getMessage());
         }
+        return Optional.empty(); // It was removed during the walk.
       }
+    }
+
+    private Found child(DirectoryPage.Entry entry) {
+      String path = ClusterFiles.join(found.path, entry.name());
+      return new Found(path, directory, entry.name(), entry.stat(), found.depth + 1);
     }
   }
 }

@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
@@ -63,8 +63,8 @@ final class Replacement {
       throws IOException {
     AttributeChange group = AttributeChange.NONE.withGid(old.gid());
     AttributeChange both = group.withUid(old.uid());
-    return ClusterFiles.attempt(() -> client.setattr(path, both), Errno.EPERM)
-        || ClusterFiles.attempt(() -> client.setattr(path, group), Errno.EPERM);
+    return Attempts.run(() -> client.setattr(path, both), Errno.EPERM)
+        || Attempts.run(() -> client.setattr(path, group), Errno.EPERM);
   }
 
   private static void warnIfWider(String path, @Nullable FileStat old, AttributeChange change) {

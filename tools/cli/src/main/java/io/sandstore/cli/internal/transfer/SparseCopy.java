@@ -3,6 +3,7 @@ package io.sandstore.cli.internal.transfer;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -58,7 +59,7 @@ final class SparseCopy {
       @Override
       public long skipHole() throws IOException {
         long at = file.position();
-        if (!ClusterFiles.attempt(() -> file.seek(file.seekData(at)), Errno.ENXIO)) {
+        if (!Attempts.run(() -> file.seek(file.seekData(at)), Errno.ENXIO)) {
           file.seek(Math.max(at, file.stat().size()));
         }
         return file.position() - at;

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -19,10 +20,6 @@ public final class TemporaryFiles {
   /** An unreachable cluster delays the exit by at most this long. */
   private static final Duration CLEANUP_LIMIT = Duration.ofSeconds(10);
 
-  interface Creation<T> {
-    T create() throws IOException;
-  }
-
   interface Action {
     void run() throws IOException, InterruptedException;
   }
@@ -32,14 +29,14 @@ public final class TemporaryFiles {
   private boolean stopped;
 
   /** Creates a file that is removed on a signal, until {@link #forget} is called for it. */
-  <T> T create(String path, Creation<T> creation, Action removal) throws IOException {
+  <T> T create(String path, Uninterrupted.Action<T> creation, Action removal) throws IOException {
     creating.readLock().lock();
     try {
       if (stopped) {
         throw new InterruptedIOException("the copy was interrupted");
       }
       removals.put(path, removal);
-      return creation.create();
+      return creation.run();
     } finally {
       creating.readLock().unlock();
     }

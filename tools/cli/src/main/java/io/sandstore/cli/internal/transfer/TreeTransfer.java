@@ -17,6 +17,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -238,8 +239,7 @@ public final class TreeTransfer {
     Set<String> created = new HashSet<>();
     for (Item directory : plan.directories) {
       String path = join(target, directory.path);
-      if (ClusterFiles.attempt(
-          () -> client.mkdir(path, (directory.mode & 0777) | 0700), Errno.EEXIST)) {
+      if (Attempts.run(() -> client.mkdir(path, (directory.mode & 0777) | 0700), Errno.EEXIST)) {
         created.add(directory.path);
       } else {
         FileStat there = directory.path.isEmpty() ? client.stat(path) : client.lstat(path);
@@ -431,7 +431,7 @@ public final class TreeTransfer {
   }
 
   private void putLink(Item item, String target) throws IOException {
-    if (!ClusterFiles.attempt(() -> client.symlink(item.linkTarget, target), Errno.EEXIST)) {
+    if (!Attempts.run(() -> client.symlink(item.linkTarget, target), Errno.EEXIST)) {
       client.unlink(target);
       client.symlink(item.linkTarget, target);
     }

@@ -1,7 +1,7 @@
-package io.sandstore.s3.internal.bucket;
+package io.sandstore.text.internal;
 
-/** Matches the patterns of bucket policies. */
-final class Wildcards {
+/** Matches the patterns of bucket policies and file searches. */
+public final class Wildcards {
 
   private Wildcards() {}
 
@@ -9,7 +9,7 @@ final class Wildcards {
    * Returns true if the pattern matches the whole text: {@code *} matches any characters and {@code
    * ?} one. Takes time proportional to the product of the lengths at worst.
    */
-  static boolean matches(String pattern, String text) {
+  public static boolean matches(String pattern, String text) {
     int p = 0;
     int t = 0;
     int afterStar = -1;

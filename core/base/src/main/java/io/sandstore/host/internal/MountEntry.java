@@ -1,4 +1,4 @@
-package io.sandstore.csi;
+package io.sandstore.host.internal;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -17,16 +17,21 @@ import java.util.regex.Pattern;
  * @param device identifies the FUSE connection; its bind mounts have the same
  * @param root the directory of the file system that is mounted here
  */
-record MountEntry(String device, String root, List<String> options, String type) {
-  private static final Pattern ESCAPE = Pattern.compile("\\\\([0-7]{3})");
+public record MountEntry(long id, String device, String root, List<String> options, String type) {
+  private static final Pattern ESCAPE = Pattern.compile("\\\\[0-7]{3}");
 
   /** Returns the topmost mount on a directory. */
-  static Optional<MountEntry> at(Path directory) throws IOException {
+  public static Optional<MountEntry> at(Path directory) throws IOException {
     Path parent = directory.getParent();
     if (parent == null || !Files.isDirectory(parent)) {
       return Optional.empty();
     }
-    String real = parent.toRealPath().resolve(directory.getFileName()).toString();
+    return atRealPath(parent.toRealPath().resolve(directory.getFileName()).toString());
+  }
+
+  /** Like {@link #at}, for an absolute path without links. */
+  public static Optional<MountEntry> atRealPath(String real) throws IOException {
+    // Other mount points may have names that are not UTF-8.
     return new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8)
         .lines()
         .map(line -> List.of(line.split(" ", -1)))
@@ -39,21 +44,21 @@ record MountEntry(String device, String root, List<String> options, String type)
     // The kernel adds this suffix whenever it has dropped the directory entry from its cache.
     String root = unescape(fields.get(3)).replaceFirst("//deleted$", "");
     return new MountEntry(
+        Long.parseLong(fields.getFirst()),
         fields.get(2),
         root,
         List.of(fields.get(5).split(",")),
         fields.get(fields.indexOf("-") + 1));
   }
 
-  private static String unescape(String field) {
+  /** Decodes the octal escapes of blanks and other special characters. */
+  public static String unescape(String field) {
     return ESCAPE
         .matcher(field)
-        .replaceAll(
-            octal ->
-                Matcher.quoteReplacement(Character.toString(Integer.parseInt(octal.group(1), 8))));
+        .replaceAll(octal -> Matcher.quoteReplacement(octal.group().translateEscapes()));
   }
 
-  boolean isSandstore() {
+  public boolean isSandstore() {
     return type.equals("fuse.sandstore");
   }
 }
