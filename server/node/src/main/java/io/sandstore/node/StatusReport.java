@@ -2,7 +2,6 @@ package io.sandstore.node;
 
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Deadline;
-import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.namespace.Namespace;
@@ -28,9 +27,9 @@ import io.sandstore.wire.StatusRequest;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -180,20 +179,14 @@ public final class StatusReport {
     Map<String, String> addresses = new TreeMap<>(peers.addresses());
     addresses.putIfAbsent(config.name(), founding.description().getAddress());
     Deadline limit = host.clock().deadline(deadline.leftAtMost(ASK_LIMIT));
-    Map<String, CompletableFuture<NodeStatus>> answers = new LinkedHashMap<>();
-    for (String name : addresses.keySet()) {
-      answers.put(name, ask(name, limit));
-    }
+    Map<String, NodeStatus> statuses = poll(addresses.keySet(), limit);
     ClusterStatus.Builder all = ClusterStatus.newBuilder();
-    for (Map.Entry<String, CompletableFuture<NodeStatus>> answer : answers.entrySet()) {
-      ClusterStatus.Entry.Builder entry = all.addNodesBuilder();
-      entry.setName(answer.getKey()).setAddress(addresses.getOrDefault(answer.getKey(), "?"));
-      try {
-        entry.setStatus(host.clock().await(answer.getValue(), limit.left()));
-      } catch (ExecutionException | TimeoutException e) {
-        // Absent is the answer.
-      }
-    }
+    addresses.forEach(
+        (name, address) -> {
+          ClusterStatus.Entry.Builder entry =
+              all.addNodesBuilder().setName(name).setAddress(address);
+          Optional.ofNullable(statuses.get(name)).ifPresent(entry::setStatus);
+        });
     if (state.isResizable() && !node.isRetired()) {
       Namespace namespace = state.serving().namespace();
       all.setUnavailableBlocks(
@@ -205,21 +198,27 @@ public final class StatusReport {
 
   /** Returns the status of those other nodes that are responsive and answer in time. */
   List<NodeStatus> ofOthers(Deadline limit) throws IOException, InterruptedException {
-    List<CompletableFuture<NodeStatus>> answers = new ArrayList<>();
-    for (String name : peers.addresses().keySet()) {
-      if (!name.equals(config.name()) && !isSuspect(name)) {
-        answers.add(ask(name, limit));
-      }
+    List<String> names = new ArrayList<>(peers.addresses().keySet());
+    names.removeIf(name -> name.equals(config.name()) || isSuspect(name));
+    return List.copyOf(poll(names, limit).values());
+  }
+
+  /** Queries nodes concurrently, and returns the status of those that respond in time. */
+  private Map<String, NodeStatus> poll(Iterable<String> names, Deadline limit)
+      throws IOException, InterruptedException {
+    Map<String, CompletableFuture<NodeStatus>> answers = new TreeMap<>();
+    for (String name : names) {
+      answers.put(name, ask(name, limit));
     }
-    List<NodeStatus> others = new ArrayList<>();
-    for (CompletableFuture<NodeStatus> answer : answers) {
+    Map<String, NodeStatus> statuses = new TreeMap<>();
+    for (var answer : answers.entrySet()) {
       try {
-        others.add(host.clock().await(answer, limit.left()));
+        statuses.put(answer.getKey(), host.clock().await(answer.getValue(), limit.left()));
       } catch (ExecutionException | TimeoutException e) {
         // Left out.
       }
     }
-    return others;
+    return statuses;
   }
 
   private boolean isSuspect(String name) {
@@ -241,8 +240,8 @@ public final class StatusReport {
         .start(
             "status of " + name,
             () -> {
-              try (Frame frame = peers.get(name).call(request, limit)) {
-                answer.complete(frame.header().getNodeStatus());
+              try {
+                answer.complete(peers.call(name, request, limit).getNodeStatus());
               } catch (IOException | InterruptedException e) {
                 answer.completeExceptionally(e);
               }

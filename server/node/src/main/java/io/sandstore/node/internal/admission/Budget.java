@@ -16,23 +16,10 @@ import java.util.Optional;
  * a thirtieth each: one for commands that adjust, and one for the sessions and outcomes of commands
  * that free. Both kinds may also use the disk's reserve.
  */
-public final class Budget {
+public record Budget(
+    String self, Memory memory, Peers peers, Namespace namespace, BlockPlane blocks) {
 
   private static final int RESERVE_DIVISOR = 30;
-
-  private final String self;
-  private final Memory memory;
-  private final Peers peers;
-  private final Namespace namespace;
-  private final BlockPlane blocks;
-
-  public Budget(String self, Memory memory, Peers peers, Namespace namespace, BlockPlane blocks) {
-    this.self = self;
-    this.memory = memory;
-    this.peers = peers;
-    this.namespace = namespace;
-    this.blocks = blocks;
-  }
 
   /** Returns the reason why a cost does not fit on top of the applied state, or empty. */
   public Optional<String> shortage(Cost cost) {

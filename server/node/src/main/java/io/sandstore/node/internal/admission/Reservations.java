@@ -17,7 +17,7 @@ final class Reservations {
     UNKNOWN
   }
 
-  private record Bytes(long heap, long disk) {
+  record Bytes(long heap, long disk) {
     static final Bytes NONE = new Bytes(0, 0);
 
     Bytes plus(Bytes other) {
@@ -29,23 +29,8 @@ final class Reservations {
     }
   }
 
-  /** One command's reservation. */
-  static final class Ticket {
-    private final Bytes own;
-    private final Bytes unknownBefore;
-    private final Cost withOthers;
-
-    private Ticket(Bytes own, Bytes unknownBefore, Cost withOthers) {
-      this.own = own;
-      this.unknownBefore = unknownBefore;
-      this.withOthers = withOthers;
-    }
-
-    /** Returns the command's cost plus everything that was reserved before it. */
-    Cost withOthers() {
-      return withOthers;
-    }
-  }
+  /** One command's reservation. {@code withOthers} adds all that was reserved before it. */
+  record Ticket(Bytes own, Bytes unknownBefore, Cost withOthers) {}
 
   private Bytes reserved = Bytes.NONE;
 

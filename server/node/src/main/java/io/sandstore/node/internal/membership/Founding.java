@@ -420,10 +420,8 @@ public final class Founding {
     Adopt adopt = Adopt.newBuilder().setClusterId(clusterId).setFounders(founders).build();
     for (ProbeReply reply : replies) {
       try {
-        peers
-            .get(reply.getName())
-            .call(Header.newBuilder().setAdopt(adopt), clock.deadline(PROBE_LIMIT))
-            .close();
+        peers.call(
+            reply.getName(), Header.newBuilder().setAdopt(adopt), clock.deadline(PROBE_LIMIT));
       } catch (IOException e) {
         // It finds the cluster by itself when it probes us.
         log.info("cannot notify {} of the new cluster: {}", reply.getName(), e.getMessage());
@@ -512,10 +510,8 @@ public final class Founding {
     if (Configurations.byId(settled.getFounders(), self.getMemberId()).isEmpty()) {
       Join join = joinRequest().build();
       try {
-        peers
-            .get(settled.getName())
-            .call(Header.newBuilder().setJoin(join), clock.deadline(JOIN_LIMIT))
-            .close();
+        peers.call(
+            settled.getName(), Header.newBuilder().setJoin(join), clock.deadline(JOIN_LIMIT));
       } catch (IOException e) {
         waiting = "not admitted yet: " + e.getMessage();
         notTakenIn.say(more -> log.info("{}{}", waiting, more));

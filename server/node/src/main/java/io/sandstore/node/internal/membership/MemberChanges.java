@@ -2,7 +2,6 @@ package io.sandstore.node.internal.membership;
 
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Deadline;
-import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.Discovery;
@@ -62,7 +61,7 @@ public record MemberChanges(
     }
     if (commands.commands() instanceof Route.At(String name) && !join.getForwarded()) {
       Header.Builder forward = Header.newBuilder().setJoin(join.toBuilder().setForwarded(true));
-      peers.get(name).call(forward, deadline).close();
+      peers.call(name, forward, deadline);
       return;
     }
     if (config.profile().isResizable()) {
@@ -122,8 +121,9 @@ public record MemberChanges(
 
   private boolean isReachable(Join join, Deadline deadline) throws InterruptedException {
     Header.Builder probe = Header.newBuilder().setProbe(Probe.getDefaultInstance());
-    try (Frame response = peers.get(join.getName()).call(probe, deadline)) {
-      return response.header().getProbeReply().getMemberId() == join.getMemberId();
+    try {
+      return peers.call(join.getName(), probe, deadline).getProbeReply().getMemberId()
+          == join.getMemberId();
     } catch (IOException e) {
       return false;
     }
@@ -134,12 +134,10 @@ public record MemberChanges(
       throws IOException, InterruptedException {
     try {
       if (commands.commands() instanceof Route.At(String name) && !request.getForwarded()) {
-        peers
-            .get(name)
-            .call(
-                Header.newBuilder().setChangeMembers(request.toBuilder().setForwarded(true)),
-                deadline)
-            .close();
+        peers.call(
+            name,
+            Header.newBuilder().setChangeMembers(request.toBuilder().setForwarded(true)),
+            deadline);
         return;
       }
       commands.readBarrier(deadline);

@@ -1,10 +1,11 @@
 package io.sandstore.node.internal.peer;
 
+import io.sandstore.host.Deadline;
+import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
-import io.sandstore.node.Discovery;
 import io.sandstore.rpc.Addresses;
 import io.sandstore.rpc.RpcClient;
-import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import java.io.Closeable;
@@ -27,10 +28,6 @@ public final class Peers implements Closeable {
   private final Supplier<Hello> hello;
   private final Map<String, RpcClient> peers = new ConcurrentHashMap<>();
   private volatile boolean closed;
-
-  public Peers(Host host, Discovery discovery, Supplier<Hello> hello) {
-    this(host, new AddressBook(discovery, Configuration::getDefaultInstance), hello);
-  }
 
   public Peers(Host host, AddressBook book, Supplier<Hello> hello) {
     this.host = host;
@@ -63,6 +60,14 @@ public final class Peers implements Closeable {
           }
           return new RpcClient(host, address, hello, Optional.of(name));
         });
+  }
+
+  /** Sends a request whose response has no payload. */
+  public Header call(String name, Header.Builder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    try (Frame response = get(name).call(request, deadline)) {
+      return response.header();
+    }
   }
 
   /**

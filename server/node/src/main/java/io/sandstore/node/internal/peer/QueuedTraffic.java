@@ -91,8 +91,11 @@ public final class QueuedTraffic implements Closeable {
       public Optional<ByteString> call(String to, ByteString request, ByteBuffer payload)
           throws IOException, InterruptedException {
         Header.Builder question = Header.newBuilder().setLog(log).setLogCall(request);
-        Header answer = QueuedTraffic.this.call(to, question, payload);
-        return answer.hasLogCall() ? Optional.of(answer.getLogCall()) : Optional.empty();
+        RpcClient peer = peers.get(to);
+        Deadline limit = host.clock().deadline(CALL_LIMIT);
+        try (Frame answer = peer.call(peer.bulkLane(), question, payload, limit)) {
+          return Optional.of(answer.header()).filter(Header::hasLogCall).map(Header::getLogCall);
+        }
       }
     };
   }
@@ -124,16 +127,21 @@ public final class QueuedTraffic implements Closeable {
 
   private Box open(String to) {
     Box box = new Box(host.clock());
-    host.threads().startDedicated("log to " + to, () -> deliver(to, box));
-    host.threads().start("ping " + to, () -> ping(to));
+    host.threads().startDedicated("log to " + to, () -> repeat(to, () -> deliver(to, box)));
+    host.threads().start("ping " + to, () -> repeat(to, () -> ping(to)));
     return box;
   }
 
-  private void deliver(String to, Box box) {
+  private interface Step {
+    void run() throws IOException, InterruptedException;
+  }
+
+  /** Outlasts every failure, because no other thread would take over. */
+  private void repeat(String to, Step step) {
     while (running) {
       try {
-        deliver(to, box, box.queue.take(Duration.ofSeconds(5)));
-      } catch (IOException | RuntimeException | Error e) { // nobody else would send any more
+        step.run();
+      } catch (IOException | RuntimeException | Error e) {
         log.debug("cannot send messages to {}: {}", to, e.getMessage());
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
@@ -142,8 +150,8 @@ public final class QueuedTraffic implements Closeable {
     }
   }
 
-  private void deliver(String to, Box box, List<Header> messages)
-      throws IOException, InterruptedException {
+  private void deliver(String to, Box box) throws IOException, InterruptedException {
+    List<Header> messages = box.queue.take(Duration.ofSeconds(5));
     try {
       for (Header message : messages) {
         peers.get(to).cast(RpcClient.LOG, message);
@@ -157,33 +165,15 @@ public final class QueuedTraffic implements Closeable {
    * Messages of the log have no answers, so that a link whose other end is gone without a word
    * would take them for a quarter of an hour. A question now and then finds out, and breaks it.
    */
-  private void ping(String to) {
-    while (running) {
-      try {
-        host.clock().sleep(PING_EVERY);
-        RpcClient peer = peers.get(to);
-        Header.Builder question = Header.newBuilder().setProbe(Probe.getDefaultInstance());
-        try {
-          Deadline limit = host.clock().deadline(PING_LIMIT);
-          peer.call(RpcClient.LOG, question, Frame.NO_PAYLOAD, limit).close();
-        } catch (LostException e) {
-          peer.drop();
-        }
-      } catch (IOException | RuntimeException | Error e) { // nobody else would find out
-        log.debug("{} is unresponsive: {}", to, e.getMessage());
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
-      }
-    }
-  }
-
-  private Header call(String to, Header.Builder request, ByteBuffer payload)
-      throws IOException, InterruptedException {
+  private void ping(String to) throws IOException, InterruptedException {
+    host.clock().sleep(PING_EVERY);
     RpcClient peer = peers.get(to);
-    Deadline limit = host.clock().deadline(CALL_LIMIT);
-    try (Frame answer = peer.call(peer.bulkLane(), request, payload, limit)) {
-      return answer.header();
+    Header.Builder question = Header.newBuilder().setProbe(Probe.getDefaultInstance());
+    try {
+      Deadline limit = host.clock().deadline(PING_LIMIT);
+      peer.call(RpcClient.LOG, question, Frame.NO_PAYLOAD, limit).close();
+    } catch (LostException e) {
+      peer.drop();
     }
   }
 

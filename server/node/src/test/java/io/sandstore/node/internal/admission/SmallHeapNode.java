@@ -10,6 +10,7 @@ import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.namespace.CommandCheck;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.peer.AddressBook;
 import io.sandstore.node.internal.peer.Peers;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
@@ -101,7 +102,11 @@ final class SmallHeapNode {
     var standing = new CommandLog.Standing("", 1, 0, 0, members.build(), true, List.of());
     BlockPlane blocks =
         proxy(BlockPlane.class, (_, method, _) -> method.getName().equals("indexBytes") ? 0L : "");
-    Peers peers = new Peers(host, Map::of, Hello::getDefaultInstance);
+    Peers peers =
+        new Peers(
+            host,
+            new AddressBook(Map::of, Configuration::getDefaultInstance),
+            Hello::getDefaultInstance);
     admission =
         new Admission(
             proxy(CommandLog.class, (_, _, _) -> standing),

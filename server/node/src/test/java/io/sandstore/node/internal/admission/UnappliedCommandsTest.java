@@ -9,6 +9,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.namespace.Cost;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.peer.AddressBook;
 import io.sandstore.node.internal.peer.Peers;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
@@ -64,7 +65,10 @@ class UnappliedCommandsTest {
         new Budget(
             "n-0",
             bytes -> bytes < 2 * Cost.of(MKDIR).heapBytes(),
-            new Peers(host, Map::of, Hello::getDefaultInstance),
+            new Peers(
+                host,
+                new AddressBook(Map::of, Configuration::getDefaultInstance),
+                Hello::getDefaultInstance),
             namespace,
             proxy(BlockPlane.class, (self, method, arguments) -> ""));
     return new Admission(log, namespace, budget);

@@ -11,11 +11,13 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.node.internal.admission.Budget;
+import io.sandstore.node.internal.peer.AddressBook;
 import io.sandstore.node.internal.peer.Peers;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.rocksdb.MetadataDirectory;
 import io.sandstore.rocksdb.RocksStore;
+import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Hello;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -50,7 +52,11 @@ class BudgetTest {
                     case "replicas" -> 1;
                     default -> "";
                   });
-      Peers peers = new Peers(host, Map::of, Hello::getDefaultInstance);
+      Peers peers =
+          new Peers(
+              host,
+              new AddressBook(Map::of, Configuration::getDefaultInstance),
+              Hello::getDefaultInstance);
       Budget budget = new Budget("n-0", host.memory(), peers, namespace, blocks);
 
       assertThat(budget.shortage(new Cost(Cost.Kind.GROWS, 999, 0))).isEmpty();

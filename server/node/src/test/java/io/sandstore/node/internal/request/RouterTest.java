@@ -15,6 +15,7 @@ import io.sandstore.node.internal.eviction.CacheUses;
 import io.sandstore.node.internal.lease.Leases;
 import io.sandstore.node.internal.maintenance.BlockHolds;
 import io.sandstore.node.internal.maintenance.UpgradeOutlook;
+import io.sandstore.node.internal.peer.AddressBook;
 import io.sandstore.node.internal.peer.Peers;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
@@ -68,7 +69,11 @@ class RouterTest {
             });
     BlockSink nowhere = proxy(BlockSink.class, (self, method, arguments) -> null);
     Namespace namespace = new Namespace(nowhere, new HolderMask());
-    Peers peers = new Peers(host, Map::of, Hello::getDefaultInstance);
+    Peers peers =
+        new Peers(
+            host,
+            new AddressBook(Map::of, Configuration::getDefaultInstance),
+            Hello::getDefaultInstance);
     BlockPlane blocks =
         proxy(BlockPlane.class, (self, method, arguments) -> full.get() ? "no space left" : "");
     return new Router(
