@@ -59,10 +59,8 @@ public record NamespaceFrame(int kind, int entries, byte[] bytes) {
       if (length < 0 || length > BYTES_MAX || entries <= 0 || entries > length) {
         throw Packed.damaged();
       }
-      byte[] bytes = data.readNBytes(length);
-      if (bytes.length < length) {
-        throw Packed.damaged();
-      }
+      byte[] bytes = new byte[length];
+      data.readFully(bytes);
       return Optional.of(new NamespaceFrame(kind, entries, bytes));
     } catch (EOFException e) {
       throw Packed.damaged();

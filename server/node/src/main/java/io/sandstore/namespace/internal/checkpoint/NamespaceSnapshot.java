@@ -6,12 +6,17 @@ import io.sandstore.namespace.internal.state.LinkedFiles;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.FileLocks;
 import io.sandstore.namespace.internal.table.FrozenMap;
+import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Packed;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;
+import io.sandstore.wire.BlockRecord;
+import io.sandstore.wire.DentryRecord;
+import io.sandstore.wire.ExtentRecord;
+import io.sandstore.wire.InodeRecord;
 import io.sandstore.wire.LinkedRecord;
 import io.sandstore.wire.NamespaceHeader;
 import io.sandstore.wire.OrphanRecord;
@@ -46,7 +51,7 @@ import java.util.zip.CheckedOutputStream;
  * flags and a project above the mode of each inode, and records of quotas, snapshots and clones.
  *
  * <p>The version written is the newest that the state's feature level allows: see {@link Format}.
- * {@link RecordStream} encodes version 2.
+ * Version 2 is the newest that release 0.1.0 reads.
  */
 public final class NamespaceSnapshot implements StateMachine.Frozen {
 
@@ -76,10 +81,7 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
     this.lock = lock;
     this.sink = sink;
     NamespaceHeader all = header(namespace);
-    this.header =
-        namespace.tree.inodes instanceof FrozenMap<?, ?>
-            ? all
-            : all.toBuilder().clearInodes().clearDentries().clearExtents().clearBlocks().build();
+    this.header = namespace.tree.inodes instanceof FrozenMap<?, ?> ? all : withoutCounts(all);
     this.parts =
         parts(namespace).stream().filter(part -> part.map instanceof FrozenMap<?, ?>).toList();
     parts.forEach(part -> part.onHeap().freeze());
@@ -103,6 +105,11 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
     return header.build();
   }
 
+  /** Only the frames of the large maps need entry counts. */
+  private static NamespaceHeader withoutCounts(NamespaceHeader header) {
+    return header.toBuilder().clearInodes().clearDentries().clearExtents().clearBlocks().build();
+  }
+
   /** Inodes are read before the names that share their keys. */
   private static List<Part<?, ?>> parts(NamespaceState namespace) {
     boolean posix = namespace.isPosix();
@@ -111,22 +118,22 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
             NamespaceFrame.INODES,
             namespace.tree.inodes,
             () -> new Packing.Inodes(new Packing.Index(), posix)::pack,
-            RecordStream::inode),
+            NamespaceSnapshot::inode),
         new Part<>(
             NamespaceFrame.DENTRIES,
             namespace.tree.dentries,
             () -> new Packing.Dentries(new Packing.Index())::pack,
-            RecordStream::dentry),
+            NamespaceSnapshot::dentry),
         new Part<>(
             NamespaceFrame.EXTENTS,
             namespace.extents.runs,
             () -> new Packing.Extents()::pack,
-            RecordStream::extent),
+            NamespaceSnapshot::extent),
         new Part<>(
             NamespaceFrame.BLOCKS,
             namespace.blocks.blocks,
             () -> new Packing.Blocks()::pack,
-            RecordStream::block),
+            NamespaceSnapshot::block),
         records(namespace.sessions.sessions, NamespaceSnapshot::record),
         records(namespace.sessions.outcomes, NamespaceSnapshot::record),
         records(namespace.orphans, NamespaceSnapshot::orphan),
@@ -157,7 +164,7 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
     }
 
     void writeLive(OutputStream out) throws IOException {
-      FrameWriter<K, V> frames = new FrameWriter<>(out, this);
+      FrameWriter<K, V> frames = new FrameWriter<>(out, this, true);
       frames.write(map.all().entrySet());
       frames.flush();
     }
@@ -187,14 +194,16 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
   private static final class FrameWriter<K extends Comparable<K>, V> {
     private final OutputStream out;
     private final Part<K, V> part;
+    private final boolean framed;
     private final Packed.Out frame = new Packed.Out();
     private Packer<K, V> packer;
     private int entries;
 
-    FrameWriter(OutputStream out, Part<K, V> part) {
+    FrameWriter(OutputStream out, Part<K, V> part, boolean framed) {
+      this.framed = framed;
       this.out = out;
-      this.part = part;
-      this.packer = part.packer.get();
+      this.part = framed ? part : records(part.map, part.record);
+      this.packer = this.part.packer.get();
     }
 
     void write(Iterable<Map.Entry<K, V>> some) throws IOException {
@@ -208,7 +217,11 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
 
     void flush() throws IOException {
       if (entries > 0) {
-        NamespaceFrame.write(out, part.kind, entries, frame);
+        if (framed) {
+          NamespaceFrame.write(out, part.kind, entries, frame);
+        } else {
+          out.write(frame.bytes(), 0, frame.length());
+        }
         frame.clear();
         entries = 0;
         packer = part.packer.get();
@@ -230,38 +243,26 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
 
   @Override
   public void writeTo(OutputStream out) throws IOException {
-    if (Format.NAMESPACE_V3.isAllowedAt(header.getLevel())) {
+    boolean framed = Format.NAMESPACE_V3.isAllowedAt(header.getLevel());
+    if (framed) {
       writeHeader(out, header);
-      for (Part<?, ?> part : parts) {
-        writeFrozen(part, out);
-      }
     } else {
-      RecordStream records = new RecordStream(out, header);
-      for (Part<?, ?> part : parts) {
-        writeRecords(part, records);
-      }
-      records.flush();
+      SnapshotRecord.newBuilder().setHeader(withoutCounts(header)).build().writeDelimitedTo(out);
+    }
+    for (Part<?, ?> part : parts) {
+      writeFrozen(part, out, framed);
     }
     close();
     sink.force();
   }
 
-  private <K extends Comparable<K>, V> void writeFrozen(Part<K, V> part, OutputStream out)
-      throws IOException {
-    FrameWriter<K, V> frames = new FrameWriter<>(out, part);
+  private <K extends Comparable<K>, V> void writeFrozen(
+      Part<K, V> part, OutputStream out, boolean framed) throws IOException {
+    FrameWriter<K, V> frames = new FrameWriter<>(out, part, framed);
     for (var slice = nextSlice(part); !slice.isEmpty(); slice = nextSlice(part)) {
       frames.write(slice);
     }
     frames.flush();
-  }
-
-  private <K extends Comparable<K>, V> void writeRecords(Part<K, V> part, RecordStream records)
-      throws IOException {
-    for (var slice = nextSlice(part); !slice.isEmpty(); slice = nextSlice(part)) {
-      for (Map.Entry<K, V> entry : slice) {
-        records.write(part.record.apply(entry.getKey(), entry.getValue()));
-      }
-    }
   }
 
   private <K extends Comparable<K>, V> List<Map.Entry<K, V>> nextSlice(Part<K, V> part)
@@ -304,6 +305,46 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
     } finally {
       lock.writeLock().unlock();
     }
+  }
+
+  private static SnapshotRecord inode(Long id, Inode inode) {
+    return SnapshotRecord.newBuilder()
+        .setInode(
+            InodeRecord.newBuilder()
+                .setAttributes(inode.attributes())
+                .setParent(inode.parent())
+                .setTarget(inode.target()))
+        .build();
+  }
+
+  private static SnapshotRecord dentry(Keys.Dentry key, Long inode) {
+    return SnapshotRecord.newBuilder()
+        .setDentry(
+            DentryRecord.newBuilder().setParent(key.parent()).setName(key.name()).setInode(inode))
+        .build();
+  }
+
+  private static SnapshotRecord extent(Keys.Offset key, Keys.Run run) {
+    return SnapshotRecord.newBuilder()
+        .setExtent(
+            ExtentRecord.newBuilder()
+                .setInode(key.inode())
+                .setOffset(key.offset())
+                .setLength(run.length())
+                .setBlock(run.block())
+                .setBlockOffset(run.blockOffset()))
+        .build();
+  }
+
+  private static SnapshotRecord block(Long id, Keys.Block block) {
+    return SnapshotRecord.newBuilder()
+        .setBlock(
+            BlockRecord.newBuilder()
+                .setBlock(id)
+                .setLength(block.length())
+                .setReferences(block.references())
+                .setWhere(block.where()))
+        .build();
   }
 
   private static SnapshotRecord record(Long id, Keys.Session session) {

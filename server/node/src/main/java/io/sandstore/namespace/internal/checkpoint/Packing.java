@@ -7,6 +7,7 @@ import io.sandstore.wire.FileType;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.function.Consumer;
 
 /**
@@ -20,10 +21,7 @@ interface Packing<K, V> {
 
   void pack(Packed.Out out, K key, V value);
 
-  /** The next key; {@link #value} must follow. */
-  K key(Packed.In in) throws IOException;
-
-  V value(Packed.In in) throws IOException;
+  Map.Entry<K, V> unpack(Packed.In in) throws IOException;
 
   /** Identity, times and parent mostly differ little from the neighbour's. */
   final class Inodes implements Packing<Long, Inode> {
@@ -80,15 +78,14 @@ interface Packing<K, V> {
     }
 
     @Override
-    public Long key(Packed.In in) throws IOException {
+    public Map.Entry<Long, Inode> unpack(Packed.In in) throws IOException {
       id += in.signed();
       Long key = id;
       index.accept(key);
-      return key;
+      return Map.entry(key, value(in));
     }
 
-    @Override
-    public Inode value(Packed.In in) throws IOException {
+    Inode value(Packed.In in) throws IOException {
       FileType type = FileType.forNumber((int) in.unsigned());
       if (type == null) {
         throw Packed.damaged();
@@ -171,7 +168,7 @@ interface Packing<K, V> {
     }
 
     @Override
-    public Keys.Dentry key(Packed.In in) throws IOException {
+    public Map.Entry<Keys.Dentry, Long> unpack(Packed.In in) throws IOException {
       parent += in.signed();
       long shared = in.unsigned();
       int more = in.count();
@@ -183,13 +180,9 @@ interface Packing<K, V> {
         name = Arrays.copyOf(name, Math.max(2 * name.length, length));
       }
       in.raw(name, (int) shared, more);
-      return new Keys.Dentry(parent, new String(name, 0, length, StandardCharsets.UTF_8));
-    }
-
-    @Override
-    public Long value(Packed.In in) throws IOException {
+      String text = new String(name, 0, length, StandardCharsets.UTF_8);
       inode += in.signed();
-      return inodes.key(inode);
+      return Map.entry(new Keys.Dentry(parent, text), inodes.key(inode));
     }
   }
 
@@ -216,19 +209,12 @@ interface Packing<K, V> {
     }
 
     @Override
-    public Keys.Offset key(Packed.In in) throws IOException {
+    public Map.Entry<Keys.Offset, Keys.Run> unpack(Packed.In in) throws IOException {
       long change = in.signed();
-      end = change == 0 ? end : 0;
-      inode += change;
-      end += in.signed();
-      return new Keys.Offset(inode, end);
-    }
-
-    @Override
-    public Keys.Run value(Packed.In in) throws IOException {
+      Keys.Offset key = new Keys.Offset(inode + change, (change == 0 ? end : 0) + in.signed());
       Keys.Run run = new Keys.Run((int) in.signed(), block + in.signed(), (int) in.signed());
-      follow(new Keys.Offset(inode, end), run);
-      return run;
+      follow(key, run);
+      return Map.entry(key, run);
     }
   }
 
@@ -245,14 +231,9 @@ interface Packing<K, V> {
     }
 
     @Override
-    public Long key(Packed.In in) throws IOException {
+    public Map.Entry<Long, Keys.Block> unpack(Packed.In in) throws IOException {
       id += in.signed();
-      return id;
-    }
-
-    @Override
-    public Keys.Block value(Packed.In in) throws IOException {
-      return new Keys.Block((int) in.signed(), (int) in.signed(), in.unsigned());
+      return Map.entry(id, new Keys.Block((int) in.signed(), (int) in.signed(), in.unsigned()));
     }
   }
 }

@@ -25,8 +25,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.PushbackInputStream;
 import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
@@ -35,11 +35,12 @@ import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 
 /**
  * Reads what {@link NamespaceSnapshot} wrote, of every version. One thread reads and decodes
  * frames, another builds the maps of them; entries come in the order of their keys, so that a map
- * is built in one pass, without comparing and without garbage.
+ * is built in one pass.
  */
 public final class SnapshotLoader {
 
@@ -63,28 +64,24 @@ public final class SnapshotLoader {
         Map.of(
             NamespaceFrame.INODES,
             new Part<>(
-                NamespaceFrame.INODES,
                 () -> namespace.tree.inodes,
                 () -> new Packing.Inodes(inodes, version >= NamespaceSnapshot.VERSION_POSIX),
                 NamespaceHeader::getInodes,
                 (id, inode) -> namespace.tree.directories += inode.isDirectory() ? 1 : 0),
             NamespaceFrame.DENTRIES,
             new Part<>(
-                NamespaceFrame.DENTRIES,
                 () -> namespace.tree.dentries, // which the level in the header gives its order
                 () -> new Packing.Dentries(inodes),
                 NamespaceHeader::getDentries,
                 (name, inode) -> {}),
             NamespaceFrame.EXTENTS,
             new Part<>(
-                NamespaceFrame.EXTENTS,
                 () -> namespace.extents.runs,
                 Packing.Extents::new,
                 NamespaceHeader::getExtents,
                 (offset, run) -> {}),
             NamespaceFrame.BLOCKS,
             new Part<>(
-                NamespaceFrame.BLOCKS,
                 () -> namespace.blocks.blocks,
                 Packing.Blocks::new,
                 NamespaceHeader::getBlocks,
@@ -192,23 +189,41 @@ public final class SnapshotLoader {
     }
   }
 
-  private record Entries<K extends Comparable<K>, V>(Part<K, V> part, List<K> keys, List<V> values)
+  private record Entries<K extends Comparable<K>, V>(Part<K, V> part, List<Map.Entry<K, V>> rows)
       implements Frame {
 
     /** Builds the map of this frame and those that follow; returns the first that is not of it. */
     Frame build(NamespaceHeader header, Ahead.Source<Frame> frames) throws IOException {
-      Rows<K, V> rows = new Rows<>(this, frames);
       if (!(part.map.get() instanceof FrozenMap<K, V> map)) {
         throw Packed.damaged();
       }
+      ArrayDeque<Map.Entry<K, V>> pending = new ArrayDeque<>(rows);
       try {
-        map.load(part.size.applyAsInt(header), rows);
+        map.load(
+            part.size.applyAsInt(header), Stream.generate(() -> next(pending, frames)).iterator());
       } catch (IllegalArgumentException | NoSuchElementException e) {
         throw new IOException("snapshot entries are out of order or missing", e);
       } catch (UncheckedIOException e) {
         throw e.getCause();
       }
-      return rows.after();
+      Frame following = frames.next();
+      if (!pending.isEmpty() || part.own(following).isPresent()) {
+        throw new IOException("the snapshot has more entries than its header declares");
+      }
+      return following;
+    }
+
+    private Map.Entry<K, V> next(ArrayDeque<Map.Entry<K, V>> pending, Ahead.Source<Frame> frames) {
+      if (pending.isEmpty()) {
+        try {
+          pending.addAll(part.own(frames.next()).orElseThrow().rows);
+        } catch (IOException e) {
+          throw new UncheckedIOException(e);
+        }
+      }
+      Map.Entry<K, V> row = pending.remove();
+      part.loaded.accept(row.getKey(), row.getValue());
+      return row;
     }
   }
 
@@ -219,7 +234,6 @@ public final class SnapshotLoader {
    * @param loaded told of every entry
    */
   private record Part<K extends Comparable<K>, V>(
-      int kind,
       Supplier<Table<K, V>> map,
       Supplier<Packing<K, V>> packing,
       ToIntFunction<NamespaceHeader> size,
@@ -228,82 +242,18 @@ public final class SnapshotLoader {
     Entries<K, V> decode(NamespaceFrame frame) throws IOException {
       Packed.In in = new Packed.In(frame.bytes());
       Packing<K, V> unpacking = packing.get();
-      List<K> keys = new ArrayList<>(frame.entries());
-      List<V> values = new ArrayList<>(frame.entries());
+      List<Map.Entry<K, V>> rows = new ArrayList<>(frame.entries());
       for (int i = 0; i < frame.entries(); i++) {
-        keys.add(unpacking.key(in));
-        values.add(unpacking.value(in));
+        rows.add(unpacking.unpack(in));
       }
-      return new Entries<>(this, keys, values);
+      return new Entries<>(this, rows);
     }
 
-    @SuppressWarnings("unchecked") // a kind is of one part
+    @SuppressWarnings("unchecked") // the frame was decoded by this part
     Optional<Entries<K, V>> own(Frame frame) {
-      return frame instanceof Entries<?, ?> entries && entries.part.kind == kind
+      return frame instanceof Entries<?, ?> entries && equals(entries.part)
           ? Optional.of((Entries<K, V>) entries)
           : Optional.empty();
-    }
-  }
-
-  /** The entries of one map, frame by frame; each is used before the next is asked for. */
-  private static final class Rows<K extends Comparable<K>, V>
-      implements Iterator<Map.Entry<K, V>>, Map.Entry<K, V> {
-    private final Ahead.Source<Frame> frames;
-    private final Part<K, V> part;
-    private Entries<K, V> entries;
-    private int at = -1;
-
-    Rows(Entries<K, V> first, Ahead.Source<Frame> frames) {
-      this.frames = frames;
-      this.part = first.part;
-      this.entries = first;
-    }
-
-    @Override
-    public boolean hasNext() {
-      return true; // the reader knows how many there should be
-    }
-
-    @Override
-    public Map.Entry<K, V> next() {
-      if (++at == entries.keys.size()) {
-        entries = part.own(nextFrame()).orElseThrow();
-        at = 0;
-      }
-      part.loaded.accept(getKey(), getValue());
-      return this;
-    }
-
-    private Frame nextFrame() {
-      try {
-        return frames.next();
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
-      }
-    }
-
-    /** What follows the last entry. */
-    Frame after() throws IOException {
-      Frame frame = frames.next();
-      if (at != entries.keys.size() - 1 || part.own(frame).isPresent()) {
-        throw new IOException("the snapshot has more entries than its header declares");
-      }
-      return frame;
-    }
-
-    @Override
-    public K getKey() {
-      return entries.keys.get(at);
-    }
-
-    @Override
-    public V getValue() {
-      return entries.values.get(at);
-    }
-
-    @Override
-    public V setValue(V value) {
-      throw new UnsupportedOperationException();
     }
   }
 

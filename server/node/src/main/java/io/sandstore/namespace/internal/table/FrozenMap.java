@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.table;
 
-import java.util.AbstractMap;
 import java.util.AbstractSet;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -10,8 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,8 +64,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
       sorted.sort(Map.Entry.comparingByKey(newOrder));
       entries = sorted;
     }
-    other.live.putAll(new Sorted<>(other.live.comparator(), entries.size(), entries.iterator()));
-    other.bytes = bytes;
+    other.load(entries.size(), entries.iterator());
     return other;
   }
 
@@ -156,7 +154,23 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
    * @param sorted must have as many entries as {@code size} says; each is used before the next
    */
   public void load(int size, Iterator<? extends Map.Entry<K, V>> sorted) {
-    live.putAll(new Sorted<>(live.comparator(), size, new Weighing<>(this, sorted)));
+    if (size == 0) {
+      return;
+    }
+    Loading rows = new Loading(size, sorted);
+    // Given a sorted map with its own comparator, putAll builds a balanced tree without comparing.
+    live.putAll(
+        new TreeMap<K, V>(live.comparator()) {
+          @Override
+          public int size() {
+            return rows.size();
+          }
+
+          @Override
+          public Set<Map.Entry<K, V>> entrySet() {
+            return rows;
+          }
+        });
   }
 
   @Override
@@ -253,46 +267,15 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
     return iterator.hasNext() ? iterator.next() : null;
   }
 
-  /** Adds up what passes, and refuses what is not in order: a tree would be lost in it. */
-  private static final class Weighing<K extends Comparable<K>, V>
-      implements Iterator<Map.Entry<K, V>> {
-    private final FrozenMap<K, V> map;
+  /** Weighs entries as they are loaded, and rejects a wrong order, which would corrupt the tree. */
+  private final class Loading extends AbstractSet<Map.Entry<K, V>> {
+    private final int size;
     private final Iterator<? extends Map.Entry<K, V>> sorted;
     private @Nullable K previous;
 
-    Weighing(FrozenMap<K, V> map, Iterator<? extends Map.Entry<K, V>> sorted) {
-      this.map = map;
-      this.sorted = sorted;
-    }
-
-    @Override
-    public boolean hasNext() {
-      return sorted.hasNext();
-    }
-
-    @Override
-    public Map.Entry<K, V> next() {
-      Map.Entry<K, V> entry = sorted.next();
-      if (previous != null && map.order.compare(previous, entry.getKey()) >= 0) {
-        throw new IllegalArgumentException("entries out of order");
-      }
-      previous = entry.getKey();
-      map.bytes += map.weight.of(entry.getKey(), entry.getValue());
-      return entry;
-    }
-  }
-
-  /** What {@link TreeMap#putAll} builds a balanced tree of without comparing: a sorted map. */
-  @SuppressWarnings("JdkObsolete") // what putAll looks for
-  private static final class Sorted<K, V> extends AbstractMap<K, V> implements SortedMap<K, V> {
-    private final @Nullable Comparator<? super K> order;
-    private final int size;
-    private final Iterator<Map.Entry<K, V>> entries;
-
-    Sorted(@Nullable Comparator<? super K> order, int size, Iterator<Map.Entry<K, V>> entries) {
-      this.order = order;
+    Loading(int size, Iterator<? extends Map.Entry<K, V>> sorted) {
       this.size = size;
-      this.entries = entries;
+      this.sorted = sorted;
     }
 
     @Override
@@ -301,48 +284,18 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
     }
 
     @Override
-    public Set<Map.Entry<K, V>> entrySet() {
-      return new AbstractSet<>() {
-        @Override
-        public Iterator<Map.Entry<K, V>> iterator() {
-          return entries;
-        }
-
-        @Override
-        public int size() {
-          return size;
-        }
-      };
+    public Iterator<Map.Entry<K, V>> iterator() {
+      return Stream.generate(this::take).iterator(); // putAll stops at the size.
     }
 
-    @Override
-    public @Nullable Comparator<? super K> comparator() {
-      return order; // the very one of the tree, which it looks for
-    }
-
-    @Override
-    public SortedMap<K, V> subMap(K from, K to) {
-      throw new UnsupportedOperationException();
-    }
-
-    @Override
-    public SortedMap<K, V> headMap(K to) {
-      throw new UnsupportedOperationException();
-    }
-
-    @Override
-    public SortedMap<K, V> tailMap(K from) {
-      throw new UnsupportedOperationException();
-    }
-
-    @Override
-    public K firstKey() {
-      throw new UnsupportedOperationException();
-    }
-
-    @Override
-    public K lastKey() {
-      throw new UnsupportedOperationException();
+    private Map.Entry<K, V> take() {
+      Map.Entry<K, V> entry = sorted.next();
+      if (previous != null && order.compare(previous, entry.getKey()) >= 0) {
+        throw new IllegalArgumentException("entries out of order");
+      }
+      previous = entry.getKey();
+      bytes += weight.of(entry.getKey(), entry.getValue());
+      return entry;
     }
   }
 }
