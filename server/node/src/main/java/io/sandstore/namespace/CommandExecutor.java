@@ -15,10 +15,12 @@ import io.sandstore.namespace.internal.effect.Names;
 import io.sandstore.namespace.internal.effect.OrphanReaper;
 import io.sandstore.namespace.internal.effect.Outcomes;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
+import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.fault.StoredFaults;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.FrozenMap;
+import io.sandstore.replication.BlockSink;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Outcome;
@@ -35,15 +37,12 @@ final class CommandExecutor {
   private static final boolean CHECK_COSTS = CommandExecutor.class.desiredAssertionStatus();
 
   private final NamespaceState state;
-  private final Effects effects;
+  final Effects effects;
 
-  CommandExecutor(
-      NamespaceState state,
-      Contents contents,
-      Names names,
-      CacheEviction cache,
-      LockCommands locks) {
+  CommandExecutor(NamespaceState state, BlockSink sink) {
     this.state = state;
+    Contents contents = new Contents(state, sink);
+    Names names = new Names(state, contents);
     CompoundCommands compounds =
         new CompoundCommands(
             state,
@@ -56,8 +55,8 @@ final class CommandExecutor {
             state,
             names,
             contents,
-            cache,
-            locks,
+            new CacheEviction(state, names, new TreeCopies(state)),
+            new LockCommands(state),
             new OrphanReaper(state, names),
             new SnapshotCommands(state, names),
             new CloneCommands(state, names),

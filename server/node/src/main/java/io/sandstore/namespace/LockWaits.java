@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 
 /** Who wants to hear of the end of a wait for a lock. Thread-safe; no part of the state. */
 final class LockWaits {
@@ -15,14 +15,7 @@ final class LockWaits {
 
   CompletableFuture<Boolean> add(Keys.Request wait) {
     CompletableFuture<Boolean> ends = new CompletableFuture<>();
-    listeners.compute(
-        wait,
-        (key, others) -> {
-          List<CompletableFuture<Boolean>> all =
-              others == null ? new CopyOnWriteArrayList<>() : others;
-          all.add(ends);
-          return all;
-        });
+    listeners.merge(wait, List.of(ends), (a, b) -> Stream.concat(a.stream(), b.stream()).toList());
     return ends;
   }
 
@@ -30,16 +23,13 @@ final class LockWaits {
     listeners.computeIfPresent(
         wait,
         (key, all) -> {
-          all.removeIf(one -> one == ends);
-          return all.isEmpty() ? null : all;
+          var others = all.stream().filter(one -> one != ends).toList();
+          return others.isEmpty() ? null : others;
         });
   }
 
   void ended(Keys.Request wait) {
-    List<CompletableFuture<Boolean>> all = listeners.get(wait);
-    if (all != null) {
-      all.forEach(ends -> ends.complete(true));
-    }
+    listeners.getOrDefault(wait, List.of()).forEach(ends -> ends.complete(true));
   }
 
   void allEnded() {

@@ -11,10 +11,6 @@ import io.sandstore.namespace.internal.command.AffectedRows;
 import io.sandstore.namespace.internal.command.Operation;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.command.Trait;
-import io.sandstore.namespace.internal.effect.CacheEviction;
-import io.sandstore.namespace.internal.effect.Contents;
-import io.sandstore.namespace.internal.effect.LockCommands;
-import io.sandstore.namespace.internal.effect.Names;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeWalk;
@@ -101,9 +97,7 @@ public final class Namespace implements StateMachine, Catalog {
   private final BlockSink sink;
   private final Optional<Executor> other;
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
-  private final Contents contents;
   private final CacheSpace cacheSpace;
-  private final TreeCopies treeCopies;
   private final CommandExecutor commands;
   private final Queries queries;
   private final LockWaits lockWaits = new LockWaits();
@@ -161,14 +155,9 @@ public final class Namespace implements StateMachine, Catalog {
             disk.map(on -> on.tables).orElseGet(Tables::onHeap), whereabouts, known, founded);
     this.sink = sink;
     this.other = other;
-    this.contents = new Contents(state, sink);
-    this.treeCopies = new TreeCopies(state);
-    Names names = new Names(state, contents);
-    LockCommands lockCommands = new LockCommands(state);
-    CacheEviction cache = new CacheEviction(state, names, treeCopies);
-    this.cacheSpace = new CacheSpace(state, cache, lock.readLock());
-    this.commands = new CommandExecutor(state, contents, names, cache, lockCommands);
-    this.queries = new Queries(state, lockCommands);
+    this.commands = new CommandExecutor(state, sink);
+    this.cacheSpace = new CacheSpace(state, commands.effects.cache(), lock.readLock());
+    this.queries = new Queries(state, commands.effects.locks());
   }
 
   /**
@@ -208,7 +197,7 @@ public final class Namespace implements StateMachine, Catalog {
     }
     state.changes.tell();
     waitsEnded.forEach(lockWaits::ended);
-    if (contents.takeStaged()) {
+    if (commands.effects.contents().takeStaged()) {
       try {
         sink.writeStaged();
       } catch (IOException e) {
@@ -568,7 +557,7 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   public boolean anySessionUnusedSince(long timeMs) {
-    return reading(n -> n.sessions.anyUnusedSince(timeMs));
+    return reading(n -> n.sessions.anyUnusedSince(timeMs, _ -> true));
   }
 
   @Override
@@ -684,7 +673,7 @@ public final class Namespace implements StateMachine, Catalog {
 
   /** Returns true if the file is part of a tree copy, whose readers rely on its block ids. */
   public boolean isKeptAsItWas(long inode) {
-    return reading(n -> treeCopies.isFileInCopy(inode));
+    return reading(n -> new TreeCopies(n).isFileInCopy(inode));
   }
 
   /** Returns one page of the blocks with too few replicas after the given one, in order. */

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.sandstore.namespace.internal.state.Locks;
 import io.sandstore.namespace.internal.table.FileLocks.Held;
 import io.sandstore.namespace.internal.table.FileLocks.Owner;
+import io.sandstore.wire.LockState;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
@@ -117,14 +118,14 @@ class LocksLinuxTest {
       assumeTrue(open[i] >= 0, () -> "the kernel opens no file: errno " + errno());
     }
     assumeTrue(
-        attempt(0, F_WRLCK, 0, 1) == Locks.Result.GRANTED
-            && attempt(1, F_WRLCK, 0, 1) == Locks.Result.REFUSED
-            && attempt(0, F_UNLCK, 0, 0) == Locks.Result.GRANTED,
+        attempt(0, F_WRLCK, 0, 1) == LockState.LOCK_GRANTED
+            && attempt(1, F_WRLCK, 0, 1) == LockState.LOCK_REFUSED
+            && attempt(0, F_UNLCK, 0, 0) == LockState.LOCK_GRANTED,
         "this kernel or file system has no locks of open files (F_OFD_SETLK)");
     assumeTrue(
-        flock(0, LOCK_EX) == Locks.Result.GRANTED
-            && flock(1, LOCK_SH) == Locks.Result.REFUSED
-            && flock(0, LOCK_UN) == Locks.Result.GRANTED,
+        flock(0, LOCK_EX) == LockState.LOCK_GRANTED
+            && flock(1, LOCK_SH) == LockState.LOCK_REFUSED
+            && flock(0, LOCK_UN) == LockState.LOCK_GRANTED,
         "this kernel or file system has no flock");
   }
 
@@ -138,9 +139,9 @@ class LocksLinuxTest {
     arena.close();
   }
 
-  private Locks.Result result(int returned) {
+  private LockState result(int returned) {
     assertThat(returned == 0 || errno() == EAGAIN).as("errno %s", errno()).isTrue();
-    return returned == 0 ? Locks.Result.GRANTED : Locks.Result.REFUSED;
+    return returned == 0 ? LockState.LOCK_GRANTED : LockState.LOCK_REFUSED;
   }
 
   private MemorySegment range(short type, long start, long length) {
@@ -151,12 +152,12 @@ class LocksLinuxTest {
     return range;
   }
 
-  private Locks.Result attempt(int file, short type, long start, long length) throws Throwable {
+  private LockState attempt(int file, short type, long start, long length) throws Throwable {
     return result(
         (int) calls.fcntl.invoke(errno, open[file], F_OFD_SETLK, range(type, start, length)));
   }
 
-  private Locks.Result flock(int file, int operation) throws Throwable {
+  private LockState flock(int file, int operation) throws Throwable {
     return result((int) calls.flock.invoke(errno, open[file], operation | LOCK_NB));
   }
 
@@ -209,7 +210,7 @@ class LocksLinuxTest {
       String what = "%d: file %d, %s, length %d".formatted(step, file, range, length);
       switch (random.nextInt(8)) {
         case 0 -> {
-          assertThat(flock(file, LOCK_UN)).isEqualTo(Locks.Result.GRANTED);
+          assertThat(flock(file, LOCK_UN)).isEqualTo(LockState.LOCK_GRANTED);
           locks.unlock(1, Held.whole(owner, false));
         }
         case 1, 2 ->
@@ -217,7 +218,7 @@ class LocksLinuxTest {
                 .as(what)
                 .isEqualTo(flock(file, shared ? LOCK_SH : LOCK_EX));
         case 3, 4 -> {
-          assertThat(attempt(file, F_UNLCK, start, length)).isEqualTo(Locks.Result.GRANTED);
+          assertThat(attempt(file, F_UNLCK, start, length)).isEqualTo(LockState.LOCK_GRANTED);
           locks.unlock(1, range);
         }
         default ->

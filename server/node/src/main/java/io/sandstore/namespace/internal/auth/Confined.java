@@ -141,12 +141,17 @@ public final class Confined implements Access {
 
   @Override
   public void requireWayTo(Inode inode) {
-    if (inode.id() == Inode.ROOT || isOwnStray(inode)) {
-      return;
-    }
-    if (isCopy(inode) || namespace.linked.directories(inode).stream().noneMatch(this::getsInto)) {
+    if (!reaches(inode)) {
       throw new Refused(Errno.EACCES, Reason.ACCESS_OUTSIDE_TREES);
     }
+  }
+
+  /** Returns true if this user may search every directory on some path to the inode. */
+  public boolean reaches(Inode inode) {
+    return inode.id() == Inode.ROOT
+        || isOwnStray(inode)
+        || (!isCopy(inode)
+            && namespace.linked.directories(inode).stream().anyMatch(this::getsInto));
   }
 
   private boolean getsInto(long directory) {
@@ -186,12 +191,8 @@ public final class Confined implements Access {
 
   /** Returns true if this user could have the file open. */
   public boolean mayHaveOpen(Inode inode) {
-    try {
-      requireWayTo(inode);
-    } catch (Refused unreachable) {
-      return false;
-    }
-    return may(inode, READ) || may(inode, WRITE) || (modes.owns(inode) && allows(inode, READ));
+    return reaches(inode)
+        && (may(inode, READ) || may(inode, WRITE) || (modes.owns(inode) && allows(inode, READ)));
   }
 
   /** Checks the files that a query names by inode number. */

@@ -35,8 +35,8 @@ final class BlockOperations {
     /** Ids that one {@code AllocateBlocks} may take. */
     private static final int ALLOCATED_MAX = 1 << 20;
 
-    AllocateBlocksOp(Command command) {
-      super(command, command.getAllocateBlocks(), FeatureLevel.BEFORE_LEVELS);
+    AllocateBlocksOp(Command command, AllocateBlocks op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS);
     }
 
     @Override
@@ -51,8 +51,8 @@ final class BlockOperations {
   }
 
   static final class RaiseBlockFloorOp extends NodeOperation.Bookkeeping<RaiseBlockFloor> {
-    RaiseBlockFloorOp(Command command) {
-      super(command, command.getRaiseBlockFloor(), FeatureLevel.BEFORE_LEVELS);
+    RaiseBlockFloorOp(Command command, RaiseBlockFloor op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS);
     }
 
     @Override
@@ -68,8 +68,8 @@ final class BlockOperations {
   }
 
   static final class AddHolderOp extends NodeOperation.Bookkeeping<AddHolder> {
-    AddHolderOp(Command command) {
-      super(command, command.getAddHolder(), FeatureLevel.BEFORE_LEVELS);
+    AddHolderOp(Command command, AddHolder op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS);
     }
 
     @Override
@@ -85,8 +85,8 @@ final class BlockOperations {
   }
 
   static final class MoveHolderOp extends NodeOperation.Bookkeeping<MoveHolder> {
-    MoveHolderOp(Command command) {
-      super(command, command.getMoveHolder(), FeatureLevel.RELEASE_0_3);
+    MoveHolderOp(Command command, MoveHolder op) {
+      super(command, op, FeatureLevel.RELEASE_0_3);
     }
 
     @Override
@@ -102,8 +102,9 @@ final class BlockOperations {
   }
 
   static final class MergeOp extends NodeOperation<Merge> {
-    MergeOp(Command command) {
-      super(command, command.getMerge(), FeatureLevel.MERGE, Trait.INVISIBLE, Trait.LOADS_ROWS);
+    MergeOp(Command command, Merge op) {
+      Charge cost = adjusts(2L * Weights.EXTENT * op.getPiecesCount());
+      super(command, op, FeatureLevel.MERGE, cost, Trait.INVISIBLE, Trait.LOADS_ROWS);
     }
 
     @Override
@@ -133,11 +134,6 @@ final class BlockOperations {
     }
 
     @Override
-    public Charge cost() {
-      return adjusts(2L * Weights.EXTENT * op.getPiecesCount());
-    }
-
-    @Override
     void footprint(CommandFootprint footprint) {
       footprint.inode(op.getInode());
     }
@@ -160,8 +156,8 @@ final class BlockOperations {
   }
 
   static final class CompactOp extends NodeOperation<Compact> {
-    CompactOp(Command command) {
-      super(command, command.getCompact(), FeatureLevel.RELEASE_0_3, Trait.INVISIBLE);
+    CompactOp(Command command, Compact op) {
+      super(command, op, FeatureLevel.RELEASE_0_3, adjusts(0), Trait.INVISIBLE);
     }
 
     @Override
@@ -184,11 +180,6 @@ final class BlockOperations {
           throw new Refused(Errno.EINVAL, Reason.COMPACT_IN_PLACE, op.getBlock());
         }
       }
-    }
-
-    @Override
-    public Charge cost() {
-      return adjusts(0);
     }
 
     @Override

@@ -30,8 +30,9 @@ final class ClusterOperations {
   private ClusterOperations() {}
 
   static final class SetAccountOp extends Operation<SetAccount> {
-    SetAccountOp(Command command) {
-      super(command, command.getSetAccount(), FeatureLevel.ACCOUNTS, ADMINS, Trait.GLOBAL);
+    SetAccountOp(Command command, SetAccount op) {
+      Charge cost = op.getRevoke() ? FREES : adjusts(Weights.account("", op.getAccount()));
+      super(command, op, FeatureLevel.ACCOUNTS, ADMINS, cost, Trait.GLOBAL);
     }
 
     @Override
@@ -42,11 +43,6 @@ final class ClusterOperations {
     @Override
     public void checkScope(Confined user) {
       throw Confined.notForUsers();
-    }
-
-    @Override
-    public Charge cost() {
-      return op.getRevoke() ? frees() : adjusts(Weights.account("", op.getAccount()));
     }
 
     @Override
@@ -61,8 +57,8 @@ final class ClusterOperations {
   }
 
   static final class EvictOp extends NodeOperation<Evict> {
-    EvictOp(Command command) {
-      super(command, command.getEvict(), FeatureLevel.CACHE);
+    EvictOp(Command command, Evict op) {
+      super(command, op, FeatureLevel.CACHE, FREES);
     }
 
     @Override
@@ -79,11 +75,6 @@ final class ClusterOperations {
     }
 
     @Override
-    public Charge cost() {
-      return frees();
-    }
-
-    @Override
     void footprint(CommandFootprint footprint) {
       op.getEntriesList().forEach(footprint::evicted);
     }
@@ -97,19 +88,14 @@ final class ClusterOperations {
   static final class RaiseLevelOp extends NodeOperation<RaiseLevel> {
     private static final int LEVEL_MAX = 1 << 16;
 
-    RaiseLevelOp(Command command) {
-      super(command, command.getRaiseLevel(), FeatureLevel.BEFORE_LEVELS, Trait.GLOBAL);
+    RaiseLevelOp(Command command, RaiseLevel op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS, FREES, Trait.GLOBAL);
     }
 
     @Override
     public void validate() {
       checkCount("feature level", op.getLevel(), 1, LEVEL_MAX);
       checkCount("members", op.getMembersCount(), 1, Configurations.SLOTS_MAX);
-    }
-
-    @Override
-    public Charge cost() {
-      return frees();
     }
 
     @Override
@@ -151,7 +137,7 @@ final class ClusterOperations {
   /** An empty command, or one of a later release. */
   static final class UnknownOp extends Operation<Command> {
     UnknownOp(Command command) {
-      super(command, command, FeatureLevel.BEFORE_LEVELS, WRITERS);
+      super(command, command, FeatureLevel.BEFORE_LEVELS, WRITERS, FREES);
     }
 
     @Override
@@ -162,11 +148,6 @@ final class ClusterOperations {
     @Override
     public void checkScope(Confined user) {
       throw Confined.notForUsers();
-    }
-
-    @Override
-    public Charge cost() {
-      return frees();
     }
 
     @Override

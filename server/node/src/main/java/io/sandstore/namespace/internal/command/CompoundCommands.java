@@ -32,35 +32,22 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** Applies compound commands, and reserves the inode numbers that they give to new files. */
-public final class CompoundCommands {
+/**
+ * Applies compound commands, and reserves the inode numbers that they give to new files.
+ *
+ * @param executor applies one step with all the checks of a command
+ */
+public record CompoundCommands(
+    NamespaceState state,
+    Names names,
+    Contents contents,
+    Function<Command, Outcome> executor,
+    BiConsumer<Command, Confined> scopeCheck) {
 
   /** How far a client may backdate a step. */
   static final long BACKDATED_MS_MAX = 10_000;
 
   private static final long NO_BLOCK = -1;
-
-  private final NamespaceState state;
-  private final Names names;
-  private final Contents contents;
-  private final Function<Command, Outcome> executor;
-  private final BiConsumer<Command, Confined> scopeCheck;
-
-  /**
-   * @param executor applies one step with all the checks of a command
-   */
-  public CompoundCommands(
-      NamespaceState state,
-      Names names,
-      Contents contents,
-      Function<Command, Outcome> executor,
-      BiConsumer<Command, Confined> scopeCheck) {
-    this.state = state;
-    this.names = names;
-    this.contents = contents;
-    this.executor = executor;
-    this.scopeCheck = scopeCheck;
-  }
 
   Outcome reserveInodes(Command command) {
     long first = state.tree.nextInode;

@@ -25,7 +25,8 @@ final class CompoundOp extends Operation<Compound> {
   private final Function<Command, Operation<?>> operations;
 
   CompoundOp(Command command, Function<Command, Operation<?>> operations) {
-    super(command, command.getCompound(), FeatureLevel.RELEASE_0_3, WRITERS, Trait.UNAUDITED);
+    super(
+        command, command.getCompound(), FeatureLevel.RELEASE_0_3, WRITERS, FREES, Trait.UNAUDITED);
     this.operations = operations;
   }
 
@@ -81,9 +82,10 @@ final class CompoundOp extends Operation<Compound> {
   @Override
   public void checkScope(Confined user) {}
 
+  /** Adds the costs of the steps. */
   @Override
   public Charge cost() {
-    Charge.Growth growth = Charge.Growth.FREES;
+    Charge.Growth growth = extra.growth();
     long stepBytes = 0;
     for (Compound.Step step : op.getStepsList()) {
       Charge cost = of(step).cost();

@@ -47,8 +47,14 @@ final class DirectoryOperations {
   abstract static class OnNames<T> extends Operation<T> {
     final List<Location> names;
 
-    OnNames(Command command, T op, FeatureLevel level, List<Location> names, Trait... traits) {
-      super(command, op, level, WRITERS, traits);
+    OnNames(
+        Command command,
+        T op,
+        FeatureLevel level,
+        List<Location> names,
+        Charge cost,
+        Trait... traits) {
+      super(command, op, level, WRITERS, cost, traits);
       this.names = names;
     }
 
@@ -68,13 +74,8 @@ final class DirectoryOperations {
 
   /** A command that creates an empty file, and never replaces one. */
   abstract static class Creating<T> extends OnNames<T> {
-    Creating(Command command, T op, FeatureLevel level, Location name) {
-      super(command, op, level, List.of(name));
-    }
-
-    @Override
-    public Charge cost() {
-      return grows(0);
+    Creating(Command command, T op, FeatureLevel level, Location name, Charge cost) {
+      super(command, op, level, List.of(name), cost);
     }
 
     @Override
@@ -89,17 +90,9 @@ final class DirectoryOperations {
   }
 
   static final class CreateOp extends Creating<Create> {
-    CreateOp(Command command) {
-      super(
-          command,
-          command.getCreate(),
-          FeatureLevel.BEFORE_LEVELS,
-          command.getCreate().getLocation());
-    }
-
-    @Override
-    public Charge cost() {
-      return op.getNoCreate() ? frees() : grows(0);
+    CreateOp(Command command, Create op) {
+      Charge cost = op.getNoCreate() ? FREES : grows(0);
+      super(command, op, FeatureLevel.BEFORE_LEVELS, op.getLocation(), cost);
     }
 
     @Override
@@ -132,8 +125,8 @@ final class DirectoryOperations {
   }
 
   static final class CreateUnnamedOp extends Operation<CreateUnnamed> {
-    CreateUnnamedOp(Command command) {
-      super(command, command.getCreateUnnamed(), FeatureLevel.POSIX, WRITERS);
+    CreateUnnamedOp(Command command, CreateUnnamed op) {
+      super(command, op, FeatureLevel.POSIX, WRITERS, grows(0));
     }
 
     @Override
@@ -143,11 +136,6 @@ final class DirectoryOperations {
 
     @Override
     public void checkScope(Confined user) {}
-
-    @Override
-    public Charge cost() {
-      return grows(0);
-    }
 
     @Override
     void footprint(CommandFootprint footprint) {}
@@ -169,12 +157,9 @@ final class DirectoryOperations {
   }
 
   static final class MkdirOp extends Creating<Mkdir> {
-    MkdirOp(Command command) {
-      super(
-          command,
-          command.getMkdir(),
-          FeatureLevel.BEFORE_LEVELS,
-          command.getMkdir().getLocation());
+    MkdirOp(Command command, Mkdir op) {
+      Charge cost = grows(op.getImplicit() ? 2L * XATTR_BYTES : 0);
+      super(command, op, FeatureLevel.BEFORE_LEVELS, op.getLocation(), cost);
     }
 
     @Override
@@ -182,11 +167,6 @@ final class DirectoryOperations {
       if (op.getQuotaOf() != 0) {
         user.requireGateway(command.getCredentials());
       }
-    }
-
-    @Override
-    public Charge cost() {
-      return grows(op.getImplicit() ? 2L * XATTR_BYTES : 0);
     }
 
     @Override
@@ -198,12 +178,8 @@ final class DirectoryOperations {
   static final class SymlinkOp extends Creating<Symlink> {
     private static final int TARGET_BYTES_MAX = 4095;
 
-    SymlinkOp(Command command) {
-      super(
-          command,
-          command.getSymlink(),
-          FeatureLevel.BEFORE_LEVELS,
-          command.getSymlink().getLocation());
+    SymlinkOp(Command command, Symlink op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS, op.getLocation(), grows(0));
     }
 
     @Override
@@ -225,9 +201,8 @@ final class DirectoryOperations {
   }
 
   static final class MakeNodeOp extends Creating<MakeNode> {
-    MakeNodeOp(Command command) {
-      super(
-          command, command.getMakeNode(), FeatureLevel.POSIX, command.getMakeNode().getLocation());
+    MakeNodeOp(Command command, MakeNode op) {
+      super(command, op, FeatureLevel.POSIX, op.getLocation(), grows(0));
     }
 
     @Override
@@ -250,8 +225,8 @@ final class DirectoryOperations {
   }
 
   static final class LinkOp extends Operation<Link> {
-    LinkOp(Command command) {
-      super(command, command.getLink(), FeatureLevel.POSIX, WRITERS);
+    LinkOp(Command command, Link op) {
+      super(command, op, FeatureLevel.POSIX, WRITERS, grows(0));
     }
 
     @Override
@@ -268,11 +243,6 @@ final class DirectoryOperations {
     }
 
     @Override
-    public Charge cost() {
-      return grows(0);
-    }
-
-    @Override
     void footprint(CommandFootprint footprint) {
       footprint.content(op.getInode(), op.getFrom());
       footprint.name(op.getTo());
@@ -285,8 +255,9 @@ final class DirectoryOperations {
   }
 
   static final class PublishOp extends Operation<Publish> {
-    PublishOp(Command command) {
-      super(command, command.getPublish(), FeatureLevel.OBJECTS, WRITERS);
+    PublishOp(Command command, Publish op) {
+      Charge cost = grows((long) XATTR_BYTES * op.getXattrsCount());
+      super(command, op, FeatureLevel.OBJECTS, WRITERS, cost);
     }
 
     @Override
@@ -317,11 +288,6 @@ final class DirectoryOperations {
     @Override
     public void checkScope(Confined user) {
       user.requireOpen(op.getInode(), Access.READ | Access.WRITE);
-    }
-
-    @Override
-    public Charge cost() {
-      return grows((long) XATTR_BYTES * op.getXattrsCount());
     }
 
     @Override
@@ -360,12 +326,9 @@ final class DirectoryOperations {
   }
 
   static final class UnlinkOp extends OnNames<Unlink> {
-    UnlinkOp(Command command) {
-      super(
-          command,
-          command.getUnlink(),
-          command.getUnlink().hasExpected() ? FeatureLevel.OBJECTS : FeatureLevel.BEFORE_LEVELS,
-          List.of(command.getUnlink().getLocation()));
+    UnlinkOp(Command command, Unlink op) {
+      FeatureLevel level = op.hasExpected() ? FeatureLevel.OBJECTS : FeatureLevel.BEFORE_LEVELS;
+      super(command, op, level, List.of(op.getLocation()), FREES);
     }
 
     @Override
@@ -375,28 +338,14 @@ final class DirectoryOperations {
     }
 
     @Override
-    public Charge cost() {
-      return frees();
-    }
-
-    @Override
     public Outcome apply(Effects effects) {
       return effects.names().unlink(op);
     }
   }
 
   static final class RmdirOp extends OnNames<Rmdir> {
-    RmdirOp(Command command) {
-      super(
-          command,
-          command.getRmdir(),
-          FeatureLevel.BEFORE_LEVELS,
-          List.of(command.getRmdir().getLocation()));
-    }
-
-    @Override
-    public Charge cost() {
-      return frees();
+    RmdirOp(Command command, Rmdir op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS, List.of(op.getLocation()), FREES);
     }
 
     @Override
@@ -411,18 +360,9 @@ final class DirectoryOperations {
   }
 
   static final class RenameOp extends OnNames<Rename> {
-    RenameOp(Command command) {
-      super(
-          command,
-          command.getRename(),
-          FeatureLevel.BEFORE_LEVELS,
-          List.of(command.getRename().getFrom(), command.getRename().getTo()),
-          Trait.MOVES_NAMES);
-    }
-
-    @Override
-    public Charge cost() {
-      return adjusts(0);
+    RenameOp(Command command, Rename op) {
+      List<Location> paths = List.of(op.getFrom(), op.getTo());
+      super(command, op, FeatureLevel.BEFORE_LEVELS, paths, adjusts(0), Trait.MOVES_NAMES);
     }
 
     @Override
@@ -442,18 +382,9 @@ final class DirectoryOperations {
   }
 
   static final class ExchangeOp extends OnNames<Exchange> {
-    ExchangeOp(Command command) {
-      super(
-          command,
-          command.getExchange(),
-          FeatureLevel.POSIX,
-          List.of(command.getExchange().getFirst(), command.getExchange().getSecond()),
-          Trait.MOVES_NAMES);
-    }
-
-    @Override
-    public Charge cost() {
-      return adjusts(0);
+    ExchangeOp(Command command, Exchange op) {
+      List<Location> paths = List.of(op.getFirst(), op.getSecond());
+      super(command, op, FeatureLevel.POSIX, paths, adjusts(0), Trait.MOVES_NAMES);
     }
 
     @Override

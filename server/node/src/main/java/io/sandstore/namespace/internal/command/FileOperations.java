@@ -42,8 +42,9 @@ final class FileOperations {
     /** An extent, its block, and the remainder of an extent that it splits. */
     private static final int WRITTEN_BYTES = 256;
 
-    WriteOp(Command command) {
-      super(command, command.getWrite(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+    WriteOp(Command command, Write op) {
+      Charge cost = grows((long) WRITTEN_BYTES * op.getExtentsCount());
+      super(command, op, FeatureLevel.BEFORE_LEVELS, WRITERS, cost);
     }
 
     @Override
@@ -64,11 +65,6 @@ final class FileOperations {
     @Override
     public void checkScope(Confined user) {
       user.requireOpen(op.getInode(), Access.WRITE);
-    }
-
-    @Override
-    public Charge cost() {
-      return grows((long) WRITTEN_BYTES * op.getExtentsCount());
     }
 
     @Override
@@ -121,8 +117,8 @@ final class FileOperations {
   }
 
   static final class AllocateOp extends Operation<Allocate> {
-    AllocateOp(Command command) {
-      super(command, command.getAllocate(), FeatureLevel.POSIX, WRITERS);
+    AllocateOp(Command command, Allocate op) {
+      super(command, op, FeatureLevel.POSIX, WRITERS, adjusts(0));
     }
 
     @Override
@@ -140,11 +136,6 @@ final class FileOperations {
     @Override
     public void checkScope(Confined user) {
       user.requireOpen(op.getInode(), Access.WRITE);
-    }
-
-    @Override
-    public Charge cost() {
-      return adjusts(0);
     }
 
     @Override
@@ -178,8 +169,10 @@ final class FileOperations {
   }
 
   static final class CopyRangeOp extends Operation<CopyRange> {
-    CopyRangeOp(Command command) {
-      super(command, command.getCopyRange(), FeatureLevel.POSIX, WRITERS, Trait.LOADS_ROWS);
+    CopyRangeOp(Command command, CopyRange op) {
+      long extents = Math.clamp(op.getLength(), 0, Limits.COPIED_EXTENTS_MAX);
+      Charge cost = grows(extents * Weights.EXTENT);
+      super(command, op, FeatureLevel.POSIX, WRITERS, cost, Trait.LOADS_ROWS);
     }
 
     @Override
@@ -197,12 +190,6 @@ final class FileOperations {
       }
       user.requireOpen(op.getSource(), Access.READ);
       user.requireOpen(op.getTarget(), Access.WRITE);
-    }
-
-    @Override
-    public Charge cost() {
-      return grows(
-          (long) Weights.EXTENT * Math.clamp(op.getLength(), 0, Limits.COPIED_EXTENTS_MAX));
     }
 
     @Override
@@ -229,8 +216,8 @@ final class FileOperations {
   }
 
   static final class SetAttributesOp extends Operation<SetAttributes> {
-    SetAttributesOp(Command command) {
-      super(command, command.getSetAttributes(), FeatureLevel.BEFORE_LEVELS, WRITERS);
+    SetAttributesOp(Command command, SetAttributes op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS, WRITERS, FREES);
     }
 
     @Override
@@ -249,11 +236,6 @@ final class FileOperations {
       if (!user.owns(inode) && !setsModeOrOwner()) {
         user.require(inode, Access.WRITE, "");
       }
-    }
-
-    @Override
-    public Charge cost() {
-      return frees();
     }
 
     @Override
@@ -292,8 +274,8 @@ final class FileOperations {
   }
 
   static final class SetXattrOp extends Operation<SetXattr> {
-    SetXattrOp(Command command) {
-      super(command, command.getSetXattr(), FeatureLevel.POSIX, WRITERS);
+    SetXattrOp(Command command, SetXattr op) {
+      super(command, op, FeatureLevel.POSIX, WRITERS, op.getRemove() ? FREES : grows(0));
     }
 
     @Override
@@ -308,11 +290,6 @@ final class FileOperations {
     @Override
     public void checkScope(Confined user) {
       user.requireOpen(op.getInode(), 0);
-    }
-
-    @Override
-    public Charge cost() {
-      return op.getRemove() ? frees() : grows(0);
     }
 
     @Override

@@ -6,8 +6,8 @@ import io.sandstore.wire.Command;
 
 /** A command that nodes propose by themselves, and never on behalf of a client. */
 abstract class NodeOperation<T> extends Operation<T> {
-  NodeOperation(Command command, T op, FeatureLevel level, Trait... traits) {
-    super(command, op, level, NODES, traits);
+  NodeOperation(Command command, T op, FeatureLevel level, Charge cost, Trait... traits) {
+    super(command, op, level, NODES, cost, traits);
   }
 
   @Override
@@ -18,12 +18,7 @@ abstract class NodeOperation<T> extends Operation<T> {
   /** A command that neither grows the state nor changes a file that has a name. */
   abstract static class Bookkeeping<T> extends NodeOperation<T> {
     Bookkeeping(Command command, T op, FeatureLevel level) {
-      super(command, op, level);
-    }
-
-    @Override
-    public Charge cost() {
-      return frees();
+      super(command, op, level, FREES);
     }
 
     @Override

@@ -21,9 +21,9 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * The definition of one replicated command. A subclass must give the command's feature level and
- * roles to the constructor, and implement its validation, scope, cost, footprint and effect. The
- * other methods have defaults that suit most commands.
+ * The definition of one replicated command. A subclass must give the command's feature level, roles
+ * and cost to the constructor, and implement its validation, scope, footprint and effect. The other
+ * methods have defaults that suit most commands.
  *
  * <p>Immutable. Methods that receive the state, or a view of it, need the namespace's lock.
  *
@@ -34,6 +34,7 @@ public abstract class Operation<T> {
   static final Set<Role> ADMINS = nodesAnd(Role.ADMIN);
   static final Set<Role> WRITERS = nodesAnd(Role.ADMIN, Role.USER);
   static final Set<Role> READERS = nodesAnd(Role.ADMIN, Role.USER, Role.READER);
+  static final Charge FREES = new Charge(Charge.Growth.FREES, 0, 0);
 
   /** An outcome, an inode, two directory entries and a lock, without the command's strings. */
   private static final int REQUEST_BYTES = 1 << 10;
@@ -47,11 +48,16 @@ public abstract class Operation<T> {
   private final Set<Role> roles;
   private final List<Trait> traits;
 
-  Operation(Command command, T op, FeatureLevel level, Set<Role> roles, Trait... traits) {
+  /** How the command grows the state, and the heap that it takes beyond that of any request. */
+  final Charge extra;
+
+  Operation(
+      Command command, T op, FeatureLevel level, Set<Role> roles, Charge extra, Trait... traits) {
     this.command = command;
     this.op = op;
     this.level = level;
     this.roles = roles;
+    this.extra = extra;
     this.traits = List.of(traits);
   }
 
@@ -86,7 +92,12 @@ public abstract class Operation<T> {
   public abstract void checkScope(Confined user);
 
   /** Returns the worst-case cost in any state. Must not fail for an invalid command. */
-  public abstract Charge cost();
+  public Charge cost() {
+    // Without a session, no outcome is stored either.
+    return extra.growth() == Charge.Growth.FREES && command.getSession() == 0
+        ? new Charge(Charge.Growth.FREES, 0, command.getSerializedSize())
+        : charge(extra.growth(), extra.heapBytes());
+  }
 
   /** Adds the files and names that the command may change, so that their leases are recalled. */
   abstract void footprint(CommandFootprint footprint);
@@ -135,7 +146,7 @@ public abstract class Operation<T> {
 
   /** Returns true if the command may change the mode or owner of a directory in its footprint. */
   public boolean changesPermissions() {
-    return setsModeOrOwner();
+    return has(Trait.COPIES_PERMISSIONS) || setsModeOrOwner();
   }
 
   // --- Admission ---
@@ -178,19 +189,12 @@ public abstract class Operation<T> {
     return bytes == 0 ? 0 : bytes + blocks * SMALL_BLOCK_BYTES;
   }
 
-  final Charge grows(long extraBytes) {
-    return charge(Charge.Growth.GROWS, extraBytes);
+  static Charge grows(long extraBytes) {
+    return new Charge(Charge.Growth.GROWS, extraBytes, 0);
   }
 
-  final Charge adjusts(long extraBytes) {
-    return charge(Charge.Growth.ADJUSTS, extraBytes);
-  }
-
-  /** Without a session, no outcome is stored either. */
-  final Charge frees() {
-    return command.getSession() == 0
-        ? new Charge(Charge.Growth.FREES, 0, command.getSerializedSize())
-        : charge(Charge.Growth.FREES, 0);
+  static Charge adjusts(long extraBytes) {
+    return new Charge(Charge.Growth.ADJUSTS, extraBytes, 0);
   }
 
   final Charge charge(Charge.Growth growth, long extraBytes) {

@@ -7,53 +7,53 @@ public final class Operations {
   private Operations() {}
 
   /** Returns the definition of any command, valid or not, in constant time. */
-  public static Operation<?> of(Command command) {
-    return switch (command.getOpCase()) {
-      case CREATE -> new DirectoryOperations.CreateOp(command);
-      case CREATE_UNNAMED -> new DirectoryOperations.CreateUnnamedOp(command);
-      case MKDIR -> new DirectoryOperations.MkdirOp(command);
-      case SYMLINK -> new DirectoryOperations.SymlinkOp(command);
-      case MAKE_NODE -> new DirectoryOperations.MakeNodeOp(command);
-      case LINK -> new DirectoryOperations.LinkOp(command);
-      case PUBLISH -> new DirectoryOperations.PublishOp(command);
-      case UNLINK -> new DirectoryOperations.UnlinkOp(command);
-      case RMDIR -> new DirectoryOperations.RmdirOp(command);
-      case RENAME -> new DirectoryOperations.RenameOp(command);
-      case EXCHANGE -> new DirectoryOperations.ExchangeOp(command);
-      case WRITE -> new FileOperations.WriteOp(command);
-      case ALLOCATE -> new FileOperations.AllocateOp(command);
-      case COPY_RANGE -> new FileOperations.CopyRangeOp(command);
-      case SET_ATTRIBUTES -> new FileOperations.SetAttributesOp(command);
-      case SET_XATTR -> new FileOperations.SetXattrOp(command);
-      case CREATE_SNAPSHOT -> new WorkspaceOperations.CreateSnapshotOp(command);
-      case DELETE_SNAPSHOT -> new WorkspaceOperations.DeleteSnapshotOp(command);
-      case RESTORE_SNAPSHOT -> new WorkspaceOperations.RestoreSnapshotOp(command);
-      case CLONE_TREE -> new WorkspaceOperations.CloneTreeOp(command);
-      case PROMOTE_CLONE -> new WorkspaceOperations.PromoteCloneOp(command);
-      case DISCARD_CLONE -> new WorkspaceOperations.DiscardCloneOp(command);
-      case SET_QUOTA -> new WorkspaceOperations.SetQuotaOp(command);
-      case COPY_TREE -> new WorkspaceOperations.CopyTreeOp(command);
-      case OPEN_SESSION -> new SessionOperations.OpenSessionOp(command);
-      case KEEP_SESSION -> new SessionOperations.KeepSessionOp(command);
-      case CLOSE_SESSION -> new SessionOperations.CloseSessionOp(command);
-      case EXPIRE_SESSIONS -> new SessionOperations.ExpireSessionsOp(command);
-      case RESERVE_INODES -> new SessionOperations.ReserveInodesOp(command);
-      case LOCK_FILE -> new SessionOperations.LockFileOp(command);
-      case CANCEL_LOCK -> new SessionOperations.CancelLockOp(command);
-      case EXPIRE_LOCKS -> new SessionOperations.ExpireLocksOp(command);
-      case RETAIN_ORPHANS -> new SessionOperations.RetainOrphansOp(command);
-      case REAP_ORPHANS -> new SessionOperations.ReapOrphansOp(command);
-      case ALLOCATE_BLOCKS -> new BlockOperations.AllocateBlocksOp(command);
-      case RAISE_BLOCK_FLOOR -> new BlockOperations.RaiseBlockFloorOp(command);
-      case ADD_HOLDER -> new BlockOperations.AddHolderOp(command);
-      case MOVE_HOLDER -> new BlockOperations.MoveHolderOp(command);
-      case MERGE -> new BlockOperations.MergeOp(command);
-      case COMPACT -> new BlockOperations.CompactOp(command);
-      case SET_ACCOUNT -> new ClusterOperations.SetAccountOp(command);
-      case EVICT -> new ClusterOperations.EvictOp(command);
-      case RAISE_LEVEL -> new ClusterOperations.RaiseLevelOp(command);
-      case COMPOUND -> new CompoundOp(command, Operations::of);
-      case OP_NOT_SET -> new ClusterOperations.UnknownOp(command);
+  public static Operation<?> of(Command c) {
+    return switch (c.getOpCase()) {
+      case CREATE -> new DirectoryOperations.CreateOp(c, c.getCreate());
+      case CREATE_UNNAMED -> new DirectoryOperations.CreateUnnamedOp(c, c.getCreateUnnamed());
+      case MKDIR -> new DirectoryOperations.MkdirOp(c, c.getMkdir());
+      case SYMLINK -> new DirectoryOperations.SymlinkOp(c, c.getSymlink());
+      case MAKE_NODE -> new DirectoryOperations.MakeNodeOp(c, c.getMakeNode());
+      case LINK -> new DirectoryOperations.LinkOp(c, c.getLink());
+      case PUBLISH -> new DirectoryOperations.PublishOp(c, c.getPublish());
+      case UNLINK -> new DirectoryOperations.UnlinkOp(c, c.getUnlink());
+      case RMDIR -> new DirectoryOperations.RmdirOp(c, c.getRmdir());
+      case RENAME -> new DirectoryOperations.RenameOp(c, c.getRename());
+      case EXCHANGE -> new DirectoryOperations.ExchangeOp(c, c.getExchange());
+      case WRITE -> new FileOperations.WriteOp(c, c.getWrite());
+      case ALLOCATE -> new FileOperations.AllocateOp(c, c.getAllocate());
+      case COPY_RANGE -> new FileOperations.CopyRangeOp(c, c.getCopyRange());
+      case SET_ATTRIBUTES -> new FileOperations.SetAttributesOp(c, c.getSetAttributes());
+      case SET_XATTR -> new FileOperations.SetXattrOp(c, c.getSetXattr());
+      case CREATE_SNAPSHOT -> new WorkspaceOperations.CreateSnapshotOp(c, c.getCreateSnapshot());
+      case DELETE_SNAPSHOT -> new WorkspaceOperations.DeleteSnapshotOp(c, c.getDeleteSnapshot());
+      case RESTORE_SNAPSHOT -> new WorkspaceOperations.RestoreSnapshotOp(c, c.getRestoreSnapshot());
+      case CLONE_TREE -> new WorkspaceOperations.CloneTreeOp(c, c.getCloneTree());
+      case PROMOTE_CLONE -> new WorkspaceOperations.PromoteCloneOp(c, c.getPromoteClone());
+      case DISCARD_CLONE -> new WorkspaceOperations.DiscardCloneOp(c, c.getDiscardClone());
+      case SET_QUOTA -> new WorkspaceOperations.SetQuotaOp(c, c.getSetQuota());
+      case COPY_TREE -> new WorkspaceOperations.CopyTreeOp(c, c.getCopyTree());
+      case OPEN_SESSION -> new SessionOperations.OpenSessionOp(c, c.getOpenSession());
+      case KEEP_SESSION -> new SessionOperations.KeepSessionOp(c, c.getKeepSession());
+      case CLOSE_SESSION -> new SessionOperations.CloseSessionOp(c, c.getCloseSession());
+      case EXPIRE_SESSIONS -> new SessionOperations.ExpireSessionsOp(c, c.getExpireSessions());
+      case RESERVE_INODES -> new SessionOperations.ReserveInodesOp(c, c.getReserveInodes());
+      case LOCK_FILE -> new SessionOperations.LockFileOp(c, c.getLockFile());
+      case CANCEL_LOCK -> new SessionOperations.CancelLockOp(c, c.getCancelLock());
+      case EXPIRE_LOCKS -> new SessionOperations.ExpireLocksOp(c, c.getExpireLocks());
+      case RETAIN_ORPHANS -> new SessionOperations.RetainOrphansOp(c, c.getRetainOrphans());
+      case REAP_ORPHANS -> new SessionOperations.ReapOrphansOp(c, c.getReapOrphans());
+      case ALLOCATE_BLOCKS -> new BlockOperations.AllocateBlocksOp(c, c.getAllocateBlocks());
+      case RAISE_BLOCK_FLOOR -> new BlockOperations.RaiseBlockFloorOp(c, c.getRaiseBlockFloor());
+      case ADD_HOLDER -> new BlockOperations.AddHolderOp(c, c.getAddHolder());
+      case MOVE_HOLDER -> new BlockOperations.MoveHolderOp(c, c.getMoveHolder());
+      case MERGE -> new BlockOperations.MergeOp(c, c.getMerge());
+      case COMPACT -> new BlockOperations.CompactOp(c, c.getCompact());
+      case SET_ACCOUNT -> new ClusterOperations.SetAccountOp(c, c.getSetAccount());
+      case EVICT -> new ClusterOperations.EvictOp(c, c.getEvict());
+      case RAISE_LEVEL -> new ClusterOperations.RaiseLevelOp(c, c.getRaiseLevel());
+      case COMPOUND -> new CompoundOp(c, Operations::of);
+      case OP_NOT_SET -> new ClusterOperations.UnknownOp(c);
     };
   }
 }

@@ -35,8 +35,8 @@ final class SessionOperations {
 
   /** A client's command that changes what it holds, but no file that has a name. */
   abstract static class OnSession<T> extends Operation<T> {
-    OnSession(Command command, T op, FeatureLevel level, Set<Role> roles) {
-      super(command, op, level, roles, Trait.UNAUDITED);
+    OnSession(Command command, T op, FeatureLevel level, Set<Role> roles, Charge cost) {
+      super(command, op, level, roles, cost, Trait.UNAUDITED);
     }
 
     @Override
@@ -46,26 +46,15 @@ final class SessionOperations {
     final void footprint(CommandFootprint footprint) {}
   }
 
-  /** A command that only renews or releases what the client holds. */
-  abstract static class Upkeep<T> extends OnSession<T> {
-    Upkeep(Command command, T op, FeatureLevel level, Set<Role> roles) {
-      super(command, op, level, roles);
-    }
-
-    @Override
-    public final Charge cost() {
-      return frees();
-    }
-  }
-
   static final class OpenSessionOp extends OnSession<OpenSession> {
-    OpenSessionOp(Command command) {
-      super(command, command.getOpenSession(), FeatureLevel.BEFORE_LEVELS, READERS);
+    OpenSessionOp(Command command, OpenSession op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS, READERS, FREES);
     }
 
     @Override
     public void validate() {}
 
+    /** Takes heap even though the command itself has no session. */
     @Override
     public Charge cost() {
       return charge(Charge.Growth.FREES, 0);
@@ -79,9 +68,9 @@ final class SessionOperations {
     }
   }
 
-  static final class KeepSessionOp extends Upkeep<KeepSession> {
-    KeepSessionOp(Command command) {
-      super(command, command.getKeepSession(), FeatureLevel.LOCKS, READERS);
+  static final class KeepSessionOp extends OnSession<KeepSession> {
+    KeepSessionOp(Command command, KeepSession op) {
+      super(command, op, FeatureLevel.LOCKS, READERS, FREES);
     }
 
     @Override
@@ -95,9 +84,9 @@ final class SessionOperations {
     }
   }
 
-  static final class CloseSessionOp extends Upkeep<CloseSession> {
-    CloseSessionOp(Command command) {
-      super(command, command.getCloseSession(), FeatureLevel.BASE, READERS);
+  static final class CloseSessionOp extends OnSession<CloseSession> {
+    CloseSessionOp(Command command, CloseSession op) {
+      super(command, op, FeatureLevel.BASE, READERS, FREES);
     }
 
     @Override
@@ -113,8 +102,8 @@ final class SessionOperations {
   }
 
   static final class ExpireSessionsOp extends NodeOperation.Bookkeeping<ExpireSessions> {
-    ExpireSessionsOp(Command command) {
-      super(command, command.getExpireSessions(), FeatureLevel.BEFORE_LEVELS);
+    ExpireSessionsOp(Command command, ExpireSessions op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS);
     }
 
     @Override
@@ -124,7 +113,7 @@ final class SessionOperations {
 
     @Override
     public Outcome apply(Effects effects) {
-      effects.state().sessions.expire(op.getUnusedSinceMs());
+      effects.state().sessions.expire(op.getUnusedSinceMs(), _ -> true);
       return Outcome.getDefaultInstance();
     }
   }
@@ -133,8 +122,8 @@ final class SessionOperations {
     /** Numbers that one {@code ReserveInodes} may take. */
     private static final int RESERVED_MAX = 4096;
 
-    ReserveInodesOp(Command command) {
-      super(command, command.getReserveInodes(), FeatureLevel.RELEASE_0_3, WRITERS);
+    ReserveInodesOp(Command command, ReserveInodes op) {
+      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, grows(0));
     }
 
     @Override
@@ -144,19 +133,14 @@ final class SessionOperations {
     }
 
     @Override
-    public Charge cost() {
-      return grows(0);
-    }
-
-    @Override
     public Outcome apply(Effects effects) {
       return effects.compounds().reserveInodes(command);
     }
   }
 
   static final class LockFileOp extends OnSession<LockFile> {
-    LockFileOp(Command command) {
-      super(command, command.getLockFile(), FeatureLevel.LOCKS, rolesFor(command.getLockFile()));
+    LockFileOp(Command command, LockFile op) {
+      super(command, op, FeatureLevel.LOCKS, rolesFor(op), costOf(op));
     }
 
     @Override
@@ -179,13 +163,12 @@ final class SessionOperations {
       }
     }
 
-    @Override
-    public Charge cost() {
+    private static Charge costOf(LockFile op) {
       boolean maySplitLock = !op.getWhole() && op.getStart() != 0 && op.getLength() != 0;
       return switch (op.getHow()) {
         case TRY, WAIT -> grows(0);
-        case UNLOCK -> maySplitLock ? adjusts(0) : frees();
-        case RELEASE, UNRECOGNIZED -> frees();
+        case UNLOCK -> maySplitLock ? adjusts(0) : FREES;
+        case RELEASE, UNRECOGNIZED -> FREES;
       };
     }
 
@@ -208,9 +191,9 @@ final class SessionOperations {
     }
   }
 
-  static final class CancelLockOp extends Upkeep<CancelLock> {
-    CancelLockOp(Command command) {
-      super(command, command.getCancelLock(), FeatureLevel.LOCKS, READERS);
+  static final class CancelLockOp extends OnSession<CancelLock> {
+    CancelLockOp(Command command, CancelLock op) {
+      super(command, op, FeatureLevel.LOCKS, READERS, FREES);
     }
 
     @Override
@@ -226,8 +209,8 @@ final class SessionOperations {
   }
 
   static final class ExpireLocksOp extends NodeOperation.Bookkeeping<ExpireLocks> {
-    ExpireLocksOp(Command command) {
-      super(command, command.getExpireLocks(), FeatureLevel.LOCKS);
+    ExpireLocksOp(Command command, ExpireLocks op) {
+      super(command, op, FeatureLevel.LOCKS);
     }
 
     @Override
@@ -241,16 +224,13 @@ final class SessionOperations {
     }
   }
 
-  static final class RetainOrphansOp extends Upkeep<RetainOrphans> {
+  static final class RetainOrphansOp extends OnSession<RetainOrphans> {
     /** Files that one {@code RetainOrphans} may name. */
     private static final int RETAINED_MAX = 4096;
 
-    RetainOrphansOp(Command command) {
-      super(
-          command,
-          command.getRetainOrphans(),
-          FeatureLevel.BEFORE_LEVELS,
-          command.getRetainOrphans().getLowestBlock() == 0 ? READERS : WRITERS);
+    RetainOrphansOp(Command command, RetainOrphans op) {
+      Set<Role> roles = op.getLowestBlock() == 0 ? READERS : WRITERS;
+      super(command, op, FeatureLevel.BEFORE_LEVELS, roles, FREES);
     }
 
     @Override
@@ -270,8 +250,8 @@ final class SessionOperations {
   }
 
   static final class ReapOrphansOp extends NodeOperation.Bookkeeping<ReapOrphans> {
-    ReapOrphansOp(Command command) {
-      super(command, command.getReapOrphans(), FeatureLevel.BEFORE_LEVELS);
+    ReapOrphansOp(Command command, ReapOrphans op) {
+      super(command, op, FeatureLevel.BEFORE_LEVELS);
     }
 
     @Override

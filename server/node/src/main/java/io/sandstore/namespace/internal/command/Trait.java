@@ -6,6 +6,8 @@ public enum Trait {
   ON_TREE,
   /** Can move a directory, and so change the quotas and access rights below it. */
   MOVES_NAMES,
+  /** Gives existing directories the modes and owners of a snapshot or clone. */
+  COPIES_PERMISSIONS,
   /** Changes where data is stored, but nothing that a program can observe. */
   INVISIBLE,
   /** Has the whole namespace as its footprint, in every state. */

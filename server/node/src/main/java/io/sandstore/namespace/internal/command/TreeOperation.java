@@ -22,17 +22,27 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /** A command that can walk a whole tree, or changes a directory's snapshots. */
 abstract class TreeOperation<T> extends Operation<T> {
-  private final Growth growth;
+  /** The tops of the trees that the command reads or changes. */
+  final List<Location> trees;
 
-  /** A command that grows the state copies a tree, within {@code Command.heap_bytes_max}. */
   TreeOperation(
-      Command command, T op, FeatureLevel level, Set<Role> roles, Growth growth, Trait... traits) {
-    super(command, op, level, roles, traits);
-    this.growth = growth;
+      Command command,
+      T op,
+      FeatureLevel level,
+      Set<Role> roles,
+      Charge cost,
+      List<Location> trees,
+      Trait... traits) {
+    super(command, op, level, roles, cost, traits);
+    this.trees = trees;
+  }
+
+  /** Returns the cost of copying a tree, within {@code Command.heap_bytes_max}. */
+  static Charge copies(Command command) {
+    return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
   }
 
   /** Trees are given by path. */
@@ -40,17 +50,10 @@ abstract class TreeOperation<T> extends Operation<T> {
   public void checkScope(Confined user) {}
 
   @Override
-  public final Charge cost() {
-    return switch (growth) {
-      case GROWS -> grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
-      case ADJUSTS -> adjusts(0);
-      case FREES -> frees();
-    };
-  }
-
-  @Override
   public final OptionalLong heapLimit() {
-    return growth == Growth.GROWS ? OptionalLong.of(command.getHeapBytesMax()) : super.heapLimit();
+    return extra.growth() == Growth.GROWS
+        ? OptionalLong.of(command.getHeapBytesMax())
+        : super.heapLimit();
   }
 
   @Override
@@ -58,17 +61,14 @@ abstract class TreeOperation<T> extends Operation<T> {
     return trait == Trait.ON_TREE || super.has(trait);
   }
 
-  /** Returns the directories below which the command may change anything. */
-  List<Location> treesChanged() {
-    return List.of();
+  @Override
+  public List<Location> treesRead() {
+    return trees;
   }
 
-  private List<Location> trees() {
-    return Stream.concat(treesChanged().stream(), treesRead().stream()).toList();
-  }
-
-  final void validateTrees() {
-    trees().forEach(Checks::checkLocation);
+  @Override
+  public void validate() {
+    trees.forEach(Checks::checkLocation);
     checkLimit("heap limit", command.getHeapBytesMax(), TreeSync.HEAP_BYTES_MAX);
   }
 
@@ -79,7 +79,7 @@ abstract class TreeOperation<T> extends Operation<T> {
 
   @Override
   public final Optional<Fault> treeDenial(NamespaceState state) {
-    for (Location top : trees()) {
+    for (Location top : trees) {
       try {
         Access caller = Callers.identify(state, command.hasCredentials(), command.getCredentials());
         TreeWalk.requireRead(caller, openTop(state, top, caller), top.getPath());
@@ -94,12 +94,21 @@ abstract class TreeOperation<T> extends Operation<T> {
 
   /** A command that replaces or deletes trees, provided that its snapshot or clone exists. */
   abstract static class Replacing<T> extends TreeOperation<T> {
-    Replacing(Command command, T op, FeatureLevel level, Set<Role> roles, Growth growth) {
-      super(command, op, level, roles, growth);
+    Replacing(
+        Command command,
+        T op,
+        FeatureLevel level,
+        Set<Role> roles,
+        Charge cost,
+        List<Location> trees,
+        Trait... traits) {
+      super(command, op, level, roles, cost, trees, traits);
     }
 
     @Override
-    abstract List<Location> treesChanged();
+    public List<Location> treesRead() {
+      return List.of();
+    }
 
     /** Returns true if the snapshot or clone exists, given the tops of the changed trees. */
     abstract boolean namesItsCopy(NamespaceState state, List<Inode> tops);
@@ -108,26 +117,24 @@ abstract class TreeOperation<T> extends Operation<T> {
       try {
         return namesItsCopy(
             state,
-            treesChanged().stream()
-                .map(top -> state.tree.find(top, true, Access.unchecked()))
-                .toList());
+            trees.stream().map(top -> state.tree.find(top, true, Access.unchecked())).toList());
       } catch (Refused missing) {
         return false;
       }
     }
 
     final void addTrees(CommandFootprint footprint, List<Location> removedNames) {
-      treesChanged().forEach(top -> footprint.content(0, top));
+      trees.forEach(top -> footprint.content(0, top));
       if (maySucceed(footprint.state)) {
         removedNames.forEach(footprint::name);
-        treesChanged().forEach(footprint::subtree);
+        trees.forEach(footprint::subtree);
       }
     }
 
     @Override
     public AffectedRows.Estimate affectedRows(boolean onDisk) {
       return rows ->
-          maySucceed(rows.state) ? treesChanged().stream().mapToLong(rows::ofDeletedTree).sum() : 0;
+          maySucceed(rows.state) ? trees.stream().mapToLong(rows::ofDeletedTree).sum() : 0;
     }
   }
 }

@@ -5,7 +5,6 @@ import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
-import io.sandstore.namespace.internal.command.Charge.Growth;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
 import io.sandstore.namespace.internal.effect.TreeCopies;
@@ -42,13 +41,15 @@ final class WorkspaceOperations {
     /** 100 years. */
     private static final long TTL_MS_MAX = 36_525L * 86_400_000;
 
-    CreateSnapshotOp(Command command) {
-      super(command, command.getCreateSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.GROWS);
+    CreateSnapshotOp(Command command, CreateSnapshot op) {
+      Charge cost = copies(command);
+      List<Location> trees = List.of(op.getDirectory());
+      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, cost, trees);
     }
 
     @Override
     public void validate() {
-      validateTrees();
+      super.validate();
       checkName(op.getName());
       checkLimit("snapshot lifetime in ms", op.getTtlMs(), TTL_MS_MAX);
     }
@@ -62,21 +63,16 @@ final class WorkspaceOperations {
     public Outcome apply(Effects effects) {
       return effects.snapshots().create(op, command.getHeapBytesMax());
     }
-
-    @Override
-    public List<Location> treesRead() {
-      return List.of(op.getDirectory());
-    }
   }
 
   static final class DeleteSnapshotOp extends TreeOperation<DeleteSnapshot> {
-    DeleteSnapshotOp(Command command) {
-      super(command, command.getDeleteSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.FREES);
+    DeleteSnapshotOp(Command command, DeleteSnapshot op) {
+      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, FREES, List.of());
     }
 
     @Override
     public void validate() {
-      validateTrees();
+      super.validate();
       checkLocation(op.getDirectory());
       checkName(op.getName());
     }
@@ -93,13 +89,15 @@ final class WorkspaceOperations {
   }
 
   static final class RestoreSnapshotOp extends TreeOperation.Replacing<RestoreSnapshot> {
-    RestoreSnapshotOp(Command command) {
-      super(command, command.getRestoreSnapshot(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.GROWS);
+    RestoreSnapshotOp(Command command, RestoreSnapshot op) {
+      Charge cost = copies(command);
+      List<Location> trees = List.of(op.getDirectory());
+      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
     @Override
     public void validate() {
-      validateTrees();
+      super.validate();
       checkName(op.getName());
     }
 
@@ -114,29 +112,20 @@ final class WorkspaceOperations {
     }
 
     @Override
-    List<Location> treesChanged() {
-      return List.of(op.getDirectory());
-    }
-
-    @Override
     boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
       return new SnapshotDirectories(state).find(tops.getFirst(), op.getName()).isPresent();
-    }
-
-    @Override
-    public boolean changesPermissions() {
-      return true;
     }
   }
 
   static final class CloneTreeOp extends TreeOperation<CloneTree> {
-    CloneTreeOp(Command command) {
-      super(command, command.getCloneTree(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.GROWS);
+    CloneTreeOp(Command command, CloneTree op) {
+      super(
+          command, op, FeatureLevel.RELEASE_0_3, WRITERS, copies(command), List.of(op.getSource()));
     }
 
     @Override
     public void validate() {
-      validateTrees();
+      super.validate();
       checkLocation(op.getTarget());
     }
 
@@ -151,24 +140,21 @@ final class WorkspaceOperations {
     }
 
     @Override
-    public List<Location> treesRead() {
-      return List.of(op.getSource());
-    }
-
-    @Override
     Inode openTop(NamespaceState state, Location top, Access caller) {
       return TreeWalk.directory(state, top, caller);
     }
   }
 
   static final class PromoteCloneOp extends TreeOperation.Replacing<PromoteClone> {
-    PromoteCloneOp(Command command) {
-      super(command, command.getPromoteClone(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.GROWS);
+    PromoteCloneOp(Command command, PromoteClone op) {
+      Charge cost = copies(command);
+      List<Location> trees = List.of(op.getWorkspace(), op.getSource());
+      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
     @Override
     public void validate() {
-      validateTrees();
+      super.validate();
       checkLimit("version length", op.getVersion().size(), TreeVersion.BYTES);
     }
 
@@ -183,30 +169,15 @@ final class WorkspaceOperations {
     }
 
     @Override
-    List<Location> treesChanged() {
-      return List.of(op.getWorkspace(), op.getSource());
-    }
-
-    @Override
     boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
       TreeRecord clone = state.copies.get(tops.getFirst().id());
       return clone != null && clone.getName().isEmpty() && clone.getSource() == tops.getLast().id();
     }
-
-    @Override
-    public boolean changesPermissions() {
-      return true;
-    }
   }
 
   static final class DiscardCloneOp extends TreeOperation.Replacing<DiscardClone> {
-    DiscardCloneOp(Command command) {
-      super(command, command.getDiscardClone(), FeatureLevel.RELEASE_0_3, WRITERS, Growth.FREES);
-    }
-
-    @Override
-    public void validate() {
-      validateTrees();
+    DiscardCloneOp(Command command, DiscardClone op) {
+      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, FREES, List.of(op.getWorkspace()));
     }
 
     @Override
@@ -220,11 +191,6 @@ final class WorkspaceOperations {
     }
 
     @Override
-    List<Location> treesChanged() {
-      return List.of(op.getWorkspace());
-    }
-
-    @Override
     boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
       TreeRecord clone = state.copies.get(tops.getFirst().id());
       return clone != null && clone.getName().isEmpty();
@@ -232,19 +198,15 @@ final class WorkspaceOperations {
   }
 
   static final class SetQuotaOp extends TreeOperation<SetQuota> {
-    SetQuotaOp(Command command) {
-      super(
-          command,
-          command.getSetQuota(),
-          FeatureLevel.RELEASE_0_3,
-          ADMINS,
-          Growth.ADJUSTS,
-          Trait.SETS_QUOTA);
+    SetQuotaOp(Command command, SetQuota op) {
+      // For a user's quota, the directory is the root.
+      List<Location> trees = List.of(op.getDirectory());
+      super(command, op, FeatureLevel.RELEASE_0_3, ADMINS, adjusts(0), trees, Trait.SETS_QUOTA);
     }
 
     @Override
     public void validate() {
-      validateTrees();
+      super.validate();
       checkLimit("byte limit", op.getBytesMax(), Limits.FILE_BYTES_MAX);
       checkLimit("file limit", op.getFilesMax(), Limits.FILE_BYTES_MAX);
     }
@@ -265,19 +227,15 @@ final class WorkspaceOperations {
     }
 
     @Override
-    public List<Location> treesRead() {
-      return List.of(op.getDirectory()); // For a user's quota, the root.
-    }
-
-    @Override
     public AffectedRows.Estimate affectedRows(boolean onDisk) {
       return rows -> rows.ofQuota(op);
     }
   }
 
   static final class CopyTreeOp extends Operation<CopyTree> {
-    CopyTreeOp(Command command) {
-      super(command, command.getCopyTree(), FeatureLevel.TREE_COPIES, ADMINS, Trait.GLOBAL);
+    CopyTreeOp(Command command, CopyTree op) {
+      Charge cost = grows(TreeCopies.peakBytes(op.getBytesMax()));
+      super(command, op, FeatureLevel.TREE_COPIES, ADMINS, cost, Trait.GLOBAL);
     }
 
     @Override
@@ -291,11 +249,6 @@ final class WorkspaceOperations {
     @Override
     public void checkScope(Confined user) {
       throw Confined.notForUsers();
-    }
-
-    @Override
-    public Charge cost() {
-      return grows(TreeCopies.peakBytes(op.getBytesMax()));
     }
 
     @Override

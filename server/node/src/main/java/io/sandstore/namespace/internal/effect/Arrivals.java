@@ -45,12 +45,8 @@ public final class Arrivals {
     tree.resolve(
         path,
         follow,
-        name -> {
-          Long id = tree.dentries.get(name);
-          if (id != null) {
-            times.accept(tree.inode(id).arrivedMs());
-          }
-        });
+        name ->
+            tree.child(name.parent(), name.name()).map(Inode::arrivedMs).ifPresent(times::accept));
     return times.getMax();
   }
 

@@ -26,19 +26,9 @@ import org.jspecify.annotations.Nullable;
  * are below a directory that has it. {@link CacheRules} decides which mark applies, when a file is
  * chosen and again when it is evicted.
  */
-public final class CacheEviction {
+public record CacheEviction(NamespaceState namespace, Names names, TreeCopies treeCopies) {
 
   private static final int MARKS_CHECKED_MAX = 256;
-
-  private final NamespaceState namespace;
-  private final Names names;
-  private final TreeCopies treeCopies;
-
-  public CacheEviction(NamespaceState namespace, Names names, TreeCopies treeCopies) {
-    this.namespace = namespace;
-    this.names = names;
-    this.treeCopies = treeCopies;
-  }
 
   /**
    * Looks at up to {@code look} names. A directory that cannot hold cache files counts as one.
@@ -149,11 +139,10 @@ public final class CacheEviction {
 
   /** The file, if it is still what was chosen. */
   private @Nullable Inode chosen(Keys.Dentry name, Evict.Entry entry) {
-    @Nullable Long named = namespace.tree.dentries.get(name);
-    @Nullable Inode inode =
-        named == null || named != entry.getInode() ? null : namespace.tree.inodes.get(named);
+    Inode inode = namespace.tree.child(name.parent(), name.name()).orElse(null);
     boolean same =
         inode != null
+            && inode.id() == entry.getInode()
             && (isCandidate(inode) || inode.isDirectory())
             && inode.size() == entry.getSize()
             && inode.ctimeMs() == entry.getCtimeMs();

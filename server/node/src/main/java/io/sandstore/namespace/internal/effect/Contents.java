@@ -52,22 +52,16 @@ public final class Contents {
 
   public Outcome setAttributes(SetAttributes op) {
     Access caller = namespace.caller;
-    Inode inode;
-    String name = "";
-    if (op.getInode() != 0) {
-      inode = namespace.tree.open(op.getInode());
-    } else {
-      Tree.Place place = namespace.tree.look(op.getLocation(), !op.getNoFollow(), caller);
-      inode = place.require();
-      name = place.name();
-      if (op.hasSize() && inode.isRegular()) { // an open one was opened for it
-        caller.require(inode, Access.WRITE, name);
-      }
+    Tree.Place place =
+        namespace.tree.look(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
+    Inode inode = place.require();
+    if (op.getInode() == 0 && op.hasSize() && inode.isRegular()) { // an open one was opened for it
+      caller.require(inode, Access.WRITE, place.name());
     }
     inode.requireWritable();
     if (namespace.isPosix()) {
       checkAttributes(op, inode);
-      requireChange(op, inode, name);
+      requireChange(op, inode, place.name());
     }
     if (op.hasSize()) {
       inode = resize(inode, op.getSize());

@@ -24,15 +24,9 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** Commands and questions about locks, between the wire and {@link Locks}. */
-public final class LockCommands {
+public record LockCommands(NamespaceState namespace) {
 
   private static final int ANSWERED_MAX = 1000;
-
-  private final NamespaceState namespace;
-
-  public LockCommands(NamespaceState namespace) {
-    this.namespace = namespace;
-  }
 
   public Outcome lock(Command command) {
     LockFile op = command.getLockFile();
@@ -53,11 +47,10 @@ public final class LockCommands {
     LockState state =
         switch (op.getHow()) {
           case TRY ->
-              state(
-                  deadlocks
-                      ? locks.attempt(op.getInode(), wanted)
-                      : locks.attemptAsBeforeDeadlocks(op.getInode(), wanted));
-          case WAIT -> state(locks.request(op.getInode(), wanted, op.getTicket()));
+              deadlocks
+                  ? locks.attempt(op.getInode(), wanted)
+                  : locks.attemptAsBeforeDeadlocks(op.getInode(), wanted);
+          case WAIT -> locks.request(op.getInode(), wanted, op.getTicket());
           case UNLOCK -> {
             locks.unlock(op.getInode(), wanted);
             yield LockState.LOCK_NONE;
@@ -69,14 +62,6 @@ public final class LockCommands {
           case UNRECOGNIZED -> throw new Refused(Errno.EPROTO, Reason.UNKNOWN_COMMAND);
         };
     return outcome(state, locks.of(op.getInode()).countOf(owner));
-  }
-
-  private static LockState state(Locks.Result result) {
-    return switch (result) {
-      case GRANTED -> LockState.LOCK_GRANTED;
-      case QUEUED -> LockState.LOCK_QUEUED;
-      case REFUSED -> LockState.LOCK_REFUSED;
-    };
   }
 
   private static Outcome outcome(LockState state, int left) {

@@ -64,7 +64,7 @@ public final class Names {
     } else {
       namespace.linked.forget(inode.id()); // its parent tells it again
     }
-    added(place, inode);
+    namespace.changes.added(place.key(), inode);
   }
 
   private void unlink(Tree.Place place, Inode inode) {
@@ -73,11 +73,6 @@ public final class Names {
       namespace.linked.count(inode.id(), place.directory().id(), -1);
     }
     namespace.changes.removed(place.key(), inode);
-  }
-
-  private Inode added(Tree.Place place, Inode inode) {
-    namespace.changes.added(place.key(), inode);
-    return inode;
   }
 
   // --- Making ---
@@ -176,7 +171,8 @@ public final class Names {
     Inode inode =
         tree.draft(place.directory(), draft, nowMs(), namespace.caller).inProject(project);
     namespace.requireQuota(null, inode);
-    return Outcomes.attributes(added(place, tree.create(place, inode, nowMs())));
+    namespace.changes.added(place.key(), tree.create(place, inode, nowMs()));
+    return Outcomes.attributes(inode);
   }
 
   /** A place where nothing is. */
@@ -218,11 +214,7 @@ public final class Names {
     }
     Inode linked = Arrivals.record(namespace, withAnotherName(inode, place));
     namespace.requireQuota(inode, linked);
-    follow(inode);
-    tree.inodes.put(inode.id(), linked);
-    namespace.orphans.remove(inode.id());
-    link(place, linked);
-    tree.touch(place.directory().id(), 0, nowMs());
+    addName(inode, linked, place);
     return Outcomes.attributes(linked);
   }
 
@@ -255,22 +247,12 @@ public final class Names {
     if (place.inode().filter(replaced -> replaced.id() == id).isPresent()) {
       return Outcomes.attributes(file);
     }
-    place
-        .inode()
-        .ifPresent(
-            replaced -> {
-              unlink(place, replaced);
-              drop(replaced);
-            });
+    place.inode().ifPresent(replaced -> remove(place, replaced));
     if (op.hasKeep() && file.links() == 0) {
       objects.keepPin(file, place, op.getKeep());
     }
     Inode named = published(op, file, place);
-    follow(file);
-    tree.inodes.put(id, named);
-    namespace.orphans.remove(id);
-    link(place, named);
-    tree.touch(place.directory().id(), 0, nowMs());
+    addName(file, named, place);
     return op.hasKeep() && objects.inForce()
         ? ObjectRules.honored(named)
         : Outcomes.attributes(named);
@@ -325,10 +307,15 @@ public final class Names {
     return moves ? named.movedTo(place.directory().id(), nowMs()) : named;
   }
 
-  private void follow(Inode file) {
+  /** Replaces a file with its successor that has one more name. */
+  private void addName(Inode file, Inode named, Tree.Place place) {
     if (namespace.level.includes(FeatureLevel.ACCOUNTS)) {
       namespace.linked.follow(file);
     }
+    tree.inodes.put(file.id(), named);
+    namespace.orphans.remove(file.id());
+    link(place, named);
+    tree.touch(place.directory().id(), 0, nowMs());
   }
 
   private Inode publishedNew(Publish op, Tree.Place place) {

@@ -78,12 +78,10 @@ public final class ObjectRules {
   }
 
   private Optional<Inode> replaced(Tree.Place place, KeepPermissions keep) {
-    return place.inode().or(() -> sibling(place, keep.getOtherName())).filter(Inode::isRegular);
-  }
-
-  private Optional<Inode> sibling(Tree.Place place, String name) {
-    Long id = state.tree.dentries.get(new Keys.Dentry(place.directory().id(), name));
-    return Optional.ofNullable(id).map(state.tree::inode);
+    return place
+        .inode()
+        .or(() -> state.tree.child(place.directory().id(), keep.getOtherName()))
+        .filter(Inode::isRegular);
   }
 
   /** Checks {@code Publish.unless_file}, which keeps an object from getting a file at each name. */

@@ -10,6 +10,7 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.InodeState;
@@ -76,20 +77,14 @@ public final class CacheStateQuery {
 
   /** A lease shows what changes in a directory, so a confined caller must be able to list it. */
   private static boolean mayLease(NamespaceState state, Inode inode, Access caller) {
-    if (!(caller instanceof Confined)) {
+    if (!(caller instanceof Confined user)) {
       return true;
     }
     Inode directory = state.tree.inodes.get(Tree.scope(inode));
-    try {
-      caller.requireWayTo(inode);
-      if (directory == null) {
-        return false;
-      }
-      caller.requireWayTo(directory);
-      return caller.may(directory, Access.READ | Access.EXECUTE);
-    } catch (Refused e) {
-      return false;
-    }
+    return directory != null
+        && user.reaches(inode)
+        && user.reaches(directory)
+        && user.may(directory, Access.READ | Access.EXECUTE);
   }
 
   private static boolean hasOnly(Tree tree, long directory, Collection<Touched.Name> names) {
@@ -112,7 +107,7 @@ public final class CacheStateQuery {
     boolean hasLayout =
         inode.isRegular()
             && !(caller instanceof Confined)
-            && state.extents.hasAtMost(inode.id(), EXTENTS_MAX);
+            && Table.head(state.extents.of(inode.id()), EXTENTS_MAX + 1).size() <= EXTENTS_MAX;
     Answer.Builder answer =
         hasLayout
             ? queries.extents(inode, 0, inode.size()).toBuilder()

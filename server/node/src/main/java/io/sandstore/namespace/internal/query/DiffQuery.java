@@ -149,8 +149,7 @@ final class DiffQuery {
     if (directory == null) {
       return null;
     }
-    Long id = state.tree.dentries.get(new Keys.Dentry(directory.id(), name));
-    Inode inode = id == null ? null : state.tree.inode(id);
+    Inode inode = state.tree.child(directory.id(), name).orElse(null);
     return inode == null || inode.isHiddenIn(directory) ? null : inode;
   }
 

@@ -102,18 +102,12 @@ public final class Queries {
 
   private Answer lookup(Ask ask, Access caller) {
     Lookup op = ask.getQuery().getLookup();
-    Inode inode;
-    String name = "";
-    if (op.getInode() != 0) {
-      inode = namespace.tree.open(op.getInode());
-    } else {
-      Tree.Place place = namespace.tree.look(op.getLocation(), !op.getNoFollow(), caller);
-      inode = place.require();
-      name = place.name();
-    }
+    Tree.Place place =
+        namespace.tree.look(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
+    Inode inode = place.require();
     boolean opensDirectory = inode.isDirectory() && (op.getMask() & Access.WRITE) != 0;
     if (!opensDirectory) { // which the client refuses
-      caller.require(inode, op.getMask() & (Access.READ | Access.WRITE), name);
+      caller.require(inode, op.getMask() & (Access.READ | Access.WRITE), place.name());
     }
     long first =
         ask.getCache().getNarrow() ? Long.MAX_VALUE : Integer.toUnsignedLong(ask.getFirstBytes());
@@ -133,9 +127,7 @@ public final class Queries {
   }
 
   private Answer lookupRanges(LookupRanges op, Access caller) {
-    if (!namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
-      throw Refused.levelTooLow(namespace.level, FeatureLevel.RELEASE_0_3);
-    }
+    requireLevel(FeatureLevel.RELEASE_0_3);
     Limits.checkCount("ranges", op.getRangesCount(), 1, Limits.LOOKUP_RANGES_MAX);
     Answer.Builder answer = Answer.newBuilder();
     for (LookupRanges.Range range : op.getRangesList()) {
@@ -175,12 +167,7 @@ public final class Queries {
     if ((op.getMask() & ~7) != 0) {
       throw new Refused(Errno.EINVAL, Reason.ACCESS_MASK_INVALID, op.getMask());
     }
-    if (op.getInode() != 0) {
-      Inode inode = namespace.tree.open(op.getInode());
-      caller.require(inode, op.getMask(), "");
-      return attributes(inode);
-    }
-    Tree.Place place = namespace.tree.look(op.getLocation(), true, caller);
+    Tree.Place place = namespace.tree.look(op.getInode(), op.getLocation(), true, caller);
     caller.require(place.require(), op.getMask(), place.name());
     return attributes(place.require());
   }
@@ -250,13 +237,8 @@ public final class Queries {
             (key, value) ->
                 entry.addXattrs(Xattr.newBuilder().setName(key.name()).setValue(value)));
     if (inode.isRegular()) {
-      for (Map.Entry<Keys.Offset, Keys.Run> run :
-          namespace.extents.touching(inode.id(), 0, inode.size()).entrySet()) {
-        if (entry.getExtentsCount() == ENTRY_EXTENTS_MAX) {
-          return entry.setMoreExtents(true).build();
-        }
-        entry.addExtents(extent(run.getKey().offset(), run.getValue()));
-      }
+      Answer layout = extents(inode, 0, inode.size(), ENTRY_EXTENTS_MAX);
+      entry.addAllExtents(layout.getExtentsList()).setMoreExtents(layout.getMore());
     }
     return entry.build();
   }
@@ -315,20 +297,20 @@ public final class Queries {
     return Answer.newBuilder().setAttributes(inode.attributes()).setTarget(inode.target()).build();
   }
 
-  private void requirePosix() {
-    if (!namespace.isPosix()) {
-      throw Refused.levelTooLow(namespace.level, FeatureLevel.POSIX);
+  private void requireLevel(FeatureLevel needed) {
+    if (!namespace.level.includes(needed)) {
+      throw Refused.levelTooLow(namespace.level, needed);
     }
   }
 
   private Answer getXattr(GetXattr op, Access caller) {
-    requirePosix();
+    requireLevel(FeatureLevel.POSIX);
     Inode inode = namespace.tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
     return Answer.newBuilder().setValue(namespace.xattrs.get(inode, op.getName(), caller)).build();
   }
 
   private Answer listXattrs(ListXattrs op, Access caller) {
-    requirePosix();
+    requireLevel(FeatureLevel.POSIX);
     Inode inode = namespace.tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
     return Answer.newBuilder().addAllNames(namespace.xattrs.names(inode.id(), caller)).build();
   }

@@ -247,16 +247,6 @@ public final class Extents {
     return runs.range(new Keys.Offset(inode, 0), new Keys.Offset(inode + 1, 0));
   }
 
-  public boolean hasAtMost(long inode, int count) {
-    int seen = 0;
-    for (var _ : of(inode).keySet()) {
-      if (++seen > count) {
-        return false;
-      }
-    }
-    return true;
-  }
-
   /**
    * Returns the bytes of a file that no extent covers. Whatever follows the extents that it has
    * time to look at counts as data.

@@ -10,6 +10,7 @@ import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.LockState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -54,15 +55,6 @@ public final class Locks {
 
   private static final TreeMap<Owner, Long> NOBODY = new TreeMap<>();
 
-  /** What a request came to. */
-  public enum Result {
-    GRANTED,
-    /** It waits. */
-    QUEUED,
-    /** Somebody has a lock against it, and it does not wait. */
-    REFUSED
-  }
-
   public final FrozenMap<Long, FileLocks> files = new FrozenMap<>(Weights::locks);
 
   // What follows from the files.
@@ -87,28 +79,28 @@ public final class Locks {
   }
 
   /** Asks for a lock, and does not wait for it. */
-  public Result attempt(long inode, Held wanted) {
+  public LockState attempt(long inode, Held wanted) {
     FileLocks before = of(inode);
     if (overtakesWhomItWaitsFor(before, wanted)) {
       replace(inode, before, converting(before, wanted));
-      return Result.REFUSED;
+      return LockState.LOCK_REFUSED;
     }
     return attemptAsBeforeDeadlocks(inode, wanted);
   }
 
   /** Below {@code FeatureLevel.DEADLOCKS}, where it does not matter whom it overtakes. */
-  public Result attemptAsBeforeDeadlocks(long inode, Held wanted) {
+  public LockState attemptAsBeforeDeadlocks(long inode, Held wanted) {
     FileLocks before = of(inode);
     if (hasExactly(before, wanted)) {
-      return Result.GRANTED;
+      return LockState.LOCK_GRANTED;
     }
     FileLocks file = converting(before, wanted);
     if (file.isHeldAgainst(wanted)) {
       replace(inode, before, file);
-      return Result.REFUSED;
+      return LockState.LOCK_REFUSED;
     }
     replace(inode, before, bounded(before, file.with(wanted), wanted.owner()));
-    return Result.GRANTED;
+    return LockState.LOCK_GRANTED;
   }
 
   /**
@@ -116,13 +108,13 @@ public final class Locks {
    *
    * @throws Refused EDEADLK, ENOLCK; EINVAL if the owner waits already
    */
-  public Result request(long inode, Held wanted, long ticket) {
+  public LockState request(long inode, Held wanted, long ticket) {
     if (waits.contains(wanted.owner())) {
       throw new Refused(Errno.EINVAL, Reason.LOCK_ALREADY_WAITING);
     }
     FileLocks before = of(inode);
     if (hasExactly(before, wanted)) {
-      return Result.GRANTED;
+      return LockState.LOCK_GRANTED;
     }
     FileLocks file = converting(before, wanted);
     boolean held = file.isHeldAgainst(wanted);
@@ -135,14 +127,14 @@ public final class Locks {
     }
     if (!held && (!behind || circle)) {
       replace(inode, before, bounded(before, file.with(wanted), wanted.owner()));
-      return Result.GRANTED;
+      return LockState.LOCK_GRANTED;
     }
     if (file.waiters().size() >= WAITERS_MAX) {
       throw new Refused(Errno.ENOLCK, Reason.TOO_MANY_WAITERS, WAITERS_MAX);
     }
     Waiter waiter = new Waiter(wanted, ticket);
     replace(inode, before, bounded(before, file.withWaiter(waiter), wanted.owner()));
-    return Result.QUEUED;
+    return LockState.LOCK_QUEUED;
   }
 
   private static boolean hasExactly(FileLocks file, Held wanted) {
@@ -283,9 +275,9 @@ public final class Locks {
 
   /** True if one of some parties is one of some others, or waits for one, in the end. */
   private boolean waitFor(Set<Owner> some, Set<Owner> others) {
-    Set<Owner> seen = new LinkedHashSet<>();
-    ArrayDeque<Owner> next = new ArrayDeque<>();
-    int looked = add(some, seen, next);
+    Set<Owner> seen = new HashSet<>(some);
+    ArrayDeque<Owner> next = new ArrayDeque<>(some);
+    int looked = some.size();
     while (!next.isEmpty()) {
       Owner party = next.removeFirst();
       if (others.contains(party)) {
@@ -302,15 +294,10 @@ public final class Locks {
         if (looked > SEARCH_MAX) {
           throw new Refused(Errno.ENOLCK, Reason.LOCK_GRAPH_TOO_LARGE);
         }
-        add(inTheWay(file, waited, place), seen, next);
+        inTheWay(file, waited, place).stream().filter(seen::add).forEach(next::addLast);
       }
     }
     return false;
-  }
-
-  private static int add(Set<Owner> owners, Set<Owner> seen, ArrayDeque<Owner> next) {
-    owners.stream().filter(seen::add).forEach(next::addLast);
-    return owners.size();
   }
 
   /** Parties of holders, and of those that wait before a place in the queue. */

@@ -197,10 +197,6 @@ public final class Sessions {
     }
   }
 
-  public void expire(long unusedSinceMs) {
-    expire(unusedSinceMs, id -> true);
-  }
-
   /** Ends those of some that were not used since. */
   public void expire(long unusedSinceMs, LongPredicate some) {
     List<Long> old =
@@ -215,10 +211,6 @@ public final class Sessions {
   public boolean anyUnusedSince(long timeMs, LongPredicate some) {
     return sessions.live.entrySet().stream()
         .anyMatch(entry -> entry.getValue().usedMs() < timeMs && some.test(entry.getKey()));
-  }
-
-  public boolean anyUnusedSince(long timeMs) {
-    return sessions.live.values().stream().anyMatch(session -> session.usedMs() < timeMs);
   }
 
   public void clear() {

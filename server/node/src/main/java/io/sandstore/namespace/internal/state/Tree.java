@@ -46,6 +46,10 @@ public final class Tree {
    */
   public record Place(Inode directory, String name, Optional<Inode> inode, boolean slash) {
 
+    static Place base(Inode inode) {
+      return new Place(inode, "", Optional.of(inode), false);
+    }
+
     public Inode require() {
       return inode.orElseThrow(() -> new Refused(Errno.ENOENT, Reason.NO_SUCH_FILE, name));
     }
@@ -114,6 +118,11 @@ public final class Tree {
     return place;
   }
 
+  /** As {@link #look}, unless an inode number is given. An open file is its own base. */
+  public Place look(long id, Location location, boolean follow, Access caller) {
+    return id != 0 ? Place.base(open(id)) : look(location, follow, caller);
+  }
+
   /** What an id names, or else what a path leads to. */
   public Inode find(long id, Location location, boolean follow, Access caller) {
     return id != 0 ? open(id) : find(location, follow, caller);
@@ -161,7 +170,7 @@ public final class Tree {
     boolean slash = asksForDirectory(location);
     int symlinks = 0;
     String atName = location.getBase() == 0 ? "/" : "";
-    Place place = new Place(at, "", Optional.of(at), false);
+    Place place = Place.base(at);
     while (!rest.isEmpty()) {
       caller.require(at, Access.EXECUTE, atName);
       String name = rest.pollFirst();
@@ -170,7 +179,7 @@ public final class Tree {
       if (name.equals(".") || name.equals("..")) { // from a symbolic link only
         at = name.equals(".") ? at : directory(at.parent());
         atName = name;
-        place = new Place(at, "", Optional.of(at), false);
+        place = Place.base(at);
         continue;
       }
       if (posix) {
@@ -191,7 +200,7 @@ public final class Tree {
         slash |= posix && last && target.endsWith("/");
         atName = target.startsWith("/") ? "/" : atName;
         at = target.startsWith("/") ? inode(Inode.ROOT) : at;
-        place = new Place(at, "", Optional.of(at), false);
+        place = Place.base(at);
       } else if (!last) {
         at = place.require();
         atName = name;
@@ -316,11 +325,14 @@ public final class Tree {
     return dentries.first(name.successor(), Keys.Dentry.start(name.parent() + 1));
   }
 
+  /** Returns the inode that has a name in a directory. */
+  public Optional<Inode> child(long directory, String name) {
+    return Optional.ofNullable(dentries.get(new Keys.Dentry(directory, name))).map(this::inode);
+  }
+
   /** Returns the hidden directory with a directory's snapshots, if it has any. */
   public Optional<Inode> snapshotsOf(Inode directory) {
-    return Optional.ofNullable(dentries.get(new Keys.Dentry(directory.id(), SNAPSHOTS)))
-        .map(this::inode)
-        .filter(inode -> inode.isHiddenIn(directory));
+    return child(directory.id(), SNAPSHOTS).filter(inode -> inode.isHiddenIn(directory));
   }
 
   /** Names an inode that is there. Its own key is the value: with a million files that is 16 MB. */

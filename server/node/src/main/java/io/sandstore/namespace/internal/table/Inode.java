@@ -240,22 +240,7 @@ public record Inode(
 
   /** A directory whose entries changed. */
   public Inode touched(int linkChange, long nowMs) {
-    return new Inode(
-        id,
-        type,
-        bits,
-        uid,
-        gid,
-        size,
-        links + linkChange,
-        atimeMs,
-        nowMs,
-        nowMs,
-        parent,
-        target,
-        atimeNs,
-        0,
-        device);
+    return withLinks(links + linkChange, nowMs).dated(false, true, nowMs);
   }
 
   /** With all its times. */

@@ -10,6 +10,7 @@ import io.sandstore.namespace.internal.table.FileLocks.Owner;
 import io.sandstore.namespace.internal.table.FileLocks.Waiter;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.LockState;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -61,17 +62,17 @@ class LocksTest {
 
   @Test
   void anExclusiveLockKeepsOthersOutWhereItIsAndNowhereElse() {
-    assertThat(locks.attempt(FILE, exclusive(A, 10, 19))).isEqualTo(Locks.Result.GRANTED);
-    assertThat(locks.attempt(FILE, shared(B, 19, 19))).isEqualTo(Locks.Result.REFUSED);
-    assertThat(locks.attempt(FILE, exclusive(B, 20, 29))).isEqualTo(Locks.Result.GRANTED);
-    assertThat(locks.attempt(FILE + 1, exclusive(B, 10, 19))).isEqualTo(Locks.Result.GRANTED);
+    assertThat(locks.attempt(FILE, exclusive(A, 10, 19))).isEqualTo(LockState.LOCK_GRANTED);
+    assertThat(locks.attempt(FILE, shared(B, 19, 19))).isEqualTo(LockState.LOCK_REFUSED);
+    assertThat(locks.attempt(FILE, exclusive(B, 20, 29))).isEqualTo(LockState.LOCK_GRANTED);
+    assertThat(locks.attempt(FILE + 1, exclusive(B, 10, 19))).isEqualTo(LockState.LOCK_GRANTED);
   }
 
   @Test
   void locksOfRangesAndOfTheWholeFileDoNotSeeEachOther() {
     assertThat(locks.attempt(FILE, exclusive(A, 0, Long.MAX_VALUE)))
-        .isEqualTo(Locks.Result.GRANTED);
-    assertThat(locks.attempt(FILE, flock(B))).isEqualTo(Locks.Result.GRANTED);
+        .isEqualTo(LockState.LOCK_GRANTED);
+    assertThat(locks.attempt(FILE, flock(B))).isEqualTo(LockState.LOCK_GRANTED);
   }
 
   @Test
@@ -93,7 +94,7 @@ class LocksTest {
   void aRangeThatCannotBecomeExclusiveStaysShared() {
     locks.attempt(FILE, shared(A, 0, 9));
     locks.attempt(FILE, shared(B, 0, 9));
-    assertThat(locks.attempt(FILE, exclusive(A, 0, 9))).isEqualTo(Locks.Result.REFUSED);
+    assertThat(locks.attempt(FILE, exclusive(A, 0, 9))).isEqualTo(LockState.LOCK_REFUSED);
     assertThat(locks.of(FILE).held()).containsExactly(shared(A, 0, 9), shared(B, 0, 9));
   }
 
@@ -102,17 +103,17 @@ class LocksTest {
   void aLockOfTheWholeFileThatCannotBecomeExclusiveIsLost() {
     locks.attempt(FILE, flockShared(A));
     locks.attempt(FILE, flockShared(B));
-    assertThat(locks.attempt(FILE, flock(A))).isEqualTo(Locks.Result.REFUSED);
+    assertThat(locks.attempt(FILE, flock(A))).isEqualTo(LockState.LOCK_REFUSED);
     assertThat(locks.of(FILE).held()).containsExactly(flockShared(B));
   }
 
   @Test
   void waitersGetWhatTheyWaitForInTheirOrder() {
     locks.attempt(FILE, exclusive(A, 0, 9));
-    assertThat(locks.request(FILE, shared(B, 0, 9), 5)).isEqualTo(Locks.Result.QUEUED);
-    assertThat(locks.request(FILE, exclusive(C, 5, 5), 6)).isEqualTo(Locks.Result.QUEUED);
+    assertThat(locks.request(FILE, shared(B, 0, 9), 5)).isEqualTo(LockState.LOCK_QUEUED);
+    assertThat(locks.request(FILE, exclusive(C, 5, 5), 6)).isEqualTo(LockState.LOCK_QUEUED);
     Owner d = new Owner(4, 1);
-    assertThat(locks.request(FILE, shared(d, 5, 5), 7)).isEqualTo(Locks.Result.QUEUED);
+    assertThat(locks.request(FILE, shared(d, 5, 5), 7)).isEqualTo(LockState.LOCK_QUEUED);
     locks.unlock(FILE, exclusive(A, 0, 9));
     assertThat(locks.takeEnded()).containsExactly(new Keys.Request(2, 5));
     assertThat(locks.of(FILE).held()).containsExactly(shared(B, 0, 9));
@@ -127,15 +128,16 @@ class LocksTest {
   void whoWaitsIsNotOvertakenByOthersThatWaitButByThoseThatDoNot() {
     locks.attempt(FILE, shared(A, 0, 9));
     locks.request(FILE, exclusive(B, 0, 9), 1);
-    assertThat(locks.request(FILE, shared(C, 0, 9), 2)).isEqualTo(Locks.Result.QUEUED);
-    assertThat(locks.attempt(FILE, shared(new Owner(4, 1), 0, 9))).isEqualTo(Locks.Result.GRANTED);
+    assertThat(locks.request(FILE, shared(C, 0, 9), 2)).isEqualTo(LockState.LOCK_QUEUED);
+    assertThat(locks.attempt(FILE, shared(new Owner(4, 1), 0, 9)))
+        .isEqualTo(LockState.LOCK_GRANTED);
   }
 
   @Test
   void whoHasALockIsNotHeldUpByThoseThatWaitForIt() {
     locks.attempt(FILE, shared(A, 0, 9));
     locks.request(FILE, exclusive(B, 0, 9), 1);
-    assertThat(locks.request(FILE, exclusive(A, 0, 9), 2)).isEqualTo(Locks.Result.GRANTED);
+    assertThat(locks.request(FILE, exclusive(A, 0, 9), 2)).isEqualTo(LockState.LOCK_GRANTED);
   }
 
   @Test
@@ -143,21 +145,21 @@ class LocksTest {
     locks.attempt(FILE, exclusive(A, 0, 0));
     locks.attempt(FILE + 1, exclusive(B, 0, 0));
     locks.attempt(FILE + 2, flock(C));
-    assertThat(locks.request(FILE + 1, shared(A, 0, 0), 1)).isEqualTo(Locks.Result.QUEUED);
-    assertThat(locks.request(FILE + 2, flock(B), 1)).isEqualTo(Locks.Result.QUEUED);
+    assertThat(locks.request(FILE + 1, shared(A, 0, 0), 1)).isEqualTo(LockState.LOCK_QUEUED);
+    assertThat(locks.request(FILE + 2, flock(B), 1)).isEqualTo(LockState.LOCK_QUEUED);
     long before = locks.files.bytes();
     assertThat(refusal(() -> locks.request(FILE, shared(C, 0, 0), 1))).isEqualTo(Errno.EDEADLK);
     assertThat(locks.files.bytes()).isEqualTo(before);
-    assertThat(locks.attempt(FILE, shared(C, 0, 0))).isEqualTo(Locks.Result.REFUSED);
+    assertThat(locks.attempt(FILE, shared(C, 0, 0))).isEqualTo(LockState.LOCK_REFUSED);
     locks.release(FILE + 2, C);
-    assertThat(locks.request(FILE, shared(C, 0, 0), 2)).isEqualTo(Locks.Result.QUEUED);
+    assertThat(locks.request(FILE, shared(C, 0, 0), 2)).isEqualTo(LockState.LOCK_QUEUED);
   }
 
   @Test
   void twoThatBothWantToUpgradeDoNotWaitForEachOther() {
     locks.attempt(FILE, shared(A, 0, 0));
     locks.attempt(FILE, shared(B, 0, 0));
-    assertThat(locks.request(FILE, exclusive(A, 0, 0), 1)).isEqualTo(Locks.Result.QUEUED);
+    assertThat(locks.request(FILE, exclusive(A, 0, 0), 1)).isEqualTo(LockState.LOCK_QUEUED);
     assertThat(refusal(() -> locks.request(FILE, exclusive(B, 0, 0), 1))).isEqualTo(Errno.EDEADLK);
     locks.unlock(FILE, shared(B, 0, 0));
     assertThat(locks.of(FILE).held()).containsExactly(exclusive(A, 0, 0));
@@ -172,10 +174,10 @@ class LocksTest {
     locks.attempt(FILE + 1, exclusive(B, 0, 0).of(other));
     Held ofOne = exclusive(new Owner(1, 2), 0, 0).of(one);
     Held ofOther = exclusive(new Owner(2, 2), 0, 0).of(other);
-    assertThat(locks.request(FILE + 1, ofOne, 1)).isEqualTo(Locks.Result.QUEUED);
+    assertThat(locks.request(FILE + 1, ofOne, 1)).isEqualTo(LockState.LOCK_QUEUED);
     assertThat(refusal(() -> locks.request(FILE, ofOther, 1))).isEqualTo(Errno.EDEADLK);
     locks.release(FILE + 1, B);
-    assertThat(locks.request(FILE, ofOther, 2)).isEqualTo(Locks.Result.QUEUED);
+    assertThat(locks.request(FILE, ofOther, 2)).isEqualTo(LockState.LOCK_QUEUED);
   }
 
   /** One thread of A waits for B, which waits for a range that another thread of A tries to get. */
@@ -183,9 +185,9 @@ class LocksTest {
   void whoDoesNotWaitOvertakesNobodyThatItWaitsFor() {
     locks.attempt(FILE, exclusive(B, 0, 0));
     locks.attempt(FILE, shared(C, 1, 1));
-    assertThat(locks.request(FILE, exclusive(A, 0, 0), 1)).isEqualTo(Locks.Result.QUEUED);
-    assertThat(locks.request(FILE, exclusive(B, 1, 1), 1)).isEqualTo(Locks.Result.QUEUED);
-    assertThat(locks.attempt(FILE, shared(A, 1, 1))).isEqualTo(Locks.Result.REFUSED);
+    assertThat(locks.request(FILE, exclusive(A, 0, 0), 1)).isEqualTo(LockState.LOCK_QUEUED);
+    assertThat(locks.request(FILE, exclusive(B, 1, 1), 1)).isEqualTo(LockState.LOCK_QUEUED);
+    assertThat(locks.attempt(FILE, shared(A, 1, 1))).isEqualTo(LockState.LOCK_REFUSED);
     locks.release(FILE, C);
     locks.release(FILE, B);
     assertThat(locks.of(FILE).held()).containsExactly(exclusive(A, 0, 0));
@@ -207,7 +209,7 @@ class LocksTest {
     locks.attempt(FILE, exclusive(A, 0, 0));
     locks.request(FILE, exclusive(B, 0, 0), 1);
     assertThat(refusal(() -> locks.request(FILE, flock(B), 2))).isEqualTo(Errno.EINVAL);
-    assertThat(locks.request(FILE, flock(new Owner(2, 2)), 2)).isEqualTo(Locks.Result.GRANTED);
+    assertThat(locks.request(FILE, flock(new Owner(2, 2)), 2)).isEqualTo(LockState.LOCK_GRANTED);
   }
 
   @Test
@@ -218,7 +220,7 @@ class LocksTest {
     assertThat(locks.files.live).isEmpty();
     assertThat(locks.isUsedBy(1)).isFalse();
     assertThat(locks.takeEnded()).containsExactly(new Keys.Request(2, 1));
-    assertThat(locks.request(FILE + 1, exclusive(B, 0, 0), 1)).isEqualTo(Locks.Result.GRANTED);
+    assertThat(locks.request(FILE + 1, exclusive(B, 0, 0), 1)).isEqualTo(LockState.LOCK_GRANTED);
   }
 
   @Test
@@ -228,11 +230,11 @@ class LocksTest {
     }
     Held more = exclusive(A, 1_000_000, 1_000_000);
     assertThat(refusal(() -> locks.attempt(FILE, more))).isEqualTo(Errno.ENOLCK);
-    assertThat(locks.attempt(FILE, exclusive(A, 1, 1))).isEqualTo(Locks.Result.GRANTED);
+    assertThat(locks.attempt(FILE, exclusive(A, 1, 1))).isEqualTo(LockState.LOCK_GRANTED);
     locks.unlock(FILE, exclusive(A, 1, 1));
     locks.unlock(FILE, exclusive(A, 0, 0));
     assertThat(locks.attempt(FILE, exclusive(A, 1_000_000, 1_000_009)))
-        .isEqualTo(Locks.Result.GRANTED);
+        .isEqualTo(LockState.LOCK_GRANTED);
     assertThat(refusal(() -> locks.unlock(FILE, exclusive(A, 1_000_005, 1_000_005))))
         .isEqualTo(Errno.ENOLCK);
   }
@@ -242,7 +244,7 @@ class LocksTest {
     locks.attempt(FILE, exclusive(A, 0, 0));
     for (int i = 0; i < Locks.WAITERS_MAX; i++) {
       assertThat(locks.request(FILE, exclusive(new Owner(2, i), 0, 0), i))
-          .isEqualTo(Locks.Result.QUEUED);
+          .isEqualTo(LockState.LOCK_QUEUED);
     }
     assertThat(refusal(() -> locks.request(FILE, exclusive(C, 0, 0), 1))).isEqualTo(Errno.ENOLCK);
     for (int i = 0; i < Locks.WAITERS_MAX; i++) {
@@ -257,11 +259,11 @@ class LocksTest {
       locks.attempt(i + 1L, flock(A));
     }
     assertThat(refusal(() -> locks.attempt(1_000_000, flock(A)))).isEqualTo(Errno.ENOLCK);
-    assertThat(locks.attempt(1_000_000, flock(B))).isEqualTo(Locks.Result.GRANTED);
-    assertThat(locks.attempt(5, flockShared(A))).isEqualTo(Locks.Result.GRANTED);
+    assertThat(locks.attempt(1_000_000, flock(B))).isEqualTo(LockState.LOCK_GRANTED);
+    assertThat(locks.attempt(5, flockShared(A))).isEqualTo(LockState.LOCK_GRANTED);
     locks.endSession(1);
     assertThat(locks.files.live).hasSize(1);
-    assertThat(locks.attempt(1_000_001, flock(A))).isEqualTo(Locks.Result.GRANTED);
+    assertThat(locks.attempt(1_000_001, flock(A))).isEqualTo(LockState.LOCK_GRANTED);
   }
 
   /** What follows from the files is the same after a snapshot. */
@@ -345,18 +347,18 @@ class LocksTest {
       return bytes;
     }
 
-    Locks.Result attempt(Held range) {
+    LockState attempt(Held range) {
       for (long i = range.start(); i <= Math.min(range.end(), SIZE - 1); i++) {
         for (Map.Entry<Owner, Boolean> one : shared.get((int) i).entrySet()) {
           if (!one.getKey().equals(range.owner()) && !(one.getValue() && range.shared())) {
-            return Locks.Result.REFUSED;
+            return LockState.LOCK_REFUSED;
           }
         }
       }
       for (long i = range.start(); i <= Math.min(range.end(), SIZE - 1); i++) {
         shared.get((int) i).put(range.owner(), range.shared());
       }
-      return Locks.Result.GRANTED;
+      return LockState.LOCK_GRANTED;
     }
 
     void remove(Predicate<Owner> owners, long start, long end) {
