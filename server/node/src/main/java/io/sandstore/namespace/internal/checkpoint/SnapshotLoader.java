@@ -35,7 +35,6 @@ import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
-import java.util.stream.Stream;
 
 /**
  * Reads what {@link NamespaceSnapshot} wrote, of every version. One thread reads and decodes
@@ -199,8 +198,7 @@ public final class SnapshotLoader {
       }
       ArrayDeque<Map.Entry<K, V>> pending = new ArrayDeque<>(rows);
       try {
-        map.load(
-            part.size.applyAsInt(header), Stream.generate(() -> next(pending, frames)).iterator());
+        map.load(part.size.applyAsInt(header), () -> next(pending, frames));
       } catch (IllegalArgumentException | NoSuchElementException e) {
         throw new IOException("snapshot entries are out of order or missing", e);
       } catch (UncheckedIOException e) {

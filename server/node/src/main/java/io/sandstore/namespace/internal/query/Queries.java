@@ -237,8 +237,13 @@ public final class Queries {
             (key, value) ->
                 entry.addXattrs(Xattr.newBuilder().setName(key.name()).setValue(value)));
     if (inode.isRegular()) {
-      Answer layout = extents(inode, 0, inode.size(), ENTRY_EXTENTS_MAX);
-      entry.addAllExtents(layout.getExtentsList()).setMoreExtents(layout.getMore());
+      for (Map.Entry<Keys.Offset, Keys.Run> run :
+          namespace.extents.touching(inode.id(), 0, inode.size()).entrySet()) {
+        if (entry.getExtentsCount() == ENTRY_EXTENTS_MAX) {
+          return entry.setMoreExtents(true).build();
+        }
+        entry.addExtents(extent(run.getKey().offset(), run.getValue()));
+      }
     }
     return entry.build();
   }

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Stream;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +64,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
       sorted.sort(Map.Entry.comparingByKey(newOrder));
       entries = sorted;
     }
-    other.load(entries.size(), entries.iterator());
+    other.load(entries.size(), entries.iterator()::next);
     return other;
   }
 
@@ -153,7 +153,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
    *
    * @param sorted must have as many entries as {@code size} says; each is used before the next
    */
-  public void load(int size, Iterator<? extends Map.Entry<K, V>> sorted) {
+  public void load(int size, Supplier<? extends Map.Entry<K, V>> sorted) {
     if (size == 0) {
       return;
     }
@@ -270,10 +270,10 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
   /** Weighs entries as they are loaded, and rejects a wrong order, which would corrupt the tree. */
   private final class Loading extends AbstractSet<Map.Entry<K, V>> {
     private final int size;
-    private final Iterator<? extends Map.Entry<K, V>> sorted;
+    private final Supplier<? extends Map.Entry<K, V>> sorted;
     private @Nullable K previous;
 
-    Loading(int size, Iterator<? extends Map.Entry<K, V>> sorted) {
+    Loading(int size, Supplier<? extends Map.Entry<K, V>> sorted) {
       this.size = size;
       this.sorted = sorted;
     }
@@ -285,17 +285,23 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
 
     @Override
     public Iterator<Map.Entry<K, V>> iterator() {
-      return Stream.generate(this::take).iterator(); // putAll stops at the size.
-    }
+      return new Iterator<>() {
+        @Override
+        public boolean hasNext() {
+          return true; // putAll stops at the size.
+        }
 
-    private Map.Entry<K, V> take() {
-      Map.Entry<K, V> entry = sorted.next();
-      if (previous != null && order.compare(previous, entry.getKey()) >= 0) {
-        throw new IllegalArgumentException("entries out of order");
-      }
-      previous = entry.getKey();
-      bytes += weight.of(entry.getKey(), entry.getValue());
-      return entry;
+        @Override
+        public Map.Entry<K, V> next() {
+          Map.Entry<K, V> entry = sorted.get();
+          if (previous != null && order.compare(previous, entry.getKey()) >= 0) {
+            throw new IllegalArgumentException("entries out of order");
+          }
+          previous = entry.getKey();
+          bytes += weight.of(entry.getKey(), entry.getValue());
+          return entry;
+        }
+      };
     }
   }
 }

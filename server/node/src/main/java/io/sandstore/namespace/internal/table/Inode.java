@@ -240,7 +240,22 @@ public record Inode(
 
   /** A directory whose entries changed. */
   public Inode touched(int linkChange, long nowMs) {
-    return withLinks(links + linkChange, nowMs).dated(false, true, nowMs);
+    return new Inode(
+        id,
+        type,
+        bits,
+        uid,
+        gid,
+        size,
+        links + linkChange,
+        atimeMs,
+        nowMs,
+        nowMs,
+        parent,
+        target,
+        atimeNs,
+        0,
+        device);
   }
 
   /** With all its times. */

@@ -71,11 +71,12 @@ class FrozenMapTest {
   @Test
   void isFilledInOrderOrNotAtAll() {
     FrozenMap<Integer, Integer> map = new FrozenMap<>(FrozenMapTest::weight);
-    map.load(3, List.of(Map.entry(1, 1), Map.entry(5, 2), Map.entry(7, 3)).iterator());
+    map.load(3, List.of(Map.entry(1, 1), Map.entry(5, 2), Map.entry(7, 3)).iterator()::next);
     assertThat(map.live).containsExactly(Map.entry(1, 1), Map.entry(5, 2), Map.entry(7, 3));
     assertThat(map.bytes()).isEqualTo(306);
     FrozenMap<Integer, Integer> other = new FrozenMap<>(FrozenMapTest::weight);
-    assertThatThrownBy(() -> other.load(2, List.of(Map.entry(5, 1), Map.entry(5, 2)).iterator()))
+    assertThatThrownBy(
+            () -> other.load(2, List.of(Map.entry(5, 1), Map.entry(5, 2)).iterator()::next))
         .isInstanceOf(IllegalArgumentException.class);
   }
 }
