@@ -205,6 +205,20 @@ class CachePressureTest {
   }
 
   @Test
+  void quotaThatTurnsOverQuicklyKeepsRoomForConcurrentWriters() {
+    withCache(
+        "",
+        () -> {
+          new Quotas(cluster.client).setForDirectory("/q", 100_000, 0);
+          for (int i = 0; i < 100; i++) {
+            write("/q/cache/" + i, 990);
+          }
+          assertThat(exists("/q/cache/0")).isFalse();
+          assertThat(exists("/q/cache/99")).isTrue();
+        });
+  }
+
+  @Test
   void fileStagedOutsideAQuotaEvictsWhenItIsPublished() {
     withCache(
         "",

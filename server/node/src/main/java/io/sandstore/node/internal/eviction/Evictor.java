@@ -30,8 +30,10 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.ReapOrphans;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -86,6 +88,9 @@ public final class Evictor extends PeriodicJob {
   private static final int IN_USE_MS = 1000;
   private static final int PAGE = 2048;
   private static final int CHOSEN_MAX = 4096;
+
+  /** A closed file counts as open for 30 s, so sparing all would let a busy quota fill up. */
+  private static final int SPARED_MAX = 32;
 
   /** Pages of a round that only looks for expired files. */
   private static final int EXPIRY_PAGES = 16;
@@ -460,13 +465,16 @@ public final class Evictor extends PeriodicJob {
   private List<Evict.Entry> enough(List<Candidate> chosen, Map<Resource, Long> needs, Cause cause) {
     chosen.sort(Candidate.ORDER);
     List<Evict.Entry> entries = new ArrayList<>();
-    List<Candidate> inUse = new ArrayList<>();
+    Deque<Candidate> inUse = new ArrayDeque<>();
     for (Candidate candidate : chosen) {
       if (!cause.full && !needs.containsKey(Resource.BLOCKS) && isInUse(candidate)) {
         inUse.add(candidate);
       } else {
         takeIfNeeded(candidate, needs, entries);
       }
+    }
+    while (!cause.quotas.isEmpty() && inUse.size() > SPARED_MAX) {
+      takeIfNeeded(inUse.removeFirst(), needs, entries);
     }
     Map<Resource, Long> urgent = pressure.stillOverLimit(cause.quotas, needs);
     inUse.forEach(candidate -> takeIfNeeded(candidate, urgent, entries));
