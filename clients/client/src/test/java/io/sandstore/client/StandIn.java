@@ -37,12 +37,12 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongUnaryOperator;
 
@@ -333,7 +333,7 @@ public final class StandIn implements Closeable {
     private final Clock machine;
     private final AtomicLong ahead = new AtomicLong();
     private final AtomicLong asleepMillis = new AtomicLong();
-    private final AtomicInteger waiting = new AtomicInteger();
+    private final Set<Thread> waiting = ConcurrentHashMap.newKeySet();
     private final Map<Duration, Runnable> pauses = new ConcurrentHashMap<>();
 
     public LeapingClock(Clock machine) {
@@ -349,9 +349,9 @@ public final class StandIn implements Closeable {
       ahead.addAndGet(time.toNanos());
     }
 
-    /** The same while somebody waits, who has worked out how long before. */
-    public void leapUnderAWait(Duration time) throws InterruptedException {
-      while (waiting.get() == 0) {
+    /** The same while a thread waits, which has worked out how long before. */
+    public void leapUnderAWait(Thread waiter, Duration time) throws InterruptedException {
+      while (!waiting.contains(waiter)) {
         Thread.sleep(1);
       }
       leap(time);
@@ -381,11 +381,11 @@ public final class StandIn implements Closeable {
     @Override
     public <T> T await(CompletableFuture<T> future, Duration limit)
         throws InterruptedException, ExecutionException, TimeoutException {
-      waiting.incrementAndGet();
+      waiting.add(Thread.currentThread());
       try {
         return machine.await(future, limit);
       } finally {
-        waiting.decrementAndGet();
+        waiting.remove(Thread.currentThread());
       }
     }
   }

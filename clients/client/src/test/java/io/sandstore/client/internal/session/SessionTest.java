@@ -224,9 +224,10 @@ class SessionTest {
   /** After so long it may have been applied, and the session have ended since. */
   @Test
   void aSessionThatEndedLongAfterTheRequestWasSentSaysNothingOfIt() {
+    Thread sender = Thread.currentThread();
     reply(
         command -> {
-          clock.leapUnderAWait(Duration.ofSeconds(46));
+          clock.leapUnderAWait(sender, Duration.ofSeconds(46));
           return fault(Errno.SESSION_EXPIRED);
         });
     assertThatThrownBy(
