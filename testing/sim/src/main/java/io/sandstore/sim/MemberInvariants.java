@@ -4,7 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.NoRoomException;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Inspection;
-import io.sandstore.replication.CorruptLogException;
+import io.sandstore.node.internal.membership.MembershipLoop;
 import io.sandstore.replication.LeftOutException;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
@@ -177,7 +177,7 @@ final class MemberInvariants {
             && haltedBy(member, NoRoomException.class)
             && isRejoining(member))
         && !simulation.isTooOld(member)
-        && !(haltedBy(member, CorruptLogException.class)
+        && !(reason.equals(MembershipLoop.REMOVED)
             && simulation.resizeInvariants.wasRemoved(member.name))
         && !(haltedBy(member, LeftOutException.class) && !simulation.survivesRestart())) {
       throw simulation.violation(

@@ -6,8 +6,8 @@ import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Errno;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 
@@ -70,7 +70,16 @@ final class Rolls {
     return simulation.isAbove(member, member.build.known())
         && (process.haltedBy(LaterReleaseException.class, _ -> true)
             || process.haltedBy(Refused.class, e -> Reason.UNKNOWN_LEVEL.is(e.coded()))
-            || process.haltedBy(PosixException.class, e -> e.errno() == Errno.MISMATCH));
+            || process.haltedBy(PosixException.class, e -> refusesFounders(member, e)));
+  }
+
+  /** {@code MISMATCH} alone would also excuse a wrong cluster or profile. */
+  private static boolean refusesFounders(Member member, PosixException e) {
+    return Arrays.stream(FeatureLevel.values())
+        .map(
+            level ->
+                FeatureLevel.tooOld(member.name, member.build.known().number(), level.number()))
+        .anyMatch(String.valueOf(e.getMessage())::contains);
   }
 
   /** What an operator does whose rollback was refused. */
