@@ -104,7 +104,7 @@ public final class Programs implements Callable<Integer> {
       List<Place> places =
           List.of(new Place("local", local, here), new Place("cluster", sand, there));
       runner.compare(
-          new Rounds(0, rounds), places, Place::name, (place, run) -> measure(program, place, run));
+          new Rounds(1, rounds), places, Place::name, (place, run) -> measure(program, place, run));
       if (!here.sameAs(there)) {
         different++;
         System.out.printf(

@@ -255,7 +255,7 @@ final class TargetsBench {
             new Stage(new Rounds(2, 2), TargetsBench::createLatency),
             new Stage(new Rounds(3, 4), TargetsBench::writeRate),
             new Stage(new Rounds(15, 15), TargetsBench::readRate),
-            new Stage(ROUNDS, TargetsBench::failover))) {
+            new Stage(new Rounds(2, 3), TargetsBench::failover))) {
       runner.compare(
           stage.rounds(),
           both,
