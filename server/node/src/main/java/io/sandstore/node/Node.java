@@ -173,8 +173,7 @@ public final class Node implements Closeable {
     RequestDispatcher dispatcher =
         new RequestDispatcher(
             state, handshake, founding, traffic, doors, _ -> status.ofThis(), status::ofAll);
-    RequestHandler handler = new RequestHandler(host, this::login, handshake, dispatcher);
-    this.server = new RpcServer(host, config.listen(), handler);
+    this.server = new RpcServer(host, config.listen(), new RequestHandler(host, dispatcher));
   }
 
   private Login login(Caller caller) {
