@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
@@ -74,7 +75,7 @@ public final class NodeServices implements Closeable {
     Supplier<Map<String, String>> addresses =
         switch (config.addressing().method()) {
           case STATIC -> config.addressing()::members;
-          case DNS -> () -> DnsDiscovery.addresses(config);
+          case DNS -> this::dnsAddresses;
           case ETCD -> controlPlane.orElseThrow()::addresses;
         };
     int expected = config.addressing().nodes();
@@ -95,6 +96,21 @@ public final class NodeServices implements Closeable {
         return member;
       }
     };
+  }
+
+  /**
+   * Returns the names that a headless Service gives to the pods of a StatefulSet. They are resolved
+   * at every dial, so that a pod may come back anywhere.
+   */
+  private Map<String, String> dnsAddresses() {
+    String stem = config.name().substring(0, config.name().lastIndexOf('-'));
+    String port = config.listen().substring(config.listen().lastIndexOf(':') + 1);
+    Map<String, String> addresses = new TreeMap<>();
+    for (int i = 0; i < config.addressing().nodes(); i++) {
+      String name = stem + "-" + i;
+      addresses.put(name, "%s.%s:%s".formatted(name, config.addressing().service(), port));
+    }
+    return addresses;
   }
 
   /** What the nodes agree on without a log. */

@@ -236,8 +236,7 @@ public final class CacheLeaseTable {
 
   /** Returns the response for a client that gets no new states, or empty if it holds no lease. */
   synchronized Optional<CacheUpdate.Builder> update(CacheRequest request, long at) {
-    CacheHolder holder = find(request, at);
-    return holder == null ? Optional.empty() : holder.update(request.getReceived(), at);
+    return renewed(request, at, at);
   }
 
   /** Leases those states that no command has touched since the ticket, and returns the response. */

@@ -135,16 +135,9 @@ public final class Leases {
    * Proposes a command, once nobody keeps anything that it may change.
    *
    * @param from the request that it came with
+   * @param touched receives what the command may change, if any client can hold a lease
    * @throws PosixException EAGAIN if somebody did up to the deadline, and as {@link
    *     CommandLog#propose}
-   */
-  public Outcome propose(Command command, Mutate from, Deadline deadline)
-      throws IOException, InterruptedException {
-    return propose(command, from, deadline, _ -> {});
-  }
-
-  /**
-   * @param touched receives what the command may change, if any client can hold a lease
    */
   public Outcome propose(Command command, Mutate from, Deadline deadline, Consumer<Touched> touched)
       throws IOException, InterruptedException {

@@ -79,11 +79,6 @@ public final class FileRequests {
   /** Validates a command and has the primary apply it. */
   Reply mutate(Principal principal, Mutate mutate, Deadline deadline)
       throws IOException, InterruptedException {
-    return withRoute(propose(principal, mutate, deadline));
-  }
-
-  private Header.Builder propose(Principal principal, Mutate mutate, Deadline deadline)
-      throws IOException, InterruptedException {
     Command command = mutate.getCommand();
     if (command.getSerializedSize() > COMMAND_BYTES_MAX) {
       throw new PosixException(
@@ -108,12 +103,13 @@ public final class FileRequests {
           .check(effective.getCommandBuilder().getCompoundBuilder().getBlockBuilder());
     }
     evictor.makeRoomInQuotas(effective, deadline);
-    return evictor.whereRoomIsMade(
-        deadline,
-        () ->
-            mutate.getForwarded()
-                ? router.mutateHere(effective.build(), deadline)
-                : router.mutateRouted(effective.build(), deadline));
+    return withRoute(
+        evictor.whereRoomIsMade(
+            deadline,
+            () ->
+                mutate.getForwarded()
+                    ? router.mutateHere(effective.build(), deadline)
+                    : router.mutateRouted(effective.build(), deadline)));
   }
 
   /** Runs a query, and attaches the first bytes of the file if the caller requested them. */

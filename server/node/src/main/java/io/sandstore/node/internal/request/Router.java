@@ -48,6 +48,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
@@ -78,7 +79,6 @@ public final class Router implements Cluster {
   private final Clock clock;
   private final Peers peers;
   private final CommandLog log;
-  private final LogReplay replay;
   private final Namespace namespace;
   private final BlockPlane blocks;
   private final BlockHolds holds;
@@ -89,6 +89,11 @@ public final class Router implements Cluster {
   private final Leases leases;
   private final CacheLeases caches;
   private final TreeCommandQueue trees;
+
+  /** The lowest last index seen: a new primary may discard the end of the log. */
+  private final AtomicLong replayEnd = new AtomicLong(Long.MAX_VALUE);
+
+  private volatile boolean replayed;
 
   /**
    * @param holds told of what clients hold while commands are proposed here
@@ -113,7 +118,6 @@ public final class Router implements Cluster {
     this.clock = clock;
     this.peers = peers;
     this.log = log;
-    this.replay = new LogReplay(log);
     this.namespace = namespace;
     this.blocks = blocks;
     this.holds = holds;
@@ -131,9 +135,16 @@ public final class Router implements Cluster {
     return self;
   }
 
+  /** Must not be called before the log has started. */
   @Override
   public boolean hasReplayed() {
-    return replay.isDone();
+    if (!replayed) {
+      CommandLog.Standing now = log.standing();
+      if (now.appliedIndex() >= replayEnd.accumulateAndGet(now.lastIndex(), Math::min)) {
+        replayed = true;
+      }
+    }
+    return replayed;
   }
 
   @Override

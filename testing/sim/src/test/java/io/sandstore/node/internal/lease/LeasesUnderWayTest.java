@@ -155,8 +155,8 @@ class LeasesUnderWayTest {
   }
 
   private void propose(Command.Builder command) throws IOException, InterruptedException {
-    leases.propose(
-        command.build(), Mutate.getDefaultInstance(), host.clock().deadline(Duration.ofSeconds(5)));
+    var deadline = host.clock().deadline(Duration.ofSeconds(5));
+    leases.propose(command.build(), Mutate.getDefaultInstance(), deadline, _ -> {});
   }
 
   /** Proposes a command and leaves it the time to get into the log. */
