@@ -237,7 +237,7 @@ public final class FileDisk implements Disk {
 
   @Override
   public long freeFiles() throws IOException {
-    return StatVfs.freeFiles(root);
+    return Native.freeFiles(root);
   }
 
   /**

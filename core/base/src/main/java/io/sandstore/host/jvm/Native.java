@@ -18,7 +18,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** What the JDK does not offer of files: calls of the C library that take a descriptor. */
+/** Calls the file functions of the C library that the JDK does not offer. */
 final class Native {
 
   private static final int O_RDONLY = 0;
@@ -38,6 +38,13 @@ final class Native {
   private static final Optional<MethodHandle> SYNCFS = handle("syncfs", ON_DESCRIPTOR);
   private static final Optional<MethodHandle> FALLOCATE =
       handle("posix_fallocate", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG));
+  private static final Optional<MethodHandle> STATVFS =
+      handle("statvfs", FunctionDescriptor.of(JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
+
+  // struct statvfs of glibc and musl on 64-bit Linux: eleven words, room for what may be added.
+  private static final int STATVFS_BYTES = 256;
+  private static final int F_FILES = 40;
+  private static final int F_FAVAIL = 56;
 
   private Native() {}
 
@@ -97,9 +104,32 @@ final class Native {
     return error == 0;
   }
 
+  /**
+   * Returns the free inodes of a file system. Returns {@link Long#MAX_VALUE} if it creates inodes
+   * on demand, or if this is not 64-bit Linux.
+   */
+  static long freeFiles(Path directory) throws IOException {
+    if (!isAvailableOnLinux(STATVFS) || ValueLayout.ADDRESS.byteSize() != 8) {
+      return Long.MAX_VALUE;
+    }
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment path = arena.allocateFrom(directory.toString());
+      MemorySegment result = arena.allocate(STATVFS_BYTES, 8);
+      if ((int) STATVFS.orElseThrow().invokeExact(path, result) != 0) {
+        throw new IOException("statvfs failed on " + directory);
+      }
+      boolean counted = result.get(JAVA_LONG, F_FILES) > 0;
+      return counted ? result.get(JAVA_LONG, F_FAVAIL) : Long.MAX_VALUE;
+    } catch (IOException | RuntimeException | Error e) {
+      throw e;
+    } catch (Throwable e) {
+      throw new IOException("statvfs failed on " + directory, e);
+    }
+  }
+
   /** A function, if this system's C library has it. */
   @SuppressWarnings("restricted")
-  static Optional<MethodHandle> handle(
+  private static Optional<MethodHandle> handle(
       String name, FunctionDescriptor type, Linker.Option... options) {
     return LINKER
         .defaultLookup()
