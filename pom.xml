@@ -127,7 +127,7 @@
               <doclint>none</doclint>
               <legacyMode>true</legacyMode>
               <detectOfflineLinks>false</detectOfflineLinks>
-              <excludePackageNames>io.sandstore.client.internal:io.sandstore.host.internal:io.sandstore.wire.etcd:io.sandstore.wire.csi</excludePackageNames>
+              <excludePackageNames>io.sandstore.client.internal:io.sandstore.host.internal:io.sandstore.rpc.internal:io.sandstore.wire.etcd:io.sandstore.wire.csi</excludePackageNames>
             </configuration>
             <executions><execution><goals><goal>jar</goal></goals></execution></executions>
           </plugin>

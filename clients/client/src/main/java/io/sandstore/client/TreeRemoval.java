@@ -2,8 +2,8 @@ package io.sandstore.client;
 
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Host;
+import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;

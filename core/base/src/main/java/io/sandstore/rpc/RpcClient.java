@@ -9,6 +9,7 @@ import io.sandstore.host.LogLimit;
 import io.sandstore.host.Logs;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
@@ -179,7 +180,8 @@ public final class RpcClient implements Closeable {
   private void keepAliveLoop() {
     try {
       do {
-        awaitNextKeepAlive();
+        // Ends early on close, since a sleeping thread would keep the owner's memory reachable.
+        Waits.succeeds(host.clock(), closed, KEEP_ALIVE);
         for (int lane = 0; lane < lanes.length; lane++) {
           Optional<Connection> open = lanes[lane].open();
           if (open.isPresent() && open.get().isSilent()) {
@@ -191,15 +193,6 @@ public final class RpcClient implements Closeable {
       Thread.currentThread().interrupt();
     } finally {
       keepingAlive.set(false);
-    }
-  }
-
-  /** Returns early on close, since a sleeping thread would keep the owner's memory reachable. */
-  private void awaitNextKeepAlive() throws InterruptedException {
-    try {
-      host.clock().await(closed, KEEP_ALIVE);
-    } catch (ExecutionException | TimeoutException e) {
-      // Still open.
     }
   }
 

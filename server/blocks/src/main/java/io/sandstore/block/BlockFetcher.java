@@ -7,14 +7,13 @@ import io.sandstore.host.Frame;
 import io.sandstore.replication.Catalog;
 import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
@@ -91,17 +90,14 @@ final class BlockFetcher {
     AtomicInteger next = new AtomicInteger();
     List<CompletableFuture<List<T>>> shares = new ArrayList<>();
     for (int i = 0; i < Math.min(threads, items.size()); i++) {
-      CompletableFuture<List<T>> share = new CompletableFuture<>();
-      shares.add(share);
-      local.host.threads().start("fetch", () -> share.complete(workOn(items, next, work)));
+      shares.add(Waits.start(local.host, "fetch", () -> workOn(items, next, work)));
     }
     List<T> done = new ArrayList<>();
     for (CompletableFuture<List<T>> share : shares) {
-      try {
-        done.addAll(
-            local.clock.await(
-                share, BlockReader.FETCH_LIMIT.multipliedBy(PARALLEL + items.size() / threads)));
-      } catch (ExecutionException | TimeoutException e) {
+      var limit = BlockReader.FETCH_LIMIT.multipliedBy(PARALLEL + items.size() / threads);
+      if (Waits.succeeds(local.clock, share, limit)) {
+        done.addAll(share.join());
+      } else {
         log.debug("fetching {} blocks timed out", items.size());
       }
     }

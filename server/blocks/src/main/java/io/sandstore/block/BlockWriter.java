@@ -9,6 +9,7 @@ import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
@@ -397,11 +398,8 @@ public final class BlockWriter {
     while (!decided.isDone()
         && !deadline.passed()
         && copies.stream().allMatch(copy -> local.topology().bit(copy.member.getId()) != 0)) {
-      try {
-        clock.await(decided, deadline.leftAtMost(STRAGGLER_LIMIT));
-      } catch (ExecutionException | TimeoutException e) {
-        // Each copy says what came of it.
-      }
+      // Each copy reports its own result.
+      Waits.succeeds(clock, decided, deadline.leftAtMost(STRAGGLER_LIMIT));
     }
   }
 

@@ -8,6 +8,7 @@ import io.sandstore.host.Host;
 import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
@@ -100,17 +101,8 @@ final class CopyChain {
       store.put(id, data.duplicate(), sums);
       return StoredBlock.getDefaultInstance();
     }
-    CompletableFuture<StoredBlock> rest = new CompletableFuture<>();
-    host.threads()
-        .start(
-            "copy to " + then.getFirst(),
-            () -> {
-              try {
-                rest.complete(store(id, data, sums, then));
-              } catch (InterruptedException | RuntimeException e) {
-                rest.completeExceptionally(e);
-              }
-            });
+    CompletableFuture<StoredBlock> rest =
+        Waits.start(host, "copy to " + then.getFirst(), () -> store(id, data, sums, then));
     try {
       store.put(id, data.duplicate(), sums);
     } finally {

@@ -3,6 +3,7 @@ package io.sandstore.block;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.replication.BlockPlane;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.BlockSpace;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Member;
@@ -15,8 +16,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -97,16 +96,16 @@ final class PeerSpace {
     Deadline limit = local.clock.deadline(CALL_LIMIT);
     Map<Long, CompletableFuture<BlockSpace>> calls = new LinkedHashMap<>();
     for (Member member : topology.members(topology.active & ~topology.bit(local.id))) {
-      CompletableFuture<BlockSpace> call = new CompletableFuture<>();
-      calls.put(member.getId(), call);
-      local.host.threads().start("space of " + member.getName(), () -> query(member, limit, call));
+      String name = member.getName();
+      calls.put(
+          member.getId(), Waits.start(local.host, "space of " + name, () -> query(name, limit)));
     }
     Map<Long, BlockSpace> responses = new HashMap<>();
     Map<Long, Deadline> failures = new HashMap<>();
     for (Map.Entry<Long, CompletableFuture<BlockSpace>> call : calls.entrySet()) {
-      try {
-        responses.put(call.getKey(), local.clock.await(call.getValue(), limit.left()));
-      } catch (ExecutionException | TimeoutException e) {
+      if (Waits.succeeds(local.clock, call.getValue(), limit.left())) {
+        responses.put(call.getKey(), call.getValue().join());
+      } else {
         failures.put(
             call.getKey(), unresponsive.getOrDefault(call.getKey(), local.clock.deadline(RESTART)));
       }
@@ -116,17 +115,12 @@ final class PeerSpace {
     expires = local.clock.deadline(CACHED);
   }
 
-  private void query(Member member, Deadline limit, CompletableFuture<BlockSpace> result) {
+  private BlockSpace query(String name, Deadline limit) throws IOException, InterruptedException {
     Header.Builder request =
         Header.newBuilder()
             .setBlockCall(StoreBlock.newBuilder().setSpace(true).build().toByteString());
-    try (Frame response = local.cluster.peer(member.getName()).call(request, limit)) {
-      result.complete(BlockSpace.parseFrom(response.header().getBlockCall()));
-    } catch (IOException e) {
-      result.completeExceptionally(e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      result.completeExceptionally(e);
+    try (Frame response = local.cluster.peer(name).call(request, limit)) {
+      return BlockSpace.parseFrom(response.header().getBlockCall());
     }
   }
 }

@@ -16,6 +16,7 @@ import io.sandstore.node.internal.request.ServingState.Parts;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockUsage;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Header;
@@ -32,8 +33,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 
 /** What a node says of itself, and what it hears from the others. */
 public final class StatusReport {
@@ -212,10 +211,8 @@ public final class StatusReport {
     }
     Map<String, NodeStatus> statuses = new TreeMap<>();
     for (var answer : answers.entrySet()) {
-      try {
-        statuses.put(answer.getKey(), host.clock().await(answer.getValue(), limit.left()));
-      } catch (ExecutionException | TimeoutException e) {
-        // Left out.
+      if (Waits.succeeds(host.clock(), answer.getValue(), limit.left())) {
+        statuses.put(answer.getKey(), answer.getValue().join());
       }
     }
     return statuses;
@@ -233,19 +230,9 @@ public final class StatusReport {
     if (name.equals(config.name())) {
       return CompletableFuture.completedFuture(ofThis());
     }
-    CompletableFuture<NodeStatus> answer = new CompletableFuture<>();
     Header.Builder request =
         Header.newBuilder().setStatusRequest(StatusRequest.getDefaultInstance());
-    host.threads()
-        .start(
-            "status of " + name,
-            () -> {
-              try {
-                answer.complete(peers.call(name, request, limit).getNodeStatus());
-              } catch (IOException | InterruptedException e) {
-                answer.completeExceptionally(e);
-              }
-            });
-    return answer;
+    return Waits.start(
+        host, "status of " + name, () -> peers.call(name, request, limit).getNodeStatus());
   }
 }

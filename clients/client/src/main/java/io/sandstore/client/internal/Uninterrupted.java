@@ -1,6 +1,7 @@
 package io.sandstore.client.internal;
 
 import io.sandstore.host.Host;
+import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -20,18 +21,7 @@ public final class Uninterrupted {
 
   /** Starts an action on a new thread. The result completes with whatever the action throws. */
   public static <T> CompletableFuture<T> start(Host host, String name, Action<T> action) {
-    CompletableFuture<T> done = new CompletableFuture<>();
-    host.threads()
-        .start(
-            name,
-            () -> {
-              try {
-                done.complete(action.run());
-              } catch (IOException | RuntimeException | Error e) {
-                done.completeExceptionally(e);
-              }
-            });
-    return done;
+    return Waits.start(host, name, action::run);
   }
 
   public static void finish(Host host, Attempts.Task task) throws IOException {

@@ -2,10 +2,10 @@ package io.sandstore.client.internal.cache;
 
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.Moment;
-import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.CacheRenewal;
 import io.sandstore.wire.CacheRequest;

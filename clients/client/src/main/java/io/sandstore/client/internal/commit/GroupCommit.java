@@ -2,10 +2,10 @@ package io.sandstore.client.internal.commit;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.client.internal.transport.ClusterLevel;
-import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;

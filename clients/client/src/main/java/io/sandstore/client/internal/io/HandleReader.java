@@ -1,10 +1,10 @@
 package io.sandstore.client.internal.io;
 
 import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;

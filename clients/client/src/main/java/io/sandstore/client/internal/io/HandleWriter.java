@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.io;
 
-import static io.sandstore.client.internal.transport.Waits.interrupted;
+import static io.sandstore.rpc.internal.Waits.interrupted;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.metadata;
 
-import static io.sandstore.client.internal.transport.Waits.interrupted;
+import static io.sandstore.rpc.internal.Waits.interrupted;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
@@ -13,12 +13,12 @@ import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.FromWire;
-import io.sandstore.client.internal.transport.Waits;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.transport;
 
-import static io.sandstore.client.internal.transport.Waits.interrupted;
+import static io.sandstore.rpc.internal.Waits.interrupted;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;

@@ -3,6 +3,7 @@ package io.sandstore.client.internal.transport;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.StatusRequest;
 import java.io.IOException;

@@ -3,6 +3,7 @@ package io.sandstore.client.internal.transport;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.host.Host;
+import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

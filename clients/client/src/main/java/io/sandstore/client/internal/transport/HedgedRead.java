@@ -8,6 +8,7 @@ import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.ReadBlock;
 import java.io.IOException;

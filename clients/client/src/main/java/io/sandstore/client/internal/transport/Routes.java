@@ -5,6 +5,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.Addresses;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.NodeAddresses;

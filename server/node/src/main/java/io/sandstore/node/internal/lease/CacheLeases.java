@@ -6,6 +6,7 @@ import io.sandstore.namespace.CacheStates;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
@@ -33,8 +34,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
 /**
@@ -208,13 +207,8 @@ public final class CacheLeases {
     extend(renewal.getRequest());
     // The client must hear from this renewal and from the next one before its leases end.
     long delay = Math.min(POLL.toNanos(), table.remaining(renewal.getRequest(), came) / 3);
-    try {
-      clock.await(news, deadline.leftAtMost(Duration.ofNanos(delay)));
-    } catch (TimeoutException e) {
-      // The response only extends the leases.
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e); // This future never fails.
-    }
+    // After a timeout, the response only extends the leases.
+    Waits.succeeds(clock, news, deadline.leftAtMost(Duration.ofNanos(delay)));
     extend(renewal.getRequest());
     return with(
         Header.newBuilder().setKeepLeasesReply(KeepLeasesReply.getDefaultInstance()),

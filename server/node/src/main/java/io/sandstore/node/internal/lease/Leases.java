@@ -11,6 +11,7 @@ import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Route;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.CacheRequest;
@@ -29,8 +30,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
@@ -387,13 +386,7 @@ public final class Leases {
       throw new PosixException(
           Errno.EAGAIN, "timed out recalling the leases that clients hold on this data");
     }
-    try {
-      clock.await(next, deadline.leftAtMost(limit));
-    } catch (TimeoutException e) {
-      // Whoever waits looks again.
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e); // nobody fails it
-    }
+    Waits.succeeds(clock, next, deadline.leftAtMost(limit)); // The caller checks again.
   }
 
   /**

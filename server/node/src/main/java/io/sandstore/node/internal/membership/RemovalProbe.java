@@ -4,6 +4,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.node.internal.peer.Peers;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Identity;
 import io.sandstore.wire.Probe;
@@ -11,8 +12,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Asks the other nodes whether an admin has removed this member. Thread-safe. */
@@ -57,10 +56,8 @@ public record RemovalProbe(Host host, Peers peers) {
                 }
               });
     }
-    try {
-      return !others.isEmpty() && host.clock().await(verdict, deadline.left());
-    } catch (ExecutionException | TimeoutException e) {
-      return false;
-    }
+    return !others.isEmpty()
+        && Waits.succeeds(host.clock(), verdict, deadline.left())
+        && verdict.join();
   }
 }

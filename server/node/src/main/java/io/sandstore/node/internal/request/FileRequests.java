@@ -14,6 +14,7 @@ import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
@@ -31,8 +32,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 
 /**
  * Executes commands, queries and block I/O. Determines the effective credentials, and checks and
@@ -170,11 +169,8 @@ public final class FileRequests {
     CompletableFuture<Boolean> ends =
         namespace.waitEnds(op.getInode(), op.getSession(), op.getTicket());
     try {
-      return clock.await(ends, deadline.leftAtMost(limit));
-    } catch (TimeoutException e) {
+      Waits.succeeds(clock, ends, deadline.leftAtMost(limit));
       return true;
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e); // This future never fails.
     } finally {
       namespace.forgetWait(op.getSession(), op.getTicket(), ends);
     }

@@ -24,6 +24,7 @@ import io.sandstore.replication.Route;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
@@ -45,9 +46,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
@@ -370,13 +369,8 @@ public final class Router implements Cluster {
           return answer;
         }
         watch.setAfter(answer.getPosition());
-        try {
-          clock.await(next, limit.left());
+        if (Waits.succeeds(clock, next, limit.left())) {
           clock.sleep(limit.leftAtMost(WATCH_PAUSE));
-        } catch (TimeoutException e) {
-          // Then that is the answer.
-        } catch (ExecutionException e) {
-          throw new IllegalStateException(e);
         }
       }
     } finally {

@@ -1,6 +1,7 @@
-package io.sandstore.client.internal.transport;
+package io.sandstore.rpc.internal;
 
 import io.sandstore.host.Clock;
+import io.sandstore.host.Host;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
@@ -8,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 
-/** Timed waits, and the conversion of interrupts to I/O errors. */
+/** Background calls, timed waits, and the conversion of interrupts to I/O errors. */
 public final class Waits {
 
   public interface Blocking<T> {
@@ -40,6 +41,22 @@ public final class Waits {
     } catch (InterruptedException e) {
       throw interrupted(e);
     }
+  }
+
+  /** Starts an action on a new thread. The result completes with whatever the action throws. */
+  public static <T> CompletableFuture<T> start(Host host, String name, Blocking<T> action) {
+    CompletableFuture<T> done = new CompletableFuture<>();
+    host.threads()
+        .start(
+            name,
+            () -> {
+              try {
+                done.complete(action.run());
+              } catch (IOException | InterruptedException | RuntimeException | Error e) {
+                done.completeExceptionally(e);
+              }
+            });
+    return done;
   }
 
   /** Returns false if the future fails, or is still incomplete after the time limit. */
