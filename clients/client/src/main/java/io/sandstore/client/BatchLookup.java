@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
@@ -139,10 +140,7 @@ final class BatchLookup {
     if (file == null) {
       throw new PosixException(Errno.ENAMETOOLONG, "path over " + PATH_LENGTH_MAX + " bytes");
     }
-    if (file.hasFault()) {
-      throw PosixException.of(file.getFault());
-    }
-    return file;
+    return Responses.check(file);
   }
 
   /** Omits overlong paths, which could make the request exceed the size of a frame. */

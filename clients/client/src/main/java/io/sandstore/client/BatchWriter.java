@@ -4,6 +4,7 @@ import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
@@ -122,9 +123,7 @@ public final class BatchWriter {
     }
     List<FileStat> created = new ArrayList<>();
     for (Outcome step : outcome.getStepsList()) {
-      if (step.hasFault()) {
-        throw PosixException.of(step.getFault());
-      }
+      Responses.check(step);
       created.add(FromWire.stat(step.getAttributes()));
     }
     return created;

@@ -3,7 +3,7 @@ package io.sandstore.block;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.replication.Cluster;
-import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Outcome;
@@ -41,10 +41,7 @@ final class BlockIds {
             Command.newBuilder()
                 .setAllocateBlocks(AllocateBlocks.newBuilder().setCount(RANGE))
                 .build();
-        Outcome outcome = cluster.mutate(command, deadline);
-        if (outcome.hasFault()) {
-          throw PosixException.of(outcome.getFault());
-        }
+        Outcome outcome = Responses.check(cluster.mutate(command, deadline));
         next = outcome.getValue();
         end = next + RANGE;
         takenAt = askedAt; // not before: else the old ones would do for another while

@@ -5,12 +5,11 @@ import io.sandstore.host.Host;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.Configurations;
-import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.AddHolder;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Member;
-import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -105,9 +104,6 @@ final class LocalMember {
   }
 
   void propose(Command.Builder command) throws IOException, InterruptedException {
-    Outcome outcome = cluster.mutate(command.build(), clock.deadline(COMMAND_LIMIT));
-    if (outcome.hasFault()) {
-      throw PosixException.of(outcome.getFault());
-    }
+    Responses.check(cluster.mutate(command.build(), clock.deadline(COMMAND_LIMIT)));
   }
 }

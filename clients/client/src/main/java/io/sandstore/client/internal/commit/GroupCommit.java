@@ -5,6 +5,7 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
@@ -115,10 +116,7 @@ public final class GroupCommit {
     try {
       Outcome outcome =
           lane.await(new Waiting(new CompoundPacker.Item(caller, step), new CompletableFuture<>()));
-      if (outcome.hasFault()) {
-        throw PosixException.of(outcome.getFault());
-      }
-      return outcome;
+      return Responses.check(outcome);
     } catch (ExecutionException e) {
       if (e.getCause() instanceof PosixException rejection) {
         throw PosixException.of(rejection.fault());

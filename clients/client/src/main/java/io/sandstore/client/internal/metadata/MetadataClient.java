@@ -18,6 +18,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
@@ -160,7 +161,7 @@ public final class MetadataClient implements Requester {
       if (response.header().getAnswer().hasFault()) {
         response.close();
       }
-      throwIfFault(response.header().getAnswer());
+      Responses.check(response.header().getAnswer());
       return response;
     } catch (InterruptedException e) {
       throw interrupted(e);
@@ -254,7 +255,7 @@ public final class MetadataClient implements Requester {
     }
     try (Frame response =
         cache.lease(prepare(Ask.newBuilder().setQuery(query)), cluster.deadline())) {
-      return throwIfFault(response.header().getAnswer());
+      return Responses.check(response.header().getAnswer());
     } catch (InterruptedException e) {
       throw interrupted(e);
     }
@@ -272,9 +273,9 @@ public final class MetadataClient implements Requester {
     }
     WriteBackCache writeBack = enabledWriteBack.get();
     if (writeBack == null) {
-      return throwIfFault(ask(built));
+      return Responses.check(ask(built));
     }
-    return throwIfFault(writeBack.query(built, () -> Waits.interruptibly(() -> ask(built))));
+    return Responses.check(writeBack.query(built, () -> Waits.interruptibly(() -> ask(built))));
   }
 
   /** Adds the credentials, and waits for commands whose outcome the query must reflect. */
@@ -298,7 +299,7 @@ public final class MetadataClient implements Requester {
     Optional<Answer> answer =
         readCache(
             Duration.ZERO, view -> CachedQueries.answer(view, query, credentials, clock.nanos()));
-    return answer.isPresent() ? Optional.of(throwIfFault(answer.get())) : answer;
+    return answer.isPresent() ? Optional.of(Responses.check(answer.get())) : answer;
   }
 
   /** As {@link CacheSession#read}, with local changes applied. */
@@ -308,13 +309,6 @@ public final class MetadataClient implements Requester {
       return writeBack.read(margin, reader);
     }
     return cache.read(margin, reader::apply);
-  }
-
-  private static Answer throwIfFault(Answer response) throws PosixException {
-    if (response.hasFault()) {
-      throw PosixException.of(response.getFault());
-    }
-    return response;
   }
 
   // --- Commands ---

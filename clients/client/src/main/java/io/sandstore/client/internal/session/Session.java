@@ -7,6 +7,7 @@ import io.sandstore.client.internal.transport.Moment;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.CloseSession;
 import io.sandstore.wire.Command;
@@ -164,9 +165,7 @@ public final class Session {
           host.clock().sleep(RETRY);
           continue;
         }
-        if (outcome.hasFault()) {
-          throw PosixException.of(outcome.getFault());
-        }
+        Responses.check(outcome);
         applied = !outcome.hasStepFault() || outcome.getValue() > 0;
         return outcome;
       } finally {
@@ -295,10 +294,7 @@ public final class Session {
     note();
     OpenSession op = OpenSession.newBuilder().setNonce(nonce).build();
     Outcome outcome = send(request(Command.newBuilder().setOpenSession(op)), deadline);
-    if (outcome.hasFault()) {
-      throw PosixException.of(outcome.getFault());
-    }
-    return outcome.getValue();
+    return Responses.check(outcome).getValue();
   }
 
   /** Has the cluster forget this client; if that cannot be said now, it will by itself. */

@@ -13,6 +13,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.UntrustedException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
@@ -254,9 +255,7 @@ public final class ClusterClient implements Closeable {
     Query.Builder any = Query.newBuilder().setStatFs(StatFs.getDefaultInstance());
     Answer answer =
         call(Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any)), deadline).getAnswer();
-    if (answer.hasFault()) {
-      throw PosixException.of(answer.getFault());
-    }
+    Responses.check(answer);
   }
 
   /** True if who orders commands, as far as is known, lets clients keep answers. */

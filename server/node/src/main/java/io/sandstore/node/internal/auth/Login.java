@@ -9,6 +9,7 @@ import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Token;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
@@ -132,9 +133,7 @@ public final class Login {
 
   /** One of no kind if there is none. */
   private static Account first(Answer answer) throws PosixException {
-    if (answer.hasFault()) {
-      throw PosixException.of(answer.getFault());
-    }
+    Responses.check(answer);
     return answer.getAccountsCount() == 0 ? Account.getDefaultInstance() : answer.getAccounts(0);
   }
 

@@ -18,6 +18,7 @@ import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Route;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.CacheUse;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
@@ -524,10 +525,6 @@ public final class Evictor extends PeriodicJob {
 
   private Outcome propose(Command.Builder command) throws IOException, InterruptedException {
     Duration limit = waiter.map(deadline -> deadline.leftAtMost(LIMIT)).orElse(LIMIT);
-    Outcome outcome = cluster.mutate(command.build(), clock.deadline(limit));
-    if (outcome.hasFault()) {
-      throw PosixException.of(outcome.getFault());
-    }
-    return outcome;
+    return Responses.check(cluster.mutate(command.build(), clock.deadline(limit)));
   }
 }

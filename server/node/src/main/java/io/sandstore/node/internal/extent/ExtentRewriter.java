@@ -5,11 +5,10 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compact;
-import io.sandstore.wire.Outcome;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
@@ -151,10 +150,7 @@ public final class ExtentRewriter extends PeriodicJob {
           case COMPACT -> blocks.writeCompacted(data, clock.deadline(CALL_LIMIT));
         };
     for (Command command : plan.commands(moves, stored, length)) {
-      Outcome outcome = cluster.mutate(command, clock.deadline(CALL_LIMIT));
-      if (outcome.hasFault()) {
-        throw PosixException.of(outcome.getFault());
-      }
+      Responses.check(cluster.mutate(command, clock.deadline(CALL_LIMIT)));
     }
   }
 }

@@ -8,6 +8,7 @@ import io.sandstore.node.Build;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
@@ -153,10 +154,7 @@ public final class LevelRaise {
           "cannot raise the feature level from %d to %d while %s"
               .formatted(level, survey.newest(), survey.describe()));
     }
-    Outcome outcome = raise(members, survey.newest(), deadline);
-    if (outcome.hasFault()) {
-      throw PosixException.of(outcome.getFault());
-    }
+    Outcome outcome = Responses.check(raise(members, survey.newest(), deadline));
     return Math.toIntExact(outcome.getValue());
   }
 

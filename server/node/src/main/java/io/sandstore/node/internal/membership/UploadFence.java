@@ -4,7 +4,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.node.internal.maintenance.BlockHolds;
 import io.sandstore.replication.Cluster;
-import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Member;
@@ -53,10 +53,7 @@ public final class UploadFence {
     List<Long> ids = draining.stream().map(Member::getId).toList();
     fences.keySet().retainAll(ids);
     if (fences.size() < ids.size()) {
-      Outcome next = cluster.mutate(NEXT_BLOCK, deadline);
-      if (next.hasFault()) {
-        throw PosixException.of(next.getFault());
-      }
+      Outcome next = Responses.check(cluster.mutate(NEXT_BLOCK, deadline));
       Fence fence = new Fence(next.getValue(), clock.deadline(REPORTED_WITHIN));
       ids.forEach(id -> fences.putIfAbsent(id, fence));
     }
