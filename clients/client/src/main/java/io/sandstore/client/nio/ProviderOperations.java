@@ -60,10 +60,10 @@ import org.jspecify.annotations.Nullable;
  * Implements the operations of {@link FileSystemProvider}, which documents them, and tracks the
  * open file systems. Thread-safe.
  *
- * <p>This class is public only so that the provider in the parent package can delegate to it. It is
- * not supported API.
+ * <p>This class is public only so that the provider in the parent package can extend it. It is not
+ * supported API.
  */
-public final class ProviderOperations {
+public class ProviderOperations extends FileSystemProvider {
 
   /** The URI scheme. */
   public static final String SCHEME = "sand";
@@ -92,22 +92,28 @@ public final class ProviderOperations {
         throws IOException;
   }
 
-  private final FileSystemProvider provider;
+  private final @Nullable FileSystemProvider provider;
   private final Function<SandstoreClient, ClientAccess> accessFactory;
   private final Map<String, SandFileSystem> open = new ConcurrentHashMap<>();
 
   /**
-   * @param provider the value of {@link FileSystem#provider} for the file systems opened here
+   * @param provider the value of {@link FileSystem#provider} for its file systems, or null for this
    * @param accessFactory called once for each client of a file system
    */
   public ProviderOperations(
-      FileSystemProvider provider, Function<SandstoreClient, ClientAccess> accessFactory) {
+      @Nullable FileSystemProvider provider,
+      Function<SandstoreClient, ClientAccess> accessFactory) {
     this.provider = provider;
     this.accessFactory = accessFactory;
   }
 
   FileSystemProvider provider() {
-    return provider;
+    return provider == null ? this : provider;
+  }
+
+  @Override
+  public String getScheme() {
+    return SCHEME;
   }
 
   // --- File systems ---
@@ -124,6 +130,14 @@ public final class ProviderOperations {
     return authority;
   }
 
+  /**
+   * Opens a file system.
+   *
+   * @param env {@code "as"} is the identity to act for ({@link SandstoreClient#as}): an {@link
+   *     Identity}, or a string for {@link Identity#parse}. Without it, no permissions are checked.
+   * @throws IllegalArgumentException if {@code "as"} has any other value
+   */
+  @Override
   public FileSystem newFileSystem(URI uri, Map<String, ?> env) {
     String authority = authority(uri);
     @Nullable Identity as = identity(env.get(AS));
@@ -152,6 +166,7 @@ public final class ProviderOperations {
     return new SandFileSystem(this, authority, client, accessFactory);
   }
 
+  @Override
   public FileSystem getFileSystem(URI uri) {
     SandFileSystem found = open.get(authority(uri));
     if (found == null) {
@@ -164,6 +179,7 @@ public final class ProviderOperations {
     open.remove(fileSystem.authority(), fileSystem);
   }
 
+  @Override
   public Path getPath(URI uri) {
     SandFileSystem fileSystem =
         open.computeIfAbsent(authority(uri), address -> create(address, null));
@@ -173,12 +189,14 @@ public final class ProviderOperations {
 
   // --- Files ---
 
+  @Override
   public SeekableByteChannel newByteChannel(
       Path path, Set<? extends OpenOption> options, FileAttribute<?>... attributes)
       throws IOException {
     return newFileChannel(path, options, attributes);
   }
 
+  @Override
   public FileChannel newFileChannel(
       Path path, Set<? extends OpenOption> options, FileAttribute<?>... attributes)
       throws IOException {
@@ -268,6 +286,7 @@ public final class ProviderOperations {
     }
   }
 
+  @Override
   public AsynchronousFileChannel newAsynchronousFileChannel(
       Path path,
       Set<? extends OpenOption> options,
@@ -282,6 +301,12 @@ public final class ProviderOperations {
         channel, executor == null ? Thread::startVirtualThread : executor);
   }
 
+  /**
+   * Returns a stream whose {@code flush} and {@code close} make all written data durable and
+   * visible, like {@link SandFile#fsync}. Each flush waits for an fsync on a majority of disks, a
+   * millisecond or more, and adds an extent to the file, so flushing every line is slow.
+   */
+  @Override
   public OutputStream newOutputStream(Path path, OpenOption... options) throws IOException {
     Set<OpenOption> all = new HashSet<>(List.of(options));
     if (all.contains(StandardOpenOption.READ)) {
@@ -343,12 +368,14 @@ public final class ProviderOperations {
     return mode;
   }
 
+  @Override
   public void createDirectory(Path path, FileAttribute<?>... attributes) throws IOException {
     SandPath sand = cast(path);
     int mode = mode(attributes, 0755);
     sand.run(() -> sand.client().mkdir(sand.inCluster(), mode));
   }
 
+  @Override
   public void createSymbolicLink(Path link, Path target, FileAttribute<?>... attributes)
       throws IOException {
     SandPath sand = cast(link);
@@ -360,6 +387,8 @@ public final class ProviderOperations {
     sand.run(() -> sand.client().symlink(text, sand.inCluster()));
   }
 
+  /** Creates a hard link. If {@code existing} is a symbolic link, it is not followed. */
+  @Override
   public void createLink(Path link, Path existing) throws IOException {
     SandPath name = cast(link);
     SandPath sand = cast(existing);
@@ -376,6 +405,7 @@ public final class ProviderOperations {
     }
   }
 
+  @Override
   public Path readSymbolicLink(Path link) throws IOException {
     SandPath sand = cast(link);
     return new SandPath(sand.sand(), target(sand));
@@ -393,6 +423,7 @@ public final class ProviderOperations {
     }
   }
 
+  @Override
   public void delete(Path path) throws IOException {
     delete(cast(path));
   }
@@ -411,6 +442,7 @@ public final class ProviderOperations {
         });
   }
 
+  @Override
   public DirectoryStream<Path> newDirectoryStream(
       Path directory, DirectoryStream.Filter<? super Path> filter) throws IOException {
     SandPath sand = cast(directory);
@@ -418,14 +450,17 @@ public final class ProviderOperations {
     return new SandDirectoryStream(sand, opened, filter);
   }
 
+  @Override
   public void copy(Path source, Path target, CopyOption... options) throws IOException {
     Transfer.copy(cast(source), cast(target), options);
   }
 
+  @Override
   public void move(Path source, Path target, CopyOption... options) throws IOException {
     Transfer.move(cast(source), cast(target), options);
   }
 
+  @Override
   public boolean isSameFile(Path one, Path other) throws IOException {
     if (one.equals(other)) {
       return true;
@@ -439,15 +474,22 @@ public final class ProviderOperations {
     return sand.sand().sameCluster(p.sand()) && ours.fileKey().equals(theirs.fileKey());
   }
 
+  @Override
   public boolean isHidden(Path path) {
     Path name = path.getFileName();
     return name != null && name.toString().startsWith(".");
   }
 
+  @Override
   public FileStore getFileStore(Path path) {
     return new SandFileStore(cast(path).sand());
   }
 
+  /**
+   * Checks the permissions of the file system's identity. Without an identity, all access to an
+   * existing file is allowed, except that execution needs an execute bit, as for root on Linux.
+   */
+  @Override
   public void checkAccess(Path path, AccessMode... modes) throws IOException {
     SandPath sand = cast(path);
     if (modes.length > 0) {
@@ -484,6 +526,7 @@ public final class ProviderOperations {
     return !Arrays.asList(options).contains(LinkOption.NOFOLLOW_LINKS);
   }
 
+  @Override
   public <V extends FileAttributeView> @Nullable V getFileAttributeView(
       Path path, Class<V> type, LinkOption... options) {
     SandPath sand = cast(path);
@@ -506,6 +549,7 @@ public final class ProviderOperations {
     return new SandAttributes.View("unix", sand, sand::place, follow(options));
   }
 
+  @Override
   public <A extends BasicFileAttributes> A readAttributes(
       Path path, Class<A> type, LinkOption... options) throws IOException {
     if (type != BasicFileAttributes.class && type != PosixFileAttributes.class) {
@@ -514,11 +558,13 @@ public final class ProviderOperations {
     return type.cast(attributes(cast(path), follow(options)));
   }
 
+  @Override
   public Map<String, Object> readAttributes(Path path, String wanted, LinkOption... options)
       throws IOException {
     return NamedAttributes.read(wanted, unixView(path, options));
   }
 
+  @Override
   public void setAttribute(
       Path path, String attribute, @Nullable Object value, LinkOption... options)
       throws IOException {
