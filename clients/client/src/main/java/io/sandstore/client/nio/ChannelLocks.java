@@ -1,8 +1,6 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.client.SandFile;
 import java.io.IOException;
-import java.nio.channels.AsynchronousFileChannel;
 import java.nio.channels.Channel;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
@@ -13,7 +11,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Locks that channels of one file system have or wait for. A program that asks for one that it has
@@ -27,26 +24,18 @@ final class ChannelLocks {
   /** A lock of a channel's file. */
   final class Lock extends FileLock {
     private final SandFileChannel owner;
-    private final @Nullable AsynchronousFileChannel through;
-    private final SandFile file;
+    private final Channel through;
     private boolean released;
 
-    private Lock(
-        SandFileChannel owner,
-        @Nullable AsynchronousFileChannel through,
-        SandFile file,
-        long start,
-        long size,
-        boolean shared) {
+    private Lock(SandFileChannel owner, Channel through, long start, long size, boolean shared) {
       super((FileChannel) owner, start, size, shared);
       this.owner = owner;
       this.through = through;
-      this.file = file;
     }
 
     @Override
     public Channel acquiredBy() {
-      return through == null ? owner : through;
+      return through;
     }
 
     @Override
@@ -60,7 +49,7 @@ final class ChannelLocks {
         throw new ClosedChannelException();
       }
       if (!released) {
-        file.unlock(position(), size());
+        owner.file.unlock(position(), size());
         released = true;
         drop(this);
       }
@@ -74,17 +63,11 @@ final class ChannelLocks {
    * @throws OverlappingFileLockException if this program has or waits for one that overlaps it
    * @throws IllegalArgumentException if it is no range
    */
-  Lock claim(
-      SandFileChannel owner,
-      @Nullable AsynchronousFileChannel through,
-      SandFile file,
-      long start,
-      long size,
-      boolean shared) {
+  Lock claim(SandFileChannel owner, Channel through, long start, long size, boolean shared) {
     long bytes = size == 0 && start >= 0 ? Long.MAX_VALUE - start : size;
-    Lock claimed = new Lock(owner, through, file, start, bytes, shared);
+    Lock claimed = new Lock(owner, through, start, bytes, shared);
     synchronized (byInode) {
-      List<Lock> others = byInode.computeIfAbsent(file.inode(), inode -> new ArrayList<>());
+      List<Lock> others = byInode.computeIfAbsent(owner.file.inode(), _ -> new ArrayList<>());
       if (others.stream().anyMatch(other -> other.overlaps(start, bytes))) {
         throw new OverlappingFileLockException();
       }
@@ -95,7 +78,7 @@ final class ChannelLocks {
 
   /** It was given up, or never came. */
   void drop(Lock lock) {
-    dropIf(lock.file.inode(), lock::equals);
+    dropIf(lock.owner.file.inode(), lock::equals);
   }
 
   /** A channel is closed. */

@@ -2,6 +2,7 @@ package io.sandstore.client.nio;
 
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandDirectory;
+import io.sandstore.client.internal.DirectoryCursor;
 import java.io.IOException;
 import java.nio.channels.SeekableByteChannel;
 import java.nio.file.ClosedDirectoryStreamException;
@@ -16,7 +17,6 @@ import java.nio.file.SecureDirectoryStream;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.FileAttributeView;
 import java.util.Iterator;
-import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -28,13 +28,11 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("IterableAndIterator") // handed out once
 final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator<Path> {
 
-  private static final int PAGE = 1000;
-
   private final SandPath path;
   private final SandDirectory directory;
   private final DirectoryStream.Filter<? super Path> filter;
-  private DirectoryPage page;
-  private int next;
+  private final DirectoryCursor entries;
+  private DirectoryPage.@Nullable Entry first;
   private @Nullable Path ahead;
   private boolean taken;
   private volatile boolean closed;
@@ -48,7 +46,13 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
     this.path = path;
     this.directory = directory;
     this.filter = filter;
-    this.page = path.call(() -> directory.readdir("", PAGE));
+    this.entries =
+        new DirectoryCursor(
+            (after, limit) -> {
+              path.client(); // Fails if the file system is closed.
+              return path.call(() -> directory.readdir(after, limit));
+            });
+    this.first = entries.next(); // An unreadable directory fails when it is opened.
   }
 
   // --- Names ---
@@ -65,32 +69,19 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
   @Override
   public boolean hasNext() {
     try {
-      while (ahead == null && !closed && advance()) {
-        // Until one passes the filter.
+      while (ahead == null && !closed) {
+        DirectoryPage.Entry entry = first == null ? entries.next() : first;
+        first = null;
+        if (entry == null) {
+          break;
+        }
+        Path candidate = path.resolve(new SandPath(path.sand(), entry.name()));
+        ahead = filter.accept(candidate) ? candidate : null;
       }
     } catch (IOException e) {
       throw new DirectoryIteratorException(e);
     }
     return ahead != null;
-  }
-
-  private boolean advance() throws IOException {
-    List<DirectoryPage.Entry> entries = page.entries();
-    if (next == entries.size()) {
-      if (!page.more()) {
-        return false;
-      }
-      checkFileSystemOpen();
-      String after = entries.getLast().name();
-      page = path.call(() -> directory.readdir(after, PAGE));
-      next = 0;
-      return true;
-    }
-    Path candidate = path.resolve(new SandPath(path.sand(), entries.get(next++).name()));
-    if (filter.accept(candidate)) {
-      ahead = candidate;
-    }
-    return true;
   }
 
   @Override
@@ -108,21 +99,13 @@ final class SandDirectoryStream implements SecureDirectoryStream<Path>, Iterator
     closed = true;
   }
 
-  private void checkFileSystemOpen() {
-    path.client();
-  }
-
   // --- What is in it ---
 
-  private void checkOpen() {
-    checkFileSystemOpen();
+  private Place place(Path inside) {
+    path.client(); // Fails if the file system is closed.
     if (closed) {
       throw new ClosedDirectoryStreamException();
     }
-  }
-
-  private Place place(Path inside) {
-    checkOpen();
     return new Place(directory, SandPath.cast(inside).toString());
   }
 

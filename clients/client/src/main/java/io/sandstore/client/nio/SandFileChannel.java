@@ -12,7 +12,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.AsynchronousCloseException;
-import java.nio.channels.AsynchronousFileChannel;
+import java.nio.channels.Channel;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
@@ -52,7 +52,7 @@ final class SandFileChannel extends FileChannel {
   private static final long PROGRAM = -1;
 
   private final Consumer<SandFileChannel> onClose;
-  private final SandFile file;
+  final SandFile file;
   private final boolean readable;
   private final boolean sync;
   private final ChannelLocks locks;
@@ -438,28 +438,27 @@ final class SandFileChannel extends FileChannel {
 
   @Override
   public FileLock lock(long position, long size, boolean shared) throws IOException {
-    return lock(claim(position, size, shared, null));
+    return lock(claim(position, size, shared, this));
   }
 
   @Override
   public @Nullable FileLock tryLock(long position, long size, boolean shared) throws IOException {
-    return tryLock(claim(position, size, shared, null));
+    return tryLock(claim(position, size, shared, this));
   }
 
   /**
    * Notes a lock before it is asked for.
    *
-   * @param through by which it is asked for, if it is not this channel
+   * @param through this channel, or the asynchronous one that wraps it
    */
-  ChannelLocks.Lock claim(
-      long position, long size, boolean shared, @Nullable AsynchronousFileChannel through)
+  ChannelLocks.Lock claim(long position, long size, boolean shared, Channel through)
       throws ClosedChannelException {
     if (shared) {
       checkReadable();
     } else {
       checkWritable();
     }
-    return locks.claim(this, through, file, position, size, shared);
+    return locks.claim(this, through, position, size, shared);
   }
 
   /** Waits for a lock. An interrupt ends the wait and leaves the channel open. */
