@@ -127,7 +127,6 @@ final class Fuse {
 
   static final int S_IFMT = 0170000;
   static final int S_IFSOCK = 0140000;
-  static final int S_IFLNK = 0120000;
   static final int S_IFREG = 0100000;
   static final int S_IFBLK = 0060000;
   static final int S_IFDIR = 0040000;

@@ -1,6 +1,7 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.internal.transport.FromWire;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -97,7 +98,7 @@ final class OpenDirectory {
       DirectoryPage.Entry entry = page.get((int) i - pageStart);
       long next = i + DOTS + 1;
       if (!Replies.putName(
-          out, entry.stat().inode(), next, Replies.mode(entry.stat()), entry.name())) {
+          out, entry.stat().inode(), next, FromWire.unixMode(entry.stat()), entry.name())) {
         break;
       }
     }

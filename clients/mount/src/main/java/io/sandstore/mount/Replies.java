@@ -1,6 +1,7 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.transport.FromWire;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -27,20 +28,6 @@ final class Replies {
     return ByteBuffer.allocate(bytes).order(ByteOrder.nativeOrder());
   }
 
-  static int mode(FileStat stat) {
-    int type =
-        switch (stat.type()) {
-          case FILE -> Fuse.S_IFREG;
-          case DIRECTORY -> Fuse.S_IFDIR;
-          case SYMLINK -> Fuse.S_IFLNK;
-          case FIFO -> Fuse.S_IFIFO;
-          case SOCKET -> Fuse.S_IFSOCK;
-          case CHARACTER_DEVICE -> Fuse.S_IFCHR;
-          case BLOCK_DEVICE -> Fuse.S_IFBLK;
-        };
-    return type | (stat.mode() & 07777);
-  }
-
   /** fuse_attr. */
   private static void put(ByteBuffer out, Attributes attributes) {
     FileStat stat = attributes.stat;
@@ -53,7 +40,7 @@ final class Replies {
         .putInt(nanos(stat.atimeMs(), stat.atimeNs()))
         .putInt(nanos(stat.mtimeMs(), stat.mtimeNs()))
         .putInt(nanos(stat.ctimeMs(), stat.ctimeNs()))
-        .putInt(mode(stat))
+        .putInt(FromWire.unixMode(stat))
         .putInt(stat.links())
         .putInt(stat.uid())
         .putInt(stat.gid())

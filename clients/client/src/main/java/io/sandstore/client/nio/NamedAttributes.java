@@ -1,5 +1,6 @@
 package io.sandstore.client.nio;
 
+import io.sandstore.client.internal.transport.FromWire;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.attribute.FileTime;
@@ -43,7 +44,7 @@ final class NamedAttributes {
       with(
           POSIX,
           Map.of(
-              "mode", SandAttributes::unixMode,
+              "mode", a -> FromWire.unixMode(a.stat()),
               "ino", a -> a.stat().inode(),
               "dev", a -> 0L,
               "rdev", a -> a.stat().device(),

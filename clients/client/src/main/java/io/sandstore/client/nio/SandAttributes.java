@@ -95,21 +95,6 @@ record SandAttributes(FileStat stat) implements PosixFileAttributes {
     return stat.inode();
   }
 
-  /** Permissions and the kind of file, as st_mode has them. */
-  int unixMode() {
-    int kind =
-        switch (stat.type()) {
-          case FILE -> 0100000;
-          case DIRECTORY -> 0040000;
-          case SYMLINK -> 0120000;
-          case FIFO -> 0010000;
-          case SOCKET -> 0140000;
-          case CHARACTER_DEVICE -> 0020000;
-          case BLOCK_DEVICE -> 0060000;
-        };
-    return kind | stat.mode();
-  }
-
   /**
    * Reads and changes the attributes of one path, or of what it leads to.
    *
