@@ -11,12 +11,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
 
 /**
  * A command that runs with a client of one cluster. Paths in the cluster are absolute; a missing
  * '/' in front is added.
  */
 public abstract class FileCommand implements Callable<Integer> {
+
+  /** A command whose arguments are all paths or patterns. */
+  public abstract static class OnPaths extends FileCommand {
+    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
+    public List<String> paths = List.of();
+  }
 
   @Mixin public final Target target = new Target();
 

@@ -114,10 +114,7 @@ public final class FileCommands {
     }
   }
 
-  public static final class Stat extends FileCommand {
-    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
-    List<String> paths = List.of();
-
+  public static final class Stat extends FileCommand.OnPaths {
     @Option(names = "--json", description = "print one JSON object per line")
     boolean json;
 
@@ -135,10 +132,7 @@ public final class FileCommands {
     }
   }
 
-  public static final class Cat extends FileCommand {
-    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
-    List<String> paths = List.of();
-
+  public static final class Cat extends FileCommand.OnPaths {
     @Override
     protected void run(SandstoreClient client) throws IOException {
       byte[] bytes = new byte[1 << 20];
@@ -207,10 +201,7 @@ public final class FileCommands {
 
   @Command(
       description = "A PATH that exists is taken literally; otherwise it is expanded as a pattern.")
-  public static final class Rm extends FileCommand {
-    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
-    List<String> paths = List.of();
-
+  public static final class Rm extends FileCommand.OnPaths {
     @Option(names = "-r", description = "remove directories recursively")
     boolean recursive;
 

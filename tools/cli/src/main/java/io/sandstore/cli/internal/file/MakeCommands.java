@@ -110,10 +110,7 @@ public final class MakeCommands {
       description =
           "Missing files are created unless -c is given. Without -d or -r, the timestamps "
               + "are set to this machine's current time.")
-  public static final class Touch extends FileCommand {
-    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
-    List<String> paths = List.of();
-
+  public static final class Touch extends FileCommand.OnPaths {
     @Option(names = "-a", description = "change only the access time")
     boolean accessOnly;
 

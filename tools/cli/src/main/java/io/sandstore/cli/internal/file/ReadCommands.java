@@ -16,7 +16,6 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
 /** Parts of files. */
 public final class ReadCommands {
@@ -51,10 +50,7 @@ public final class ReadCommands {
   }
 
   /** What both have. */
-  abstract static class Part extends FileCommand {
-    @Parameters(arity = "1..*", paramLabel = "PATH", description = "paths or patterns")
-    List<String> paths = List.of();
-
+  abstract static class Part extends FileCommand.OnPaths {
     @Option(
         names = {"-n", "--lines"},
         paramLabel = "LINES",

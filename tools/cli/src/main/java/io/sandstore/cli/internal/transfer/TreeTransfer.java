@@ -154,7 +154,6 @@ public final class TreeTransfer {
     List<Item> directories = new ArrayList<>();
     List<Item> files = new ArrayList<>();
     List<String> skipped = new ArrayList<>();
-    long bytes = 0;
     try (Stream<Path> all = Files.walk(root)) {
       for (Path path : (Iterable<Path>) all.sorted()::iterator) {
         String relative = text(root.relativize(path));
@@ -163,9 +162,7 @@ public final class TreeTransfer {
         } else if (Files.isDirectory(path)) {
           directories.add(item(relative, path, ""));
         } else if (Files.isRegularFile(path)) {
-          Item file = item(relative, path, "");
-          files.add(file);
-          bytes += file.size;
+          files.add(item(relative, path, ""));
         } else {
           skipped.add(relative);
         }
@@ -173,7 +170,7 @@ public final class TreeTransfer {
     } catch (UncheckedIOException e) {
       throw e.getCause(); // of a directory that cannot be read, or lies too deep
     }
-    return new Plan(directories, files, skipped, bytes);
+    return new Plan(directories, files, skipped, files.stream().mapToLong(Item::size).sum());
   }
 
   /**
