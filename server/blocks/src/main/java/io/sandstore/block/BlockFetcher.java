@@ -95,11 +95,9 @@ final class BlockFetcher {
     List<T> done = new ArrayList<>();
     for (CompletableFuture<List<T>> share : shares) {
       var limit = BlockReader.FETCH_LIMIT.multipliedBy(PARALLEL + items.size() / threads);
-      if (Waits.succeeds(local.clock, share, limit)) {
-        done.addAll(share.join());
-      } else {
-        log.debug("fetching {} blocks timed out", items.size());
-      }
+      Waits.result(local.clock, share, limit)
+          .ifPresentOrElse(
+              done::addAll, () -> log.debug("fetching {} blocks timed out", items.size()));
     }
     return done;
   }

@@ -103,7 +103,7 @@ final class PeerSpace {
     Map<Long, BlockSpace> responses = new HashMap<>();
     Map<Long, Deadline> failures = new HashMap<>();
     for (Map.Entry<Long, CompletableFuture<BlockSpace>> call : calls.entrySet()) {
-      if (Waits.succeeds(local.clock, call.getValue(), limit.left())) {
+      if (Waits.result(local.clock, call.getValue(), limit.left()).isPresent()) {
         responses.put(call.getKey(), call.getValue().join());
       } else {
         failures.put(

@@ -211,9 +211,8 @@ public final class StatusReport {
     }
     Map<String, NodeStatus> statuses = new TreeMap<>();
     for (var answer : answers.entrySet()) {
-      if (Waits.succeeds(host.clock(), answer.getValue(), limit.left())) {
-        statuses.put(answer.getKey(), answer.getValue().join());
-      }
+      Waits.result(host.clock(), answer.getValue(), limit.left())
+          .ifPresent(status -> statuses.put(answer.getKey(), status));
     }
     return statuses;
   }

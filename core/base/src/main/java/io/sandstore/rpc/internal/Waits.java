@@ -5,6 +5,7 @@ import io.sandstore.host.Host;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -57,6 +58,21 @@ public final class Waits {
               }
             });
     return done;
+  }
+
+  /**
+   * Returns nothing after a timeout or a checked failure. Any other failure is a bug, and throws.
+   */
+  public static <T> Optional<T> result(Clock clock, CompletableFuture<T> call, Duration limit)
+      throws InterruptedException {
+    try {
+      return Optional.of(clock.await(call, limit));
+    } catch (ExecutionException | TimeoutException e) {
+      if (e.getCause() instanceof RuntimeException || e.getCause() instanceof Error) {
+        throw new IllegalStateException(e.getCause());
+      }
+      return Optional.empty();
+    }
   }
 
   /** Returns false if the future fails, or is still incomplete after the time limit. */

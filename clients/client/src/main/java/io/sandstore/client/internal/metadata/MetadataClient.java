@@ -214,7 +214,7 @@ public final class MetadataClient implements Requester {
         return cached.get();
       }
     }
-    if (!after.isEmpty() || !cache.policy().leasesListing(inode)) {
+    if (cache.isEnabled() || !after.isEmpty() || !cache.policy().leasesListing(inode)) {
       return readdir(location(inode), after, limit);
     }
     DirectoryPage all = FromWire.page(queryAndLease(listing(location(inode), "", 0)));

@@ -56,8 +56,6 @@ public record RemovalProbe(Host host, Peers peers) {
                 }
               });
     }
-    return !others.isEmpty()
-        && Waits.succeeds(host.clock(), verdict, deadline.left())
-        && verdict.join();
+    return !others.isEmpty() && Waits.result(host.clock(), verdict, deadline.left()).orElse(false);
   }
 }
