@@ -2,6 +2,7 @@ package io.sandstore.mount;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.host.Clock;
+import io.sandstore.rpc.internal.Waits;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -9,8 +10,6 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,9 +61,8 @@ final class DirectoryEntries {
       return;
     }
     try {
-      clock.await(drop, DROP_WAIT);
-    } catch (TimeoutException | ExecutionException _) {
       // After ESTALE the kernel unlocks and walks the path once more, which waits here again.
+      Waits.succeeds(clock, drop, DROP_WAIT);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -154,7 +154,7 @@ public final class FuseMount implements Closeable {
                 kernel,
                 fd,
                 options,
-                new ShownPlaces(),
+                new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
                 writeBack ? ByteBuffer.allocateDirect(WriteBack.memoryBytes()) : null));
     FuseSession session = new FuseSession(kernel, fd, initFlags(writeBack), operations);
     session.start();

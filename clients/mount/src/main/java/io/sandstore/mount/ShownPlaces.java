@@ -49,11 +49,6 @@ final class ShownPlaces {
     }
   }
 
-  /** On the heap, for a mount that nobody goes on with. */
-  ShownPlaces() {
-    this(ByteBuffer.allocate(BYTES));
-  }
-
   /**
    * A reader was shown all up to a name.
    *

@@ -19,7 +19,7 @@ class OpenDirectoryTest {
   private static final int ENTRY_BYTES = 32;
 
   private final List<WeakReference<String>> listed = new ArrayList<>();
-  private final ShownPlaces places = new ShownPlaces();
+  private final ShownPlaces places = new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES));
   private final OpenDirectory directory = new OpenDirectory(1, this::page, 7, places);
 
   /** Files below this number were deleted. A file's name and its inode are its number. */

@@ -43,11 +43,7 @@ public final class SecretMaintenance {
   private final int prepared;
   private final Consumer<String> report;
 
-  SecretMaintenance(Secrets secrets, int nodes, Consumer<String> report) {
-    this(secrets, nodes, nodes, report);
-  }
-
-  private SecretMaintenance(Secrets secrets, int nodes, int prepared, Consumer<String> report) {
+  SecretMaintenance(Secrets secrets, int nodes, int prepared, Consumer<String> report) {
     this.prepared = prepared;
     this.secrets = secrets;
     this.nodes = nodes;
@@ -65,7 +61,7 @@ public final class SecretMaintenance {
       throw new IllegalArgumentException(
           "this command runs only in a Kubernetes pod; see docs/operations/kubernetes.md");
     }
-    return new SecretMaintenance(new ApiSecrets(instance), nodes, report);
+    return new SecretMaintenance(new ApiSecrets(instance), nodes, nodes, report);
   }
 
   /** Returns a maintenance that issues certificates for this many nodes. Other issuers need not. */

@@ -36,7 +36,7 @@ class SecretMaintenanceTest {
   private static final class Namespace implements Secrets {
     final Map<String, Secret> secrets = new TreeMap<>();
     final List<String> written = new ArrayList<>();
-    final SecretMaintenance maintenance = new SecretMaintenance(this, 1, line -> {});
+    final SecretMaintenance maintenance = new SecretMaintenance(this, 1, 1, line -> {});
 
     @Override
     public Optional<Secret> get(String name) {

@@ -2,6 +2,7 @@ package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.CacheSpace;
+import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.checkpoint.DiskSnapshot;
 import io.sandstore.namespace.internal.checkpoint.DiskTables;
@@ -72,7 +73,7 @@ import java.util.function.Predicate;
  *
  * <p>One thread applies batches; any thread may read. Readers never see a partly applied batch.
  */
-public final class Namespace implements StateMachine, Catalog {
+public final class Namespace implements StateMachine, Catalog, ExpiryView {
 
   /** Maximum file size, low enough that offset arithmetic cannot overflow. */
   public static final long FILE_BYTES_MAX = Limits.FILE_BYTES_MAX;
@@ -442,6 +443,7 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   /** Returns commands that delete snapshots which have expired at a cluster age. */
+  @Override
   public List<DeleteSnapshot> expiredSnapshots(long ageMs) {
     return reading(n -> SnapshotCommands.expired(n, ageMs));
   }
@@ -486,6 +488,7 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   /** Returns the cluster's age, the monotonic time by which last use is recorded. */
+  @Override
   public long ageMs() {
     return reading(n -> n.time.ageMs());
   }
@@ -506,6 +509,7 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   /** Returns true if {@code ReapOrphans} with this time would have an effect. */
+  @Override
   public boolean anyOrphanUnusedSince(long timeMs) {
     return reading(n -> n.orphans.live.values().stream().anyMatch(used -> used < timeMs));
   }
@@ -536,6 +540,7 @@ public final class Namespace implements StateMachine, Catalog {
   }
 
   /** Returns true if {@code ExpireLocks} with this time would have an effect. */
+  @Override
   public boolean anyLockUnusedSince(long timeMs) {
     return reading(n -> n.sessions.anyUnusedSince(timeMs, n.locks::isUsedBy));
   }
@@ -556,6 +561,7 @@ public final class Namespace implements StateMachine, Catalog {
     lockWaits.remove(new Keys.Request(session, ticket), ends);
   }
 
+  @Override
   public boolean anySessionUnusedSince(long timeMs) {
     return reading(n -> n.sessions.anyUnusedSince(timeMs, _ -> true));
   }

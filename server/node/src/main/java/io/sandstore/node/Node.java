@@ -17,7 +17,6 @@ import io.sandstore.node.internal.extent.ExtentRewriter;
 import io.sandstore.node.internal.extent.ExtentView;
 import io.sandstore.node.internal.lease.Leases;
 import io.sandstore.node.internal.maintenance.BlockHolds;
-import io.sandstore.node.internal.maintenance.ExpiryView;
 import io.sandstore.node.internal.maintenance.Housekeeping;
 import io.sandstore.node.internal.maintenance.LevelRaise;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
@@ -247,8 +246,7 @@ public final class Node implements Closeable {
     blocks.connect(namespace, router);
     LevelRaise level = new LevelRaise(clock(), router, namespace, namespace::level, build, outlook);
     Housekeeping chores =
-        new Housekeeping(
-            clock(), router, commands, new ExpiryView(namespace), holds, level, config);
+        new Housekeeping(clock(), router, commands, namespace, holds, level, config);
     Evictor evictor =
         new Evictor(
             host,

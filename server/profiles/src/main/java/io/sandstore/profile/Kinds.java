@@ -1,5 +1,6 @@
 package io.sandstore.profile;
 
+import io.sandstore.block.ReplicatedBlocks;
 import java.util.List;
 
 /** The kinds that a profile can be made of. A new one is added here, and nowhere else. */
@@ -8,7 +9,7 @@ final class Kinds {
   static final List<LogKind> LOGS = List.of(new RaftLogKind(), new ChainLogKind());
 
   static final List<BlockKind> BLOCKS =
-      List.of(new FileBlocks(), new SegmentBlocks(), new MemoryBlocks());
+      List.of(new FileBlocks(), new SegmentBlocks(), new MemoryBlocks(ReplicatedBlocks.COPIES));
 
   private Kinds() {}
 }

@@ -12,10 +12,6 @@ import java.util.Set;
 /** {@code blocks = memory}: each block in the memory of each of its holders, under one cap. */
 record MemoryBlocks(int replicas) implements BlockKind {
 
-  MemoryBlocks() {
-    this(ReplicatedBlocks.COPIES);
-  }
-
   @Override
   public Optional<BlockKind> withReplicas(int count) {
     return Optional.of(new MemoryBlocks(count));

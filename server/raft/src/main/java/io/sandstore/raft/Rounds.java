@@ -87,10 +87,6 @@ final class Rounds {
     }
   }
 
-  private long echoed(long id) {
-    return echoed.getOrDefault(id, 0L);
-  }
-
   /**
    * A member was told to stand for election.
    *
@@ -142,7 +138,8 @@ final class Rounds {
   List<Reader> confirmed() {
     List<Reader> confirmed = new ArrayList<>();
     while (!readsByRound.isEmpty()
-        && membership.quorum(id -> id == self || echoed(id) >= readsByRound.firstKey())) {
+        && membership.quorum(
+            id -> id == self || echoed.getOrDefault(id, 0L) >= readsByRound.firstKey())) {
       confirmed.addAll(readsByRound.pollFirstEntry().getValue());
     }
     return confirmed;

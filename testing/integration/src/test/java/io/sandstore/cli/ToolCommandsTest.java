@@ -696,7 +696,11 @@ class ToolCommandsTest {
     byte[] bytes = TestCluster.content(8, 3_000_000);
     TestCluster.write(client, "/file", bytes);
     Path target = local.resolve("file");
-    TreeTransfer.Item item = new TreeTransfer(client, 1).plan("/file").files().getFirst();
+    TreeTransfer.Item item =
+        new TreeTransfer(client, 1, TreeTransfer.Way.REPLACE, false)
+            .plan("/file")
+            .files()
+            .getFirst();
     Path beside = local.resolve(".sandstore-get-" + TreeTransfer.begun(item, target.toString()));
     Files.write(beside, Arrays.copyOf(bytes, 2_000_000));
     Object key = Files.getAttribute(beside, "unix:ino");
@@ -712,7 +716,7 @@ class ToolCommandsTest {
   void mismatchReturnsTheOffsetOfTheFirstDifference() throws Exception {
     byte[] bytes = TestCluster.content(8, 1_500_000);
     TestCluster.write(client, "/file", bytes);
-    TreeTransfer copy = new TreeTransfer(client, 1);
+    TreeTransfer copy = new TreeTransfer(client, 1, TreeTransfer.Way.REPLACE, false);
     Path file = Files.write(local.resolve("file"), bytes);
     assertThat(copy.mismatch(file, "/file", bytes.length)).isEqualTo(-1);
     for (int length : new int[] {7, bytes.length + 1}) {

@@ -24,7 +24,13 @@ public final class MountGenerations {
     var options = new FuseMount.Options("test", false, false, false);
     var factory =
         (BiFunction<SandstoreClient, NodeIds, Operations>)
-            method.invoke(null, null, -1, options, new ShownPlaces(), writeBackMemory);
+            method.invoke(
+                null,
+                null,
+                -1,
+                options,
+                new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
+                writeBackMemory);
     for (int i = 0; i < clients.length; i++) {
       factory.apply(clients[i], new NodeIds(i)).closeAll();
     }

@@ -37,7 +37,13 @@ public final class RequestServer {
 
   public RequestServer(SandstoreClient client) {
     this.operations =
-        new Operations(client, false, null, new NodeIds(0), new NoKernelCache(), new ShownPlaces());
+        new Operations(
+            client,
+            false,
+            null,
+            new NodeIds(0),
+            new NoKernelCache(),
+            new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)));
   }
 
   public void takeOver(Set<Long> unanswered) throws IOException {

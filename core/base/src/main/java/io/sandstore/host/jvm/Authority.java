@@ -69,10 +69,6 @@ public final class Authority {
   private final Path home;
   private final List<String> hosts;
 
-  private Authority(Path home) {
-    this(home, List.of());
-  }
-
   private Authority(Path home, List<String> hosts) {
     this.home = home;
     this.hosts = List.copyOf(hosts);
@@ -128,7 +124,7 @@ public final class Authority {
           null,
           "is missing; create it with 'sandstore certs create'");
     }
-    return new Authority(home);
+    return new Authority(home, List.of());
   }
 
   /**
@@ -145,7 +141,7 @@ public final class Authority {
     if (isIn(home)) {
       throw new IOException("cannot create the CA: " + home.resolve(FILE) + " already exists");
     }
-    Authority authority = new Authority(home);
+    Authority authority = new Authority(home, List.of());
     authority.addAuthority(name);
     return authority;
   }

@@ -153,7 +153,7 @@ public final class Certificates {
    * @throws IllegalArgumentException with a line that says what is wrong with them
    */
   public Certificates(Path directory) {
-    this(directory, System::nanoTime, InstantSource.system());
+    this(directory, Optional.empty(), System::nanoTime, InstantSource.system(), Tls.BORING_SSL);
   }
 
   /**
@@ -165,16 +165,7 @@ public final class Certificates {
     this(directory, Optional.of(keyFile), System::nanoTime, InstantSource.system(), Tls.BORING_SSL);
   }
 
-  Certificates(Path directory, LongSupplier nanos, InstantSource clock) {
-    this(directory, nanos, clock, Tls.BORING_SSL);
-  }
-
   Certificates(
-      Path directory, LongSupplier nanos, InstantSource clock, Optional<Provider> library) {
-    this(directory, Optional.empty(), nanos, clock, library);
-  }
-
-  private Certificates(
       Path directory,
       Optional<Path> keyFile,
       LongSupplier nanos,

@@ -52,7 +52,7 @@ public final class JvmHost {
         new JvmThreads(),
         new TcpNetwork(new JvmThreads(), buffers, telemetry, certificates),
         own,
-        new JvmMemory(),
+        new JvmMemory(Runtime.getRuntime().maxMemory()),
         telemetry,
         JvmHost::halt);
   }

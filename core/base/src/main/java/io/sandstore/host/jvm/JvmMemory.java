@@ -24,10 +24,6 @@ final class JvmMemory implements Memory {
 
   private final long stateBytesMax;
 
-  JvmMemory() {
-    this(Runtime.getRuntime().maxMemory());
-  }
-
   JvmMemory(long heapBytes) {
     this.stateBytesMax =
         Math.clamp(heapBytes - WORKING_BYTES, heapBytes / 4, (long) (STATE_SHARE * heapBytes));

@@ -60,11 +60,12 @@ class CertificatesTest {
 
   /** As they are seen at another time. */
   private Certificates at(Instant now, Path own) {
-    return new Certificates(own, clock::get, () -> now);
+    return new Certificates(own, Optional.empty(), clock::get, () -> now, Tls.BORING_SSL);
   }
 
   private Certificates in(Path own) {
-    return new Certificates(own, clock::get, InstantSource.system());
+    return new Certificates(
+        own, Optional.empty(), clock::get, InstantSource.system(), Tls.BORING_SSL);
   }
 
   @Test

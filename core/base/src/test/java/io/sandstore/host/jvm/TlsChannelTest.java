@@ -72,6 +72,7 @@ class TlsChannelTest {
     Certificates of(TestCertificates who) {
       return new Certificates(
           who.directory(),
+          Optional.empty(),
           System::nanoTime,
           InstantSource.system(),
           this == JDK ? Optional.empty() : Optional.of(Tls.BORING_SSL.orElseThrow()));

@@ -368,12 +368,8 @@ public final class WriteBackCache implements CacheSession.Owner {
     synchronized (journal) {
       generation = leases.generation();
     }
-    Header response;
-    try {
-      response = cache.call(Header.newBuilder().setAsk(ask), cluster.deadline());
-    } catch (InterruptedException e) {
-      throw Waits.interrupted(e);
-    }
+    Header response =
+        Waits.interruptibly(() -> cache.call(Header.newBuilder().setAsk(ask), cluster.deadline()));
     synchronized (journal) {
       boolean first = leases.grant() == 0;
       if (leases.receive(tenure, caller.credentials(), directory, response.getCacheUpdate())

@@ -35,7 +35,32 @@ import java.util.Set;
 final class FileOperations {
   private FileOperations() {}
 
-  static final class WriteOp extends Operation<Write> {
+  /** A command that changes the data, and possibly the size, of one open file. */
+  abstract static class OnData<T> extends Operation<T> {
+    private final long inode;
+
+    OnData(Command command, T op, FeatureLevel level, long inode, Charge cost) {
+      super(command, op, level, WRITERS, cost);
+      this.inode = inode;
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      user.requireOpen(inode, Access.WRITE);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.inode(inode);
+    }
+
+    @Override
+    public long resizedInode() {
+      return inode;
+    }
+  }
+
+  static final class WriteOp extends OnData<Write> {
     /** Extents that one {@code Write} may name. */
     private static final int EXTENTS_MAX = 8192;
 
@@ -44,7 +69,7 @@ final class FileOperations {
 
     WriteOp(Command command, Write op) {
       Charge cost = grows((long) WRITTEN_BYTES * op.getExtentsCount());
-      super(command, op, FeatureLevel.BEFORE_LEVELS, WRITERS, cost);
+      super(command, op, FeatureLevel.BEFORE_LEVELS, op.getInode(), cost);
     }
 
     @Override
@@ -60,16 +85,6 @@ final class FileOperations {
       }
       checkCount("inline bytes", op.getInlineData().size(), 0, Limits.INLINE_BYTES_MAX);
       checkRange(op.getInlineOffset(), op.getInlineData().size());
-    }
-
-    @Override
-    public void checkScope(Confined user) {
-      user.requireOpen(op.getInode(), Access.WRITE);
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.inode(op.getInode());
     }
 
     @Override
@@ -97,11 +112,6 @@ final class FileOperations {
     }
 
     @Override
-    public long resizedInode() {
-      return op.getInode();
-    }
-
-    @Override
     public boolean hasNewBlocks() {
       return op.getExtentsCount() > 0;
     }
@@ -116,9 +126,9 @@ final class FileOperations {
     }
   }
 
-  static final class AllocateOp extends Operation<Allocate> {
+  static final class AllocateOp extends OnData<Allocate> {
     AllocateOp(Command command, Allocate op) {
-      super(command, op, FeatureLevel.POSIX, WRITERS, adjusts(0));
+      super(command, op, FeatureLevel.POSIX, op.getInode(), adjusts(0));
     }
 
     @Override
@@ -131,16 +141,6 @@ final class FileOperations {
       if (op.getHow() == Allocate.How.UNRECOGNIZED) {
         throw new Refused(Errno.EOPNOTSUPP, Reason.UNKNOWN_ALLOCATE_MODE, op.getHowValue());
       }
-    }
-
-    @Override
-    public void checkScope(Confined user) {
-      user.requireOpen(op.getInode(), Access.WRITE);
-    }
-
-    @Override
-    void footprint(CommandFootprint footprint) {
-      footprint.inode(op.getInode());
     }
 
     @Override
@@ -160,11 +160,6 @@ final class FileOperations {
       if (!op.getKeepSize() && op.getHow() != Allocate.How.PUNCH) {
         quotas.extended(op.getInode(), op.getOffset() + op.getLength(), false);
       }
-    }
-
-    @Override
-    public long resizedInode() {
-      return op.getInode();
     }
   }
 

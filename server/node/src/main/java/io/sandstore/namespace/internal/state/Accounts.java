@@ -14,7 +14,6 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.GetAccounts;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAccount;
-import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -101,10 +100,6 @@ public final class Accounts {
   private Account known(KindCase kind, String name) {
     return find(kind, name)
         .orElseThrow(() -> new Refused(Errno.ENOENT, Reason.NO_SUCH_ACCOUNT, key(kind, name)));
-  }
-
-  private Collection<Account> following(KindCase kind, String name) {
-    return all.live.tailMap(key(kind, name), false).values();
   }
 
   /** The numbers of a user's groups. */
@@ -218,7 +213,7 @@ public final class Accounts {
     KindCase kind = op.getLike().getKindCase();
     Answer.Builder answer = Answer.newBuilder();
     if (op.getFollowing()) {
-      following(kind, op.getLike().getName()).stream()
+      all.live.tailMap(key(kind, op.getLike().getName()), false).values().stream()
           .takeWhile(account -> account.getKindCase() == kind)
           .limit(PAGE)
           .forEach(answer::addAccounts);

@@ -126,11 +126,7 @@ public record Inode(
 
   public Inode tagged(int flags, int project) {
     int newBits = mode() | flags | project << PROJECT_SHIFT;
-    return newBits == bits
-        ? this
-        : new Inode(
-            id, type, newBits, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, parent, target,
-            atimeNs, mtimeNs, device);
+    return newBits == bits ? this : withAccess(newBits, uid, gid, ctimeMs);
   }
 
   /** Returns this inode with one name less, or null if nothing remains of it. */
@@ -233,29 +229,12 @@ public record Inode(
   }
 
   public Inode withLinks(int newLinks, long nowMs) {
-    return new Inode(
-        id, type, bits, uid, gid, size, newLinks, atimeMs, mtimeMs, nowMs, parent, target, atimeNs,
-        mtimeNs, device);
+    return withLinksAndTimes(newLinks, atimeMs, atimeNs, mtimeMs, mtimeNs, nowMs);
   }
 
   /** A directory whose entries changed. */
   public Inode touched(int linkChange, long nowMs) {
-    return new Inode(
-        id,
-        type,
-        bits,
-        uid,
-        gid,
-        size,
-        links + linkChange,
-        atimeMs,
-        nowMs,
-        nowMs,
-        parent,
-        target,
-        atimeNs,
-        0,
-        device);
+    return withLinksAndTimes(links + linkChange, atimeMs, atimeNs, nowMs, 0, nowMs);
   }
 
   /** With all its times. */
@@ -276,41 +255,24 @@ public record Inode(
   }
 
   public Inode withOwner(int newMode, int newUid, int newGid, long nowMs) {
+    return withAccess((bits & ~MODE_MASK) | (newMode & MODE_MASK), newUid, newGid, nowMs);
+  }
+
+  private Inode withAccess(int bits, int uid, int gid, long ctimeMs) {
     return new Inode(
-        id,
-        type,
-        (bits & ~MODE_MASK) | (newMode & MODE_MASK),
-        newUid,
-        newGid,
-        size,
-        links,
-        atimeMs,
-        mtimeMs,
-        nowMs,
-        parent,
-        target,
-        atimeNs,
-        mtimeNs,
-        device);
+        id, type, bits, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, parent, target, atimeNs,
+        mtimeNs, device);
   }
 
   public Inode withTimes(long newAtimeMs, int newAtimeNs, long newMtimeMs, int newMtimeNs) {
+    return withLinksAndTimes(links, newAtimeMs, newAtimeNs, newMtimeMs, newMtimeNs, ctimeMs);
+  }
+
+  private Inode withLinksAndTimes(
+      int links, long atimeMs, int atimeNs, long mtimeMs, int mtimeNs, long ctimeMs) {
     return new Inode(
-        id,
-        type,
-        bits,
-        uid,
-        gid,
-        size,
-        links,
-        newAtimeMs,
-        newMtimeMs,
-        ctimeMs,
-        parent,
-        target,
-        newAtimeNs,
-        newMtimeNs,
-        device);
+        id, type, bits, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, parent, target, atimeNs,
+        mtimeNs, device);
   }
 
   /** Dated now, as far as that is wanted. */

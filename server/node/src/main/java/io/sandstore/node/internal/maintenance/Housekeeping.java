@@ -3,6 +3,7 @@ package io.sandstore.node.internal.maintenance;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.wire.AllocateBlocks;

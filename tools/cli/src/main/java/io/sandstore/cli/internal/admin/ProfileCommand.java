@@ -39,7 +39,7 @@ public final class ProfileCommand {
       try {
         all.add(json(Profile.named(name)));
       } catch (IllegalArgumentException e) {
-        all.add(Map.of("name", name, "refused", describe(e)));
+        all.add(Map.of("name", name, "refused", String.valueOf(e.getMessage())));
       }
     }
     if (json) {
@@ -65,7 +65,8 @@ public final class ProfileCommand {
       Output.json(json(profile));
       return;
     }
-    System.out.println(profile.name() + (blank(profile) ? "" : ": " + profile.description()));
+    String description = profile.description();
+    System.out.println(profile.name() + (description.isEmpty() ? "" : ": " + description));
     System.out.println("\ncomponents");
     profile.parts().forEach(p -> System.out.printf("  %-7s = %s%n", p.key(), p.value()));
     System.out.printf("  profile id on disk and in the cluster: %s%n", profile.id());
@@ -93,10 +94,6 @@ public final class ProfileCommand {
     return value.equals(standard)
         ? "%s %s".formatted(value, meaning)
         : "%s (default %s) %s".formatted(value, standard, meaning);
-  }
-
-  private static boolean blank(Profile profile) {
-    return profile.description().isEmpty();
   }
 
   private static String losses(Profile profile) {
@@ -129,15 +126,11 @@ public final class ProfileCommand {
         NodeConfig.environment(profile);
         System.out.printf("%s: valid; %s%n", name, profile.line());
       } catch (IllegalArgumentException e) {
-        System.out.printf("%s: invalid%n  %s%n", name, describe(e));
+        System.out.printf("%s: invalid%n  %s%n", name, e.getMessage());
         end = ExitCode.REFUSED;
       }
     }
     return end.number();
-  }
-
-  private static String describe(IllegalArgumentException e) {
-    return String.valueOf(e.getMessage());
   }
 
   @Command(description = "Show how two profiles differ in components, guarantees and settings.")

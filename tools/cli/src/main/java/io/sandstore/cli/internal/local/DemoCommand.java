@@ -117,7 +117,7 @@ public final class DemoCommand implements Callable<Integer> {
       if (!SmokeCommand.run(client, false, Optional.empty())) {
         return false;
       }
-      TreeTransfer copy = new TreeTransfer(client, 8);
+      TreeTransfer copy = new TreeTransfer(client, 8, TreeTransfer.Way.REPLACE, false);
       Plan plan = TreeTransfer.plan(tree);
       say("Copy %s: %d files, %s".formatted(tree, plan.files().size(), Text.bytes(plan.bytes())));
       try (ProgressBar bar = bar("put", plan)) {

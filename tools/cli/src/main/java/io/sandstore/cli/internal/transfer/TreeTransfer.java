@@ -89,10 +89,6 @@ public final class TreeTransfer {
   private final boolean keep;
   private final TemporaryFiles temporaries;
 
-  public TreeTransfer(SandstoreClient client, int parallel) {
-    this(client, parallel, Way.REPLACE, false);
-  }
-
   /**
    * @param keep also what only root can give away, or what gives somebody's rights to others:
    *     owners and set-id bits; and times of access

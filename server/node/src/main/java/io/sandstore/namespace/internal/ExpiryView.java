@@ -1,0 +1,20 @@
+package io.sandstore.namespace.internal;
+
+import io.sandstore.wire.DeleteSnapshot;
+import java.util.List;
+
+/** The part of the namespace that the housekeeping job reads. Thread-safe. */
+public interface ExpiryView {
+
+  long ageMs();
+
+  long blockFloor();
+
+  List<DeleteSnapshot> expiredSnapshots(long ageMs);
+
+  boolean anyOrphanUnusedSince(long ageMs);
+
+  boolean anySessionUnusedSince(long ageMs);
+
+  boolean anyLockUnusedSince(long ageMs);
+}
