@@ -43,6 +43,9 @@ final class Applier {
   /** With more than this waiting, no more is taken: it lies in the log, not in memory. */
   private static final long WAITING_BYTES_MAX = 4 << 20;
 
+  /** On a small heap, waiting entries may take one in this many bytes of the state's limit. */
+  private static final int WAITING_DIVISOR = 60;
+
   /** Entries up to this size are applied at once if nothing waits. */
   private static final long AT_ONCE_BYTES_MAX = 4096;
 
@@ -188,7 +191,8 @@ final class Applier {
   }
 
   boolean hasRoom() {
-    return waitingBytes.get() < WAITING_BYTES_MAX;
+    long fitting = host.memory().stateBytesMax() / WAITING_DIVISOR;
+    return waitingBytes.get() < Math.clamp(fitting, WAITING_BYTES_MAX / 4, WAITING_BYTES_MAX);
   }
 
   /** Rounds of committed entries that wait. */

@@ -174,7 +174,9 @@ final class RaftLog {
     }
     long cached = lastIndex - (cache.size() - head) + 1;
     if (from < cached) {
-      return cold.read(from, Math.min(to, cached - 1), bytesMax);
+      // Entries from disk take the same heap as cached ones.
+      long fitting = Math.max(RECOVERED_BYTES_MAX, cacheBytesMax);
+      return cold.read(from, Math.min(to, cached - 1), (int) Math.min(bytesMax, fitting));
     }
     List<Entry> found = new ArrayList<>();
     long bytes = 0;

@@ -30,4 +30,24 @@ class RaftLogTest {
         .isEqualTo(cached);
     assertThat(log.entries(17 - cached, 16, Integer.MAX_VALUE)).hasSize(cached);
   }
+
+  @ParameterizedTest
+  @CsvSource({"4096, 8", "60, 2", "1, 1"})
+  void replayReadsSmallerBatchesOnASmallHeap(long stateMib, int batchMib) {
+    List<Integer> requested = new ArrayList<>();
+    RaftLog log =
+        new RaftLog(
+            (from, to, max) -> {
+              requested.add(max);
+              return List.of();
+            },
+            SnapshotMeta.getDefaultInstance());
+    log.limitCache(stateMib << 20);
+    for (int index = 1; index <= 16; index++) {
+      log.append(new Entry(1, index, Entry.Kind.COMMANDS, new byte[ENTRY_BYTES]));
+      log.evict(index);
+    }
+    log.entries(1, 16, 8 << 20);
+    assertThat(requested).containsExactly(batchMib << 20);
+  }
 }
