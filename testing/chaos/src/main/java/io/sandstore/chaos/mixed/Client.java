@@ -52,7 +52,14 @@ interface Client {
 
   /** Writes into existing files. */
   interface InPlace extends Posix {
-    void write(String path, int offset, ByteString bytes) throws Exception;
+    record Write(int offset, ByteString bytes) {
+      int end() {
+        return offset + bytes.size();
+      }
+    }
+
+    /** Makes the writes in order, through one open file. */
+    void write(String path, List<Write> writes) throws Exception;
 
     void setXattr(String path, String name, String value) throws Exception;
 

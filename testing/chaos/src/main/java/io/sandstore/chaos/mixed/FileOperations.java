@@ -1,7 +1,9 @@
 package io.sandstore.chaos.mixed;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.chaos.mixed.Client.InPlace.Write;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
@@ -156,18 +158,34 @@ record FileOperations(World world) {
     ByteString old = model().get(path).contents();
     ByteString bytes = contents();
     int offset = world.random.nextBoolean() ? old.size() : world.random.nextInt(old.size() + 100);
-    byte[] result = Arrays.copyOf(old.toByteArray(), Math.max(old.size(), offset + bytes.size()));
-    bytes.copyTo(result, offset);
+    List<Write> writes =
+        world.random.nextBoolean() ? List.of(new Write(offset, bytes)) : scatter(offset, bytes);
+    int size = writes.stream().mapToInt(Write::end).reduce(old.size(), Math::max);
+    byte[] result = Arrays.copyOf(old.toByteArray(), size);
+    writes.forEach(write -> write.bytes().copyTo(result, write.offset()));
+    String verb =
+        "write %d ranges of %d bytes at %d".formatted(writes.size(), bytes.size(), offset);
     world
-        .change(client, "write " + bytes.size() + " bytes at " + offset, path)
+        .change(client, verb, path)
         .requires(may.test(client.actor()))
         .mayLeave(
             (intended, actual) ->
                 isBetween(old, intended.contents(), actual.contents())
                     && intended.written(actual.contents()).differences(actual).isEmpty())
         .run(
-            () -> client.write(path, offset, bytes),
+            () -> client.write(path, writes),
             tree -> tree.update(path, entry -> entry.written(ByteString.copyFrom(result))));
+  }
+
+  /** Draws parts of a write, in any order. They may overlap and leave gaps. */
+  private List<Write> scatter(int offset, ByteString bytes) {
+    List<Write> writes = new ArrayList<>();
+    for (int left = 2 + world.random.nextInt(30); left > 0; left--) {
+      int start = world.random.nextInt(bytes.size());
+      int end = Math.min(bytes.size(), start + 1 + world.random.nextInt(1 + bytes.size() / 8));
+      writes.add(new Write(offset + start, bytes.substring(start, end)));
+    }
+    return writes;
   }
 
   /** Returns true if a write that was applied in part can have produced these contents. */

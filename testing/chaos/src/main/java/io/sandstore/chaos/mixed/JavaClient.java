@@ -45,9 +45,11 @@ record JavaClient(Actor actor, SandstoreClient library) implements Client.InPlac
   }
 
   @Override
-  public void write(String path, int offset, ByteString bytes) throws IOException {
+  public void write(String path, List<Write> writes) throws IOException {
     try (SandFile file = library.open(path, EnumSet.of(OpenFlag.O_WRONLY), 0)) {
-      file.write(ByteBuffer.wrap(bytes.toByteArray()), offset);
+      for (Write write : writes) {
+        file.write(ByteBuffer.wrap(write.bytes().toByteArray()), write.offset());
+      }
     }
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.chaos.mixed;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.chaos.mixed.Client.InPlace.Write;
 import io.sandstore.rpc.PosixException;
 import java.util.List;
 
@@ -42,7 +43,7 @@ final class LostLeaseFeature implements Feature {
         "pause the write-back mount after " + pending + ", and write as " + other.label());
     switch (pending) {
       case "put" -> mount.put(FILE, world.bytes(200));
-      case "write" -> mount.write(FILE, 50, world.bytes(100));
+      case "write" -> mount.write(FILE, List.of(new Write(50, world.bytes(100))));
       case "rename" -> mount.rename(FILE + ".new", FILE);
       default -> mount.unlink(FILE);
     }

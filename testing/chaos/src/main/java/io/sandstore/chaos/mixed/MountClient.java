@@ -168,10 +168,14 @@ final class MountClient implements Client.InPlace {
   }
 
   @Override
-  public void write(String path, int offset, ByteString bytes) throws Exception {
+  public void write(String path, List<Write> writes) throws Exception {
     open(
         path,
-        file -> writeFully(file.position(offset), bytes.asReadOnlyByteBuffer()),
+        file -> {
+          for (Write write : writes) {
+            writeFully(file.position(write.offset()), write.bytes().asReadOnlyByteBuffer());
+          }
+        },
         StandardOpenOption.WRITE);
   }
 

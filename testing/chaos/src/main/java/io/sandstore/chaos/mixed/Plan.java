@@ -26,6 +26,7 @@ record Plan(long seed, String profile, List<Feature> features) {
         new StreamsFeature(),
         new SharedFileFeature(),
         new RacesFeature(),
+        new LocksFeature(),
         new ScalingFeature(),
         new FullDiskFeature(),
         new FullHeapFeature(),
