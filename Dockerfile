@@ -42,7 +42,7 @@ FROM --platform=$TARGETOS/$TARGETARCH $JDK_IMAGE AS runtime
 COPY tools/devcluster/src/main/resources/jvm-options.env /jvm-options.env
 # The JDK's own archive is made with the native access that a node has: else each start logs errors about it.
 RUN jlink --output /opt/jre --strip-java-debug-attributes --no-header-files --no-man-pages --compress zip-6 \
-    --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.unsupported,jdk.jcmd,jdk.jfr \
+    --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.net,jdk.unsupported,jdk.jcmd,jdk.jfr \
     && . /jvm-options.env && /opt/jre/bin/java $jvm_archive_writer -Xshare:dump
 COPY --from=build /src/tools/cli/target/lib /opt/sandstore
 # BoringSSL where the JVM finds it even if /tmp is full, or may not hold programs, as with Compose.
