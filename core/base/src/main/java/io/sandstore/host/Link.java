@@ -1,9 +1,11 @@
 package io.sandstore.host;
 
 import io.sandstore.wire.Header;
+import io.sandstore.wire.SocketOffer;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +50,22 @@ public interface Link extends Closeable {
   default boolean isStuck(Duration limit) {
     return false;
   }
+
+  /**
+   * Lets the other end continue this link on a Unix socket. For the thread that reads, once, after
+   * it has admitted that end. Send the offer in the next frame, and nothing else until a frame
+   * arrives.
+   */
+  default Optional<SocketOffer> offerSocket() {
+    return Optional.empty();
+  }
+
+  /**
+   * Continues on the offered socket if the other end is on this machine, and otherwise changes
+   * nothing. For the thread that reads, before any further frame is sent. {@link #proof} and {@link
+   * #remote} remain valid.
+   */
+  default void acceptSocket(SocketOffer offer) {}
 
   /** Tells the link that its other end is a node: its payloads are accounted for apart. */
   void markNode();

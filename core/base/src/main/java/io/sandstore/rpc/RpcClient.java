@@ -647,6 +647,9 @@ public final class RpcClient implements Closeable {
         throw untrusted(
             "the certificate of " + subject.get() + " does not match the claimed node name");
       }
+      if (first.header().hasSocketOffer()) {
+        link.acceptSocket(first.header().getSocketOffer());
+      }
       RpcClient.this.greeting = greeting;
     }
 

@@ -325,7 +325,9 @@ public final class RpcServer implements Closeable {
         link.markNode();
       }
       guest.heardAt = host.clock().nanos();
-      link.send(Frame.of(Header.newBuilder().setHelloReply(reply).build()));
+      Header.Builder accepted = Header.newBuilder().setHelloReply(reply);
+      link.offerSocket().ifPresent(accepted::setSocketOffer);
+      link.send(Frame.of(accepted.build()));
       guest.kind = kind;
       return Optional.of(caller);
     } catch (PosixException e) {

@@ -44,13 +44,26 @@ public final class JvmHost {
    * @param certificates with which all links are by TLS; empty: none is
    */
   public static Host create(int buffers, Telemetry telemetry, Optional<Certificates> certificates) {
+    return create(buffers, telemetry, certificates, TcpNetwork.socketDirectoryOfEnvironment());
+  }
+
+  /**
+   * Creates a host whose use of Unix sockets does not depend on the environment.
+   *
+   * @param socketDirectory a value of {@link TcpNetwork#SOCKET_DIR}
+   */
+  public static Host create(
+      int buffers,
+      Telemetry telemetry,
+      Optional<Certificates> certificates,
+      String socketDirectory) {
     BufferPool own = new BufferPool(buffers, Frame.PAYLOAD_BYTES_MAX);
     telemetry.queue("own buffers", own::used);
     return new Host(
         new JvmClock(),
         new SecureRandom(),
         new JvmThreads(),
-        new TcpNetwork(new JvmThreads(), buffers, telemetry, certificates),
+        new TcpNetwork(new JvmThreads(), buffers, telemetry, certificates, socketDirectory),
         own,
         new JvmMemory(Runtime.getRuntime().maxMemory()),
         telemetry,

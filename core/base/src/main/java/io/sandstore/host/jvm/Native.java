@@ -127,6 +127,17 @@ final class Native {
     }
   }
 
+  /** Returns the effective uid of this process. */
+  static int userId() throws IOException {
+    try {
+      return (int) handle("geteuid", FunctionDescriptor.of(JAVA_INT)).orElseThrow().invokeExact();
+    } catch (Error e) {
+      throw e;
+    } catch (Throwable e) {
+      throw new IOException("geteuid failed", e);
+    }
+  }
+
   /** A function, if this system's C library has it. */
   @SuppressWarnings("restricted")
   private static Optional<MethodHandle> handle(

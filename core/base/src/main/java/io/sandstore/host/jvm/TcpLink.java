@@ -9,8 +9,10 @@ import io.sandstore.host.FileRegion;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Link;
 import io.sandstore.host.Proof;
+import io.sandstore.host.Subject;
 import io.sandstore.host.Telemetry;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.SocketOffer;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.ProtocolException;
@@ -32,6 +34,9 @@ import org.jspecify.annotations.Nullable;
  * Frames over one TCP connection. Lengths are checked before anything is allocated for them; a
  * violation closes the connection. Both sides first send the preface, so that a stranger or another
  * version is told so instead of being misread.
+ *
+ * <p>After the handshake, a TLS connection may move to a Unix socket ({@link LocalRoute}). It keeps
+ * the peer's certificate and address.
  */
 final class TcpLink implements Link {
 
@@ -58,11 +63,16 @@ final class TcpLink implements Link {
   /** The longest pause between two writes of one burst. */
   private static final long BURST_NANOS = 100_000;
 
-  private final ByteChannel channel;
+  /** Replaced at most once, by the thread that reads. */
+  private volatile ByteChannel channel;
 
-  /** What takes bytes from a file by itself: the socket, unless they must be enciphered first. */
-  private final Optional<SocketChannel> direct;
+  /** The socket, if files may be sent to it with sendfile. */
+  private volatile Optional<SocketChannel> direct;
 
+  /** Open from the handshake until the next frame. */
+  private volatile LocalListener.@Nullable Offer offer;
+
+  private final LocalRoute local;
   private final Optional<TlsChannel> secured;
   private final String remote;
   private final Consumer<TcpLink> onClose;
@@ -96,11 +106,14 @@ final class TcpLink implements Link {
       ByteChannel socket,
       String remote,
       Optional<TlsChannel> secured,
+      LocalRoute local,
       BufferPool pool,
       BufferPool peerPool,
       Telemetry telemetry,
       Consumer<TcpLink> onClose) {
+    assert secured.isPresent() || local == LocalRoute.NONE : "an offer's secret needs TLS";
     this.secured = secured;
+    this.local = local;
     this.channel = secured.isPresent() ? secured.get() : socket;
     this.direct = channel instanceof SocketChannel plain ? Optional.of(plain) : Optional.empty();
     this.remote = remote;
@@ -124,6 +137,68 @@ final class TcpLink implements Link {
 
   boolean isRevoked(Certificates.Loaded now) {
     return secured.isPresent() && secured.get().isRevoked(now);
+  }
+
+  @Override
+  public Optional<SocketOffer> offerSocket() {
+    assert offer == null : "one offer per connection";
+    Optional<LocalListener.Offer> made = local.offer();
+    offer = made.orElse(null);
+    if (closed.get()) {
+      withdrawOffer();
+    }
+    return made.map(LocalListener.Offer::message);
+  }
+
+  @Override
+  public void acceptSocket(SocketOffer offered) {
+    local.connect(offered).ifPresent(socket -> moveTo(socket, false));
+  }
+
+  /** Returns true if this connection has moved to a Unix socket. */
+  boolean isLocal() {
+    return secured.isPresent() && channel != secured.get();
+  }
+
+  /** Called at the end of the stream. Returns false if the peer has not moved to the socket. */
+  private boolean followPeer() throws IOException {
+    LocalListener.Offer open = offer;
+    if (open == null) {
+      return false;
+    }
+    boolean sendfile = mayReadAllBlocks(proof());
+    Optional<SocketChannel> socket = open.take();
+    offer = null;
+    socket.ifPresent(taken -> moveTo(taken, sendfile));
+    return socket.isPresent();
+  }
+
+  /**
+   * After sendfile, the socket refers to the file's pages until the peer reads them. A peer that
+   * waits until a segment is reused would find other files' bytes there.
+   */
+  private static boolean mayReadAllBlocks(Proof proof) {
+    return proof instanceof Proof.Certified(Subject subject)
+        && (subject.role() == Subject.Role.ADMIN || subject.role() == Subject.Role.NODE);
+  }
+
+  private void moveTo(SocketChannel socket, boolean sendfile) {
+    assert !isLocal() : "a connection moves once";
+    ByteChannel tls = channel;
+    direct = sendfile ? Optional.of(socket) : Optional.empty();
+    channel = socket;
+    close(tls);
+    if (closed.get()) {
+      close(socket); // A concurrent close() may have seen only the old channel.
+    }
+  }
+
+  private void withdrawOffer() {
+    LocalListener.Offer open = offer;
+    if (open != null) {
+      offer = null;
+      open.withdraw();
+    }
   }
 
   @Override
@@ -226,7 +301,7 @@ final class TcpLink implements Link {
     flush(Frame.NO_PAYLOAD);
   }
 
-  /** Writes the output buffer and then a payload. With TLS the receiver wakes once for both. */
+  /** Writes the output buffer and then a payload. The receiver wakes once for both. */
   private void flush(ByteBuffer payload) throws IOException {
     out.flip();
     try {
@@ -278,10 +353,10 @@ final class TcpLink implements Link {
     sending = true;
     try {
       while (head.hasRemaining() || body.hasRemaining()) {
-        if (secured.isPresent()) {
-          secured.get().write(head, body);
+        if (channel instanceof TlsChannel tls) {
+          tls.write(head, body);
         } else {
-          channel.write(head.hasRemaining() ? head : body);
+          PlainIo.write(channel, head, body);
         }
         sentAt = System.nanoTime();
       }
@@ -298,9 +373,12 @@ final class TcpLink implements Link {
       } else if (!in.isDirect()) {
         in = ByteBuffer.allocateDirect(BUFFER_BYTES).put(in).flip();
       }
-      if (!fill(8, true)) {
-        return null;
+      while (!fill(8, true)) {
+        if (!followPeer()) {
+          return null;
+        }
       }
+      withdrawOffer();
       int headerBytes = in.getInt();
       int payloadBytes = in.getInt();
       if (headerBytes < 0
@@ -421,7 +499,8 @@ final class TcpLink implements Link {
     in.position(in.position() + buffered);
     telemetry.network(0, target.remaining());
     while (target.hasRemaining()) {
-      int count = channel.read(target);
+      int count =
+          channel instanceof TlsChannel tls ? tls.read(target) : PlainIo.read(channel, target);
       if (count < 0) {
         throw new EOFException(remote + " closed the connection in the middle of a frame");
       }
@@ -460,12 +539,17 @@ final class TcpLink implements Link {
   @Override
   public void close() {
     if (closed.compareAndSet(false, true)) {
-      try {
-        channel.close();
-      } catch (IOException e) {
-        // Nothing is lost: every answer that matters has been acknowledged above this layer.
-      }
+      withdrawOffer();
+      close(channel);
       onClose.accept(this);
+    }
+  }
+
+  private static void close(ByteChannel channel) {
+    try {
+      channel.close();
+    } catch (IOException e) {
+      // Nothing is lost: every answer that matters has been acknowledged above this layer.
     }
   }
 }

@@ -18,6 +18,7 @@ import java.net.StandardSocketOptions;
 import java.net.UnknownHostException;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -30,8 +31,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 
-/** Links over TCP: blocking sockets, a virtual thread each. */
+/**
+ * Links over TCP: blocking sockets, a virtual thread each. Those with TLS move to a Unix socket if
+ * both ends are on one machine and the listening end has a {@link #SOCKET_DIR}.
+ */
 public final class TcpNetwork implements Network {
+
+  /**
+   * The variable with the directory of a node's Unix socket. If it is empty, a process offers no
+   * socket but uses those of others. If it is {@link #SOCKETS_OFF}, it does neither.
+   */
+  public static final String SOCKET_DIR = "SANDSTORE_SOCKET_DIR";
+
+  public static final String SOCKETS_OFF = "off";
 
   private static final Logger log = Logs.of(TcpNetwork.class);
   private static final int CONNECTIONS_MAX = 1024;
@@ -44,6 +56,12 @@ public final class TcpNetwork implements Network {
 
   /** What is revoked is to be refused within a second: files are looked at twice in it. */
   private static final Duration LOOK_EVERY = Duration.ofMillis(250);
+
+  private static final int LOCAL_HANDSHAKES_MAX = 64;
+  private static final Duration LOCAL_HANDSHAKE_TIMEOUT = Duration.ofSeconds(5);
+
+  /** Shorter than the node's, so that a client does not move to a socket that is being closed. */
+  private static final Duration LOCAL_DIAL_TIMEOUT = Duration.ofSeconds(3);
 
   private final Threads threads;
   private final Telemetry telemetry;
@@ -58,6 +76,8 @@ public final class TcpNetwork implements Network {
 
   private final Executor handshakes = handshakes();
   private final Optional<Certificates> certificates;
+  private final String socketDirectory;
+  private final LocalRoute dialer;
 
   /** Those by TLS, of both directions. */
   private final Set<TcpLink> secured = ConcurrentHashMap.newKeySet();
@@ -67,6 +87,18 @@ public final class TcpNetwork implements Network {
    */
   public TcpNetwork(
       Threads threads, int buffers, Telemetry telemetry, Optional<Certificates> certificates) {
+    this(threads, buffers, telemetry, certificates, socketDirectoryOfEnvironment());
+  }
+
+  TcpNetwork(
+      Threads threads,
+      int buffers,
+      Telemetry telemetry,
+      Optional<Certificates> certificates,
+      String socketDirectory) {
+    boolean local = certificates.isPresent() && !socketDirectory.strip().equals(SOCKETS_OFF);
+    this.socketDirectory = local ? socketDirectory.strip() : "";
+    this.dialer = local ? new LocalDialer(LOCAL_DIAL_TIMEOUT) : LocalRoute.NONE;
     this.certificates = certificates;
     this.threads = threads;
     this.telemetry = telemetry;
@@ -76,6 +108,11 @@ public final class TcpNetwork implements Network {
     telemetry.queue("buffers of clients", fromClients::used);
     telemetry.queue("buffers of peers", fromPeers::used);
     telemetry.queue("buffers of answers", answers::used);
+    telemetry.queue("local links", () -> (int) secured.stream().filter(TcpLink::isLocal).count());
+  }
+
+  static String socketDirectoryOfEnvironment() {
+    return System.getenv().getOrDefault(SOCKET_DIR, "");
   }
 
   /**
@@ -133,10 +170,33 @@ public final class TcpNetwork implements Network {
       server.close();
       throw new IOException("cannot listen on " + address + ": " + e.getMessage(), e);
     }
-    TcpListener listener = new TcpListener(server, accept);
+    TcpListener listener = new TcpListener(server, listenLocally(), accept);
     threads.start("accept " + address, listener.loop);
     certificates.ifPresent(own -> threads.start("certificates", () -> watch(own, server)));
     return listener;
+  }
+
+  /** The socket only saves CPU time, so a node that cannot create it serves without it. */
+  private Optional<LocalListener> listenLocally() {
+    if (socketDirectory.isEmpty()) {
+      return Optional.empty();
+    }
+    try {
+      Path path = Path.of(socketDirectory, certificates.orElseThrow().subject().name() + ".sock");
+      var limits =
+          new LocalListener.Limits(
+              Math.clamp(capacity / 8, 1, LOCAL_HANDSHAKES_MAX), LOCAL_HANDSHAKE_TIMEOUT);
+      LocalListener listener = new LocalListener(path, limits, threads, telemetry);
+      log.info("connections from this machine continue on {}", path);
+      return Optional.of(listener);
+    } catch (IOException | IllegalArgumentException | UnsupportedOperationException e) {
+      log.warn(
+          "cannot create a socket in {}={}, so connections from this machine use TLS: {}",
+          SOCKET_DIR,
+          socketDirectory,
+          Failures.describe(e));
+      return Optional.empty();
+    }
   }
 
   /** Ends links to those whose certificate was revoked, and says once a day which end soon. */
@@ -196,7 +256,7 @@ public final class TcpNetwork implements Network {
           certificates.map(own -> new TlsChannel(channel, own, true, target, Runnable::run));
       String remote = String.valueOf(channel.getRemoteAddress());
       return tracked(
-          new TcpLink(channel, remote, tls, answers, answers, telemetry, secured::remove));
+          new TcpLink(channel, remote, tls, dialer, answers, answers, telemetry, secured::remove));
     } catch (IOException | OutOfMemoryError e) {
       channel.close();
       throw new IOException("cannot reach " + address + ": " + e.getMessage(), e);
@@ -219,12 +279,14 @@ public final class TcpNetwork implements Network {
 
   private final class TcpListener implements Listener {
     private final ServerSocketChannel server;
+    private final Optional<LocalListener> local;
     private final Consumer<Link> accept;
     private final AcceptLoop loop;
     private final LogLimit refusals = new LogLimit(AcceptLoop.SAY_EVERY, System::nanoTime);
 
-    TcpListener(ServerSocketChannel server, Consumer<Link> accept) {
+    TcpListener(ServerSocketChannel server, Optional<LocalListener> local, Consumer<Link> accept) {
       this.server = server;
+      this.local = local;
       this.accept = accept;
       this.loop = new AcceptLoop(server::accept, this::take, Thread::sleep, System::nanoTime);
     }
@@ -251,6 +313,7 @@ public final class TcpNetwork implements Network {
                     channel,
                     String.valueOf(from),
                     tls,
+                    local.isPresent() ? local.get() : LocalRoute.NONE,
                     fromClients,
                     fromPeers,
                     telemetry,
@@ -283,6 +346,9 @@ public final class TcpNetwork implements Network {
     @Override
     public void close() throws IOException {
       server.close();
+      if (local.isPresent()) {
+        local.get().close();
+      }
     }
   }
 }

@@ -67,7 +67,8 @@ class LinkMutantsTest {
   }
 
   private static TcpLink link(Other other) {
-    return new TcpLink(other, "other", Optional.empty(), POOL, POOL, Telemetry.NONE, link -> {});
+    return new TcpLink(
+        other, "other", Optional.empty(), LocalRoute.NONE, POOL, POOL, Telemetry.NONE, link -> {});
   }
 
   @Test
