@@ -5,9 +5,11 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Host;
 import io.sandstore.host.Subject;
 import io.sandstore.host.Telemetry;
+import io.sandstore.host.internal.Digests;
 import io.sandstore.host.jvm.Authority;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.host.jvm.TcpNetwork;
 import io.sandstore.testkit.internal.JvmOptions;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
@@ -16,6 +18,7 @@ import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +26,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -56,6 +60,9 @@ public final class LocalCluster {
   public static final String HTTP_CERT = "SANDSTORE_HTTP_CERT";
 
   private static final String HTTPS = "https";
+
+  /** Leaves room for a node's name: Java on macOS binds paths of about 100 bytes at most. */
+  private static final int SOCKET_DIR_BYTES_MAX = 80;
 
   private static final String ETCD = "SANDSTORE_ETCD";
 
@@ -235,6 +242,18 @@ public final class LocalCluster {
     return directory.resolve(name).resolve("data");
   }
 
+  /**
+   * Returns the directory of the nodes' Unix sockets, which is in /tmp if the cluster's is long.
+   */
+  private Path sockets() {
+    Path inside = directory.toAbsolutePath().normalize().resolve("sockets");
+    return inside.toString().getBytes(StandardCharsets.UTF_8).length <= SOCKET_DIR_BYTES_MAX
+        ? inside
+        : Path.of(
+            "/tmp",
+            "sandstore-" + HexFormat.of().formatHex(Digests.sha256(inside.toString()), 0, 8));
+  }
+
   public Path log(String name) {
     return directory.resolve(name).resolve("log");
   }
@@ -262,6 +281,7 @@ public final class LocalCluster {
     env.put("SANDSTORE_DATA_DIR", data(name).toString());
     if (Authority.isIn(certificates())) {
       env.put(Certificates.VARIABLE, certificates().resolve(name).toString());
+      env.putIfAbsent(TcpNetwork.SOCKET_DIR, sockets().toString());
     } else {
       builder.command().add("--insecure");
     }
@@ -400,9 +420,24 @@ public final class LocalCluster {
     }
     etcd().wipe();
     wipe(certificates());
+    wipeSockets();
     try {
       Files.deleteIfExists(directory);
     } catch (DirectoryNotEmptyException e) {
+      // The rest is not ours.
+    }
+  }
+
+  /**
+   * Deletes only the sockets of killed nodes, since another user may have created the directory.
+   */
+  private void wipeSockets() {
+    try {
+      for (String name : NAMES) {
+        Files.deleteIfExists(sockets().resolve(name + ".sock"));
+      }
+      Files.deleteIfExists(sockets());
+    } catch (IOException e) {
       // The rest is not ours.
     }
   }

@@ -107,6 +107,12 @@ final class ConfigurationPage {
             "",
             "access token of a client with a guest certificate (default: the file `token` beside"
                 + " the certificate)"));
+    rows.put(
+        "SANDSTORE_SOCKET_DIR",
+        List.of(
+            code("SANDSTORE_SOCKET_DIR"),
+            "",
+            "`off`: use TLS even if a node on this machine offers a Unix socket"));
     return List.copyOf(rows.values());
   }
 }

@@ -11,6 +11,7 @@ import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.host.jvm.TcpNetwork;
 import io.sandstore.kubernetes.ApiServer;
 import io.sandstore.kubernetes.MachineZone;
 import io.sandstore.node.Node;
@@ -230,7 +231,10 @@ public final class NodeCommand implements Callable<Integer> {
       CountDownLatch leftOut = new CountDownLatch(1);
       Host machine =
           JvmHost.create(
-              config.buffers(), telemetry, certificates(config, TlsFiles.of(settings).keyFile()));
+              config.buffers(),
+              telemetry,
+              certificates(config, TlsFiles.of(settings).keyFile()),
+              settings.getOrDefault(TcpNetwork.SOCKET_DIR, ""));
       Host host =
           machine.with(
               (reason, cause) -> {

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.host.jvm.TcpNetwork;
 import io.sandstore.replication.Profile;
 import io.sandstore.text.TextFile;
 import java.io.IOException;
@@ -19,6 +20,7 @@ final class NodeConfigFile {
           "SANDSTORE_DATA_DIR",
           "SANDSTORE_CERTS",
           "SANDSTORE_KEY_FILE",
+          TcpNetwork.SOCKET_DIR,
           "SANDSTORE_HTTP_CERT",
           "SANDSTORE_HTTP_KEY",
           "SANDSTORE_ETCD_CERTS");
@@ -64,6 +66,7 @@ final class NodeConfigFile {
       return Profile.isFile(value);
     }
     boolean plainEtcd = name.equals("SANDSTORE_ETCD_CERTS") && value.equals("insecure");
-    return PATHS.contains(name) && !value.isEmpty() && !plainEtcd;
+    boolean noSocket = name.equals(TcpNetwork.SOCKET_DIR) && value.equals(TcpNetwork.SOCKETS_OFF);
+    return PATHS.contains(name) && !value.isEmpty() && !plainEtcd && !noSocket;
   }
 }
