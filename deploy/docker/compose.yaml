@@ -10,6 +10,7 @@ x-node: &node
     SANDSTORE_DATA_DIR: "${SANDSTORE_DATA_DIR:-/data/sandstore}"
     SANDSTORE_CERTS: "${SANDSTORE_CERTS:-/certs}"
     SANDSTORE_KEY_FILE: "${SANDSTORE_KEY_FILE:-}"
+    SANDSTORE_SOCKET_DIR: "${SANDSTORE_SOCKET_DIR:-/run/sandstore}"
     SANDSTORE_PROFILE: "${SANDSTORE_PROFILE:-raft}"
     SANDSTORE_PROFILE_PARTS: "${SANDSTORE_PROFILE_PARTS:-}"
     SANDSTORE_DISCOVERY: "${SANDSTORE_DISCOVERY:-dns}"
@@ -93,7 +94,7 @@ services:
         fi
         cp -ru store/sandstore-? etcd/root etcd/sandstore /certs
         chown -R 10001:10001 /certs/sandstore*
-        chown 10001:10001 /data/?
+        chown 10001:10001 /data/? /run/sandstore
     volumes:
       - authorities:/authorities
       - data-0:/data/0
@@ -102,6 +103,7 @@ services:
       - certs-1:/certs/sandstore-1
       - data-2:/data/2
       - certs-2:/certs/sandstore-2
+      - sockets:/run/sandstore
       - etcd-root:/certs/root
       - etcd-user:/certs/sandstore
 
@@ -142,17 +144,17 @@ services:
     <<: *node
     environment: {<<: *environment, SANDSTORE_NAME: sandstore-0}
     networks: {default: {aliases: [sandstore-0.sandstore-headless]}}
-    volumes: [data-0:/data, certs-0:/certs:ro, etcd-user:/etcd-certs:ro]
+    volumes: [data-0:/data, certs-0:/certs:ro, etcd-user:/etcd-certs:ro, sockets:/run/sandstore]
     ports: ["${COMPOSE_PORT:-30081}:9070"]
   sandstore-1:
     <<: *node
     environment: {<<: *environment, SANDSTORE_NAME: sandstore-1}
     networks: {default: {aliases: [sandstore-1.sandstore-headless]}}
-    volumes: [data-1:/data, certs-1:/certs:ro, etcd-user:/etcd-certs:ro]
+    volumes: [data-1:/data, certs-1:/certs:ro, etcd-user:/etcd-certs:ro, sockets:/run/sandstore]
   sandstore-2:
     <<: *node
     environment: {<<: *environment, SANDSTORE_NAME: sandstore-2}
     networks: {default: {aliases: [sandstore-2.sandstore-headless]}}
-    volumes: [data-2:/data, certs-2:/certs:ro, etcd-user:/etcd-certs:ro]
+    volumes: [data-2:/data, certs-2:/certs:ro, etcd-user:/etcd-certs:ro, sockets:/run/sandstore]
 
-volumes: {etcd: {}, data-0: {}, data-1: {}, data-2: {}, authorities: {}, certs-0: {}, certs-1: {}, certs-2: {}, etcd-root: {}, etcd-user: {}}
+volumes: {etcd: {}, data-0: {}, data-1: {}, data-2: {}, authorities: {}, certs-0: {}, certs-1: {}, certs-2: {}, etcd-root: {}, etcd-user: {}, sockets: {}}

@@ -52,6 +52,9 @@ primary_behind_published_port() {
   say "sandstore-0 did not become the primary: Compose has an extra hop"
 }
 
+# The pods share no volume, so their nodes use TLS between them. Compose's must do the same.
+export SANDSTORE_SOCKET_DIR=off
+
 require_profile
 require_registry parity
 require_docker

@@ -25,6 +25,11 @@ final class NodeKeys {
               "SANDSTORE_KEY_FILE",
               "",
               "this node's private key, if it is not key.pem in SANDSTORE_CERTS"),
+          new Key(
+              "SANDSTORE_SOCKET_DIR",
+              "",
+              "directory for a Unix socket that replaces TLS on this machine; 'off' also ignores"
+                  + " other nodes' sockets"),
           new Key("SANDSTORE_PROFILE", STANDARD_PROFILE, "profile name, or path of a profile file"),
           new Key(
               "SANDSTORE_PROFILE_PARTS",

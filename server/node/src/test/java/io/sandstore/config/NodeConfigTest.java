@@ -102,6 +102,9 @@ class NodeConfigTest {
       if (key.name().startsWith("SANDSTORE_PROFILE")) {
         continue; // below
       }
+      if (key.name().equals("SANDSTORE_SOCKET_DIR")) {
+        continue; // The host reads it: see LocalSocketClusterTest.
+      }
       Map<String, String> environment = new HashMap<>(byDns);
       if (key.name().equals("SANDSTORE_MEMBERS")) {
         environment = new HashMap<>(BASE);

@@ -128,6 +128,9 @@ final class MixedCluster implements AutoCloseable {
         "SANDSTORE_MEMBERS",
         addresses.entrySet().stream().map(Object::toString).collect(Collectors.joining(",")));
     certificates(name).ifPresent(path -> environment.put("SANDSTORE_CERTS", path.toString()));
+    if (release.version().equals(Release.CURRENT.version())) { // Earlier ones ignore its offers.
+      environment.put("SANDSTORE_SOCKET_DIR", directory.toString());
+    }
     ProcessBuilder builder = release.command(environment, "node");
     if (release.supportsTls() && certificates(name).isEmpty()) {
       builder.command().add("--insecure");
