@@ -28,6 +28,9 @@ claimGb: null
 storageClass: null
 # Restricts the nodes to machines with these labels, such as sandstore.io/storage: ssd.
 nodeSelector: {}
+# A volume for the nodes' Unix sockets, which replace TLS between pods on one machine: {hostPath: {path: DIR}} or
+# {persistentVolumeClaim: {claimName: NAME}}. See docs/operations/kubernetes.md.
+socketVolume: {}
 
 # The port of the machines for clients, or "any". Default: 30080 in the namespace default, unless in cloud.
 nodePort: null

@@ -66,7 +66,13 @@ spec:
             - {name: plugin, mountPath: /plugin, mountPropagation: Bidirectional}
             - {name: certs, mountPath: /certs, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if .Values.socketVolume }}
+            - {name: sockets, mountPath: /run/sandstore, readOnly: true}
+            {{- end }}
       volumes:
+        {{- with .Values.socketVolume }}
+        - {{ merge (dict "name" "sockets") . | toJson }}
+        {{- end }}
         - {name: plugin, hostPath: {path: {{ $home }}, type: DirectoryOrCreate}}
         - {name: certs, secret: {secretName: sandstore-client-tls}}
         - {name: tmp, emptyDir: {}}

@@ -114,7 +114,13 @@ spec:
             {{- if $origin.caSecret }}
             - {name: origin-ca, mountPath: /origin-ca, readOnly: true}
             {{- end }}
+            {{- if .Values.socketVolume }}
+            - {name: sockets, mountPath: /run/sandstore, readOnly: true}
+            {{- end }}
       volumes:
+        {{- with .Values.socketVolume }}
+        - {{ merge (dict "name" "sockets") . | toJson }}
+        {{- end }}
         {{- with $origin.caSecret }}
         - name: origin-ca
           secret: {secretName: {{ quote . }}, items: [{key: ca.crt, path: ca.crt}]}

@@ -86,6 +86,10 @@ spec:
             {{- if $https }}
             - {name: SANDSTORE_HTTP_CERT, value: /https}
             {{- end }}
+            {{- if and .Values.socketVolume (not (hasKey (default dict .Values.settings) "SANDSTORE_SOCKET_DIR")) }}
+            {{- /* The volume's root may be writable by all users, which a node rejects. */}}
+            - {name: SANDSTORE_SOCKET_DIR, value: /run/sandstore/nodes}
+            {{- end }}
             {{- with include "sandstore.javaOptions" $sizes }}
             - {name: _JAVA_OPTIONS, value: {{ quote . }}}
             {{- end }}
@@ -132,7 +136,13 @@ spec:
             {{- if $https }}
             - {name: https, mountPath: /https, readOnly: true}
             {{- end }}
+            {{- if .Values.socketVolume }}
+            - {name: sockets, mountPath: /run/sandstore}
+            {{- end }}
       volumes:
+        {{- with .Values.socketVolume }}
+        - {{ merge (dict "name" "sockets") . | toJson }}
+        {{- end }}
         {{- if $https }}
         - name: https
           secret: {secretName: {{ quote $https }}, defaultMode: 288}

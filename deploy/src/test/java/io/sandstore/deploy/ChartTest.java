@@ -170,6 +170,8 @@ class ChartTest {
         "csi.inline.maxSize=0Gi | maxSize",
         "csi.kubeletDir=relative | kubeletDir",
         "tls.mode=none | mode",
+        "socketVolume.hostPath.type=Directory | path",
+        "socketVolume.emptyDir.medium=Memory | emptyDir",
         "https.s3.enabled=true | set s3.enabled=true",
         "https.nodes.secret=web | set https.nodes.enabled=true",
         "https.nodes.enabled=true tls.mode=existing | https.nodes.secret is required",
@@ -180,6 +182,29 @@ class ChartTest {
       })
   void invalidValueIsRejectedByName(String values, String message) throws Exception {
     template(values).fails(message);
+  }
+
+  @Test
+  void socketVolumeIsWritableForNodesAndReadOnlyForGatewaysAndMounts() throws Exception {
+    String socket =
+        "{.metadata.name} {.spec.template.spec.volumes[0].persistentVolumeClaim.claimName}";
+    List<Map<String, Object>> pods =
+        objects(
+                "s3.enabled=true csi.enabled=true socketVolume.persistentVolumeClaim.claimName=local")
+            .stream()
+            .filter(object -> object.toString().contains("name=sockets"))
+            .toList();
+    assertThat(pods)
+        .map(pod -> JsonPath.print(socket, pod).strip())
+        .containsExactlyInAnyOrder(
+            "sandstore local", "sandstore-s3 local", "sandstore-csi-mount local");
+    for (Map<String, Object> pod : pods) {
+      assertThat(pod.toString())
+          .contains(
+              pod.get("kind").equals("StatefulSet")
+                  ? List.of("mountPath=/run/sandstore}", "value=/run/sandstore/nodes")
+                  : List.of("mountPath=/run/sandstore, readOnly=true"));
+    }
   }
 
   @Test
