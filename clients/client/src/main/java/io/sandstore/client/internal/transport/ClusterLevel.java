@@ -20,6 +20,9 @@ public final class ClusterLevel {
   /** The level of compound commands and of {@code Publish.keep}. */
   public static final int RELEASE_0_3 = 10;
 
+  /** The level of everything that release 0.4.0 adds. */
+  public static final int RELEASE_0_4 = 11;
+
   private static final Duration RECHECK = Duration.ofSeconds(10);
 
   private final Clock clock;
