@@ -75,17 +75,23 @@ public final class ExtentRewriter extends PeriodicJob {
     return compacted.get();
   }
 
+  /** Merges first: that frees the blocks of an overwritten file, which compaction would copy. */
   @Override
   protected void step() throws InterruptedException {
+    boolean failed = false;
     try {
-      if (active.getAsBoolean() && extents.supports(FeatureLevel.RELEASE_0_3)) {
-        compactions.step();
-      }
       if (active.getAsBoolean() && extents.supports(FeatureLevel.MERGE)) {
         merges.step();
       }
     } catch (IOException | RuntimeException | Error e) {
       logFailure(e);
+      failed = true;
+    }
+    // Also after a failure: on a full disk, only compaction can free space.
+    if (active.getAsBoolean() && extents.supports(FeatureLevel.RELEASE_0_3)) {
+      compactions.step();
+    }
+    if (failed) {
       clock.sleep(AFTER_FAILURE);
     }
   }
