@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.command;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.effect.WriteRanges;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -13,7 +14,6 @@ import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Location;
-import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.SetQuota;
 import io.sandstore.wire.Write;
 import java.util.ArrayDeque;
@@ -100,11 +100,9 @@ public final class AffectedRows {
   }
 
   long ofWrite(Write op) {
-    long bytes = cut(op.getInode(), op.getInlineOffset(), op.getInlineData().size());
-    for (NewExtent extent : op.getExtentsList()) {
-      bytes += cut(op.getInode(), extent.getOffset(), extent.getLength());
-    }
-    return bytes;
+    return WriteRanges.all(op).stream()
+        .mapToLong(range -> cut(op.getInode(), range.getOffset(), range.getLength()))
+        .sum();
   }
 
   long cut(long id, long offset, long length) {

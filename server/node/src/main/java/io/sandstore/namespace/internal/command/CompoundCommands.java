@@ -15,6 +15,7 @@ import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
@@ -43,9 +44,6 @@ public record CompoundCommands(
     Contents contents,
     Function<Command, Outcome> executor,
     BiConsumer<Command, Confined> scopeCheck) {
-
-  /** How far a client may backdate a step. */
-  static final long BACKDATED_MS_MAX = 10_000;
 
   private static final long NO_BLOCK = -1;
 
@@ -182,7 +180,7 @@ public record CompoundCommands(
   }
 
   private static ClusterTime backdated(ClusterTime now, long timeMs) {
-    long date = Math.clamp(timeMs, now.dateMs() - BACKDATED_MS_MAX, now.dateMs());
+    long date = Math.clamp(timeMs, now.dateMs() - Limits.BACKDATED_MS_MAX, now.dateMs());
     return new ClusterTime(date, now.ageMs(), now.strayedBy(), now.strayedMs());
   }
 

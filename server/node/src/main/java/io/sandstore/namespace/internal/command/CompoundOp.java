@@ -2,6 +2,7 @@ package io.sandstore.namespace.internal.command;
 
 import static io.sandstore.namespace.internal.command.Checks.checkExtent;
 import static io.sandstore.namespace.internal.command.Checks.checkId;
+import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 import static io.sandstore.namespace.internal.table.Limits.checkCount;
 
 import io.sandstore.namespace.FeatureLevel;
@@ -69,6 +70,8 @@ final class CompoundOp extends Operation<Compound> {
       throw new Refused(Errno.EINVAL, Reason.STEP_NOT_EXCLUSIVE);
     }
     checkCount("extents of a step", step.getWrite().getExtentsCount(), 0, 0);
+    checkCount("ranges of a step", step.getWrite().getInlineRangesCount(), 0, 0);
+    checkLimit("time of a step's write", step.getWrite().getTimeMs(), 0);
     boolean lacksData =
         (step.hasWrite() && step.getWrite().getInlineData().isEmpty())
             || (step.hasPublish() && step.getPublish().getData().isEmpty());

@@ -9,6 +9,7 @@ import static io.sandstore.namespace.internal.table.Limits.checkRange;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Outcomes;
+import io.sandstore.namespace.internal.effect.WriteRanges;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.query.Consulted;
@@ -22,6 +23,7 @@ import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileRange;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
@@ -29,6 +31,7 @@ import io.sandstore.wire.SetXattr;
 import io.sandstore.wire.Write;
 import java.io.IOException;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 
 /** The commands that change a file's data or attributes. */
@@ -61,30 +64,61 @@ final class FileOperations {
   }
 
   static final class WriteOp extends OnData<Write> {
-    /** Extents that one {@code Write} may name. */
+    /** Extents that one {@code Write} may create, not counting unscattered inline data. */
     private static final int EXTENTS_MAX = 8192;
 
     /** An extent, its block, and the remainder of an extent that it splits. */
     private static final int WRITTEN_BYTES = 256;
 
     WriteOp(Command command, Write op) {
-      Charge cost = grows((long) WRITTEN_BYTES * op.getExtentsCount());
-      super(command, op, FeatureLevel.BEFORE_LEVELS, op.getInode(), cost);
+      super(command, op, level(op), op.getInode(), grows((long) WRITTEN_BYTES * extents(op)));
+    }
+
+    private static FeatureLevel level(Write op) {
+      boolean scatters =
+          op.getInlineRangesCount() > 0
+              || op.getExtentsList().stream().anyMatch(block -> block.getRangesCount() > 0);
+      return scatters || op.getTimeMs() != 0
+          ? FeatureLevel.RELEASE_0_4
+          : FeatureLevel.BEFORE_LEVELS;
+    }
+
+    private static int extents(Write op) {
+      int extents = op.getInlineRangesCount();
+      for (NewExtent block : op.getExtentsList()) {
+        extents += Math.max(1, block.getRangesCount());
+      }
+      return extents;
     }
 
     @Override
     public void validate() {
       checkId("inode", op.getInode());
-      checkCount("extents", op.getExtentsCount(), 0, EXTENTS_MAX);
+      checkCount("extents", extents(op), 0, EXTENTS_MAX);
       Set<Long> blocks = new HashSet<>();
       for (NewExtent extent : op.getExtentsList()) {
         checkExtent(extent);
+        checkRanges(extent.getRangesList(), extent.getLength());
         if (!blocks.add(extent.getBlock())) {
           throw new Refused(Errno.EINVAL, Reason.BLOCK_LISTED_TWICE, extent.getBlock());
         }
       }
       checkCount("inline bytes", op.getInlineData().size(), 0, Limits.INLINE_BYTES_MAX);
       checkRange(op.getInlineOffset(), op.getInlineData().size());
+      checkRanges(op.getInlineRangesList(), op.getInlineData().size());
+    }
+
+    /** Ranges must use exactly the bytes of their block, so that no extent reaches beyond it. */
+    private static void checkRanges(List<FileRange> ranges, int blockBytes) {
+      int left = blockBytes;
+      for (FileRange range : ranges) {
+        checkCount("length of a range", range.getLength(), 1, left);
+        checkRange(range.getOffset(), range.getLength());
+        left -= range.getLength();
+      }
+      if (!ranges.isEmpty()) {
+        checkCount("bytes in the ranges of a block", blockBytes - left, blockBytes, blockBytes);
+      }
     }
 
     @Override
@@ -105,8 +139,8 @@ final class FileOperations {
     @Override
     void forecast(QuotaForecast quotas, long sharedBytes) {
       long end = op.getInlineOffset() + inlineBytes() + sharedBytes;
-      for (NewExtent extent : op.getExtentsList()) {
-        end = Math.max(end, extent.getOffset() + extent.getLength());
+      for (FileRange range : WriteRanges.all(op)) {
+        end = Math.max(end, range.getOffset() + range.getLength());
       }
       quotas.extended(op.getInode(), end, op.getAppend());
     }

@@ -21,6 +21,7 @@ import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Compact;
 import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileRange;
 import io.sandstore.wire.Merge;
 import io.sandstore.wire.MoveHolder;
 import io.sandstore.wire.NewExtent;
@@ -148,7 +149,11 @@ public final class Contents {
    * @param from the lowest offset that changed
    */
   private Inode changed(Inode inode, long from, long size) {
-    Inode changed = resized(inode, size);
+    return changed(inode, from, size, namespace.time.dateMs());
+  }
+
+  private Inode changed(Inode inode, long from, long size, long timeMs) {
+    Inode changed = resized(inode, size, timeMs);
     if (from < inode.size() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
       changed = changed.overwritten();
     }
@@ -165,8 +170,12 @@ public final class Contents {
 
   /** A deleted file that grows is open, so it counts toward quotas again. */
   private Inode resized(Inode inode, long size) {
+    return resized(inode, size, namespace.time.dateMs());
+  }
+
+  private static Inode resized(Inode inode, long size, long timeMs) {
     int ended = size > inode.size() ? Inode.CLONED | Inode.DELETED : Inode.CLONED;
-    return inode.withContent(size, namespace.time.dateMs()).with(ended, false);
+    return inode.withContent(size, timeMs).with(ended, false);
   }
 
   /** Rejects a write up to an offset if the file is read-only or would exceed a quota. */
@@ -231,34 +240,58 @@ public final class Contents {
     Inode inode = namespace.tree.open(op.getInode());
     requireRegular(inode);
     long base = op.getAppend() ? inode.size() : 0;
-    int inline = op.getInlineData().size();
-    long size = Math.max(inode.size(), inline == 0 ? 0 : base + op.getInlineOffset() + inline);
-    for (NewExtent extent : op.getExtentsList()) {
-      Limits.checkRange(base + extent.getOffset(), extent.getLength());
-      namespace.blocks.checkNew(extent.getBlock(), extent.getWhere());
-      size = Math.max(size, base + extent.getOffset() + extent.getLength());
+    for (NewExtent block : op.getExtentsList()) {
+      checkRanges(base, WriteRanges.ofBlock(block));
+      namespace.blocks.checkNew(block.getBlock(), block.getWhere());
     }
-    Limits.checkRange(base + op.getInlineOffset(), inline);
-
-    requireWrite(inode, size, op.getExtentsList());
+    Limits.checkRange(base + op.getInlineOffset(), op.getInlineData().size());
+    checkRanges(base, op.getInlineRangesList());
     long from = inode.size();
-    for (NewExtent extent : op.getExtentsList()) {
-      long offset = base + extent.getOffset();
-      namespace.blocks.add(extent.getBlock(), extent.getLength(), extent.getWhere());
-      namespace.extents.insert(
-          inode.id(), offset, new Keys.Run(extent.getLength(), extent.getBlock(), 0));
-      from = Math.min(from, offset);
+    long size = inode.size();
+    for (FileRange range : WriteRanges.all(op)) {
+      from = Math.min(from, base + range.getOffset());
+      size = Math.max(size, base + range.getOffset() + range.getLength());
+    }
+    requireWrite(inode, size, op.getExtentsList());
+
+    for (NewExtent block : op.getExtentsList()) {
+      namespace.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
+      insertBlock(inode.id(), base, block.getBlock(), WriteRanges.ofBlock(block));
       if (namespace.caller instanceof Confined) {
-        namespace.blocks.spent.put(extent.getBlock(), true);
+        namespace.blocks.spent.put(block.getBlock(), true);
       }
     }
-    if (inline > 0) {
-      long offset = base + op.getInlineOffset();
-      insert(inode.id(), offset, op.getInlineData());
-      from = Math.min(from, offset);
+    if (!op.getInlineData().isEmpty()) {
+      insertBlock(inode.id(), base, newBlock(op.getInlineData()), WriteRanges.ofInlineData(op));
     }
-    Inode written = changed(inode, from, size);
+    Inode written = changed(inode, from, size, timeOf(op, inode));
     return Outcome.newBuilder().setAttributes(written.attributes()).setValue(base).build();
+  }
+
+  private static void checkRanges(long base, List<FileRange> ranges) {
+    ranges.forEach(range -> Limits.checkRange(base + range.getOffset(), range.getLength()));
+  }
+
+  /** Spreads a new block, which has one reference, over ranges of a file. */
+  private void insertBlock(long inode, long base, long block, List<FileRange> ranges) {
+    // All references come first, because a range may replace an earlier one of the same block.
+    for (int i = 1; i < ranges.size(); i++) {
+      namespace.blocks.reference(block);
+    }
+    int blockOffset = 0;
+    for (FileRange range : ranges) {
+      namespace.extents.insert(
+          inode, base + range.getOffset(), new Keys.Run(range.getLength(), block, blockOffset));
+      blockOffset += range.getLength();
+    }
+  }
+
+  /** Uses the time that the client has reported only if it is recent and advances the ctime. */
+  private long timeOf(Write op, Inode file) {
+    long now = namespace.time.dateMs();
+    long reported = op.getTimeMs();
+    boolean recent = reported != 0 && reported <= now && reported >= now - Limits.BACKDATED_MS_MAX;
+    return recent && reported > file.ctimeMs() ? reported : now;
   }
 
   /** Writes a range of a block that several files share. */
@@ -272,11 +305,6 @@ public final class Contents {
     namespace.extents.insert(inode.id(), offset, data);
     return Outcomes.attributes(
         changed(inode, offset, Math.max(inode.size(), offset + data.length())));
-  }
-
-  /** Bytes that came with a command become a block of their own. */
-  private void insert(long inode, long offset, ByteString data) {
-    namespace.extents.insert(inode, offset, new Keys.Run(data.size(), newBlock(data), 0));
   }
 
   /** Stores inline data as a block with one reference, and returns its ID. */
@@ -313,7 +341,7 @@ public final class Contents {
     if (data.isEmpty()) {
       return made;
     }
-    insert(made.id(), 0, data);
+    namespace.extents.insert(made.id(), 0, new Keys.Run(data.size(), newBlock(data), 0));
     return made.withContent(data.size(), namespace.time.dateMs());
   }
 

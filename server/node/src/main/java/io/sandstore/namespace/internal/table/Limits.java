@@ -15,6 +15,9 @@ public final class Limits {
   /** Maximum size of a write whose data is stored in the log entry itself. */
   public static final int INLINE_BYTES_MAX = 64 << 10;
 
+  /** How far a client may backdate a write or a step, in milliseconds. */
+  public static final long BACKDATED_MS_MAX = 10_000;
+
   /** Maximum number of extents that one {@code Merge} command replaces. */
   public static final int MERGE_PIECES_MAX = 1000;
 

@@ -90,7 +90,15 @@ final class LargestCommands {
                   8192,
                   i ->
                       "write { extents { offset: %d length: 1 block: %d where: 7 } }"
-                          .formatted(i, i)));
+                          .formatted(i, i)),
+              repeated(
+                  Fixture.EMPTY,
+                  "write { inode: FILE }",
+                  4096,
+                  i ->
+                      ("write { extents { length: 2 block: %d where: 7"
+                              + " ranges { offset: %d length: 1 } ranges { offset: %d length: 1 } } }")
+                          .formatted(i, 4 * i, 4 * i + 2)));
       case COPY_RANGE ->
           List.of(
               fragments(
