@@ -6,6 +6,7 @@ import io.sandstore.client.internal.io.HandleReader;
 import io.sandstore.client.internal.io.HandleWriter;
 import io.sandstore.client.internal.io.LayoutSource;
 import io.sandstore.client.internal.io.ReadPieces;
+import io.sandstore.client.internal.io.UnflushedView;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.AccessMode;
 import io.sandstore.client.internal.session.HandoverState;
@@ -30,10 +31,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open file. Writes collect in a buffer of one block. Full buffers are uploaded concurrently
- * while the next one fills, and become visible in write order within a few seconds. {@link #fsync}
- * and {@link #close} return when all data is durable and visible. Reads see this handle's own
- * writes.
+ * An open file. Writes at any offsets collect in a buffer of one block. Full buffers are uploaded
+ * concurrently while the next one fills, and become visible in write order within a few seconds.
+ * {@link #fsync} and {@link #close} return when all data is durable and visible. Reads and {@link
+ * #stat} see this handle's own writes, but do not make them visible to others.
  *
  * <p>With O_APPEND each call of {@link #write} is one record, which becomes visible atomically and
  * contiguously. A record has at most 4,096 blocks (256 MiB with the smallest block size); a longer
@@ -69,7 +70,12 @@ public final class SandFile implements Closeable {
   }
 
   /** The objects that do the work of one handle. */
-  record Parts(HandleLocks locks, LayoutSource layouts, HandleReader reader, HandleWriter writer) {}
+  record Parts(
+      HandleLocks locks,
+      LayoutSource layouts,
+      HandleReader reader,
+      HandleWriter writer,
+      UnflushedView view) {}
 
   private final Session session;
   private final MetadataClient metadata;
@@ -85,6 +91,7 @@ public final class SandFile implements Closeable {
   private final LayoutSource layouts;
   final HandleReader reader;
   final HandleWriter writer;
+  private final UnflushedView view;
   private final HandleLocks locks;
   private final AtomicBoolean committingInBackground = new AtomicBoolean();
 
@@ -121,6 +128,7 @@ public final class SandFile implements Closeable {
     this.layouts = parts.layouts;
     this.reader = parts.reader;
     this.writer = parts.writer;
+    this.view = parts.view;
     WriteBackCache writeBack = metadata.writeBack();
     this.descriptor = writeBack == null ? null : writeBack.open(metadata, stat, mode.readable());
   }
@@ -251,8 +259,7 @@ public final class SandFile implements Closeable {
   public int read(ByteBuffer into) throws IOException {
     try (var _ = lock.hold()) {
       checkOpen("read", Required.READ);
-      flushAndUpdatePosition();
-      int count = read(into, position);
+      int count = read(into, position());
       position += Math.max(0, count);
       return count;
     }
@@ -266,8 +273,7 @@ public final class SandFile implements Closeable {
         throw error(Errno.EISDIR, "read", "it is a directory; use readdir");
       }
       checkOffset("read", offset);
-      writer.flushIfDirty();
-      return reader.read(into, offset);
+      return view.read(into, offset);
     }
   }
 
@@ -351,12 +357,15 @@ public final class SandFile implements Closeable {
 
   // --- Attributes and ranges ---
 
-  /** Returns the current attributes, which reflect this handle's own writes. */
+  /**
+   * Returns the current attributes, which reflect this handle's own writes. The modification time
+   * of unflushed writes comes from this client's clock. The file keeps that time if the writes are
+   * flushed within 10 s and nothing else changes it.
+   */
   public FileStat stat() throws IOException {
     try (var _ = lock.hold()) {
       checkOpen("stat", Required.ANY);
-      writer.flushIfDirty();
-      return layouts.stat();
+      return view.stat();
     }
   }
 

@@ -5,13 +5,16 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.GroupCommit;
+import io.sandstore.client.internal.io.BlockUploads;
 import io.sandstore.client.internal.io.HandleLocks;
 import io.sandstore.client.internal.io.HandleReader;
 import io.sandstore.client.internal.io.HandleWriter;
 import io.sandstore.client.internal.io.LayoutSource;
 import io.sandstore.client.internal.io.LockKeeper;
 import io.sandstore.client.internal.io.ReadAhead;
+import io.sandstore.client.internal.io.UnflushedView;
 import io.sandstore.client.internal.io.WriteBuffers;
+import io.sandstore.client.internal.io.WriteCommitter;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
@@ -711,23 +714,21 @@ public final class SandstoreClient implements Closeable {
       var locks = new HandleLocks(host, cluster, session, caller, lockKeeper, inode, id, record);
       var layouts = new LayoutSource(clock, cache, caller, inode);
       var ahead = new ReadAhead(clock, cluster, readAheadPermits, readCopyPermits, openFiles, id);
-      var reader = new HandleReader(clock, cluster, layouts, ahead);
+      var reader = new HandleReader(clock, cluster, level, layouts, ahead);
       var writer =
           new HandleWriter(
               host,
               config,
-              cluster,
+              level,
               session.numbers(),
               writeBuffers,
-              groupCommit,
-              caller,
-              openFiles,
-              locks,
-              layouts,
+              new BlockUploads(host, cluster, writeBuffers, openFiles, inode),
+              new WriteCommitter(cluster, groupCommit, caller, locks, layouts, inode, record),
               inode,
               mode.append(),
               record);
-      var parts = new SandFile.Parts(locks, layouts, reader, writer);
+      var view = new UnflushedView(clock, layouts, reader, writer, mode.append());
+      var parts = new SandFile.Parts(locks, layouts, reader, writer, view);
       return new SandFile(session, caller, openFiles, id, stat, mode, record, parts);
     };
   }

@@ -151,7 +151,7 @@ class PlantedBugsTest {
             "return metadata.mutate(command, Session.ANY);"),
         edit(
             "client",
-            "client/internal/io/HandleWriter",
+            "client/internal/io/WriteCommitter",
             "command, locks.session(), handoverRecord, bytes,",
             "command, Session.ANY, handoverRecord, bytes,")),
     LOCKS_OUTLIVE_THEIR_SESSION(

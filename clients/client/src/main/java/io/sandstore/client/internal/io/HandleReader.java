@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.io;
 
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
@@ -16,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The read path of one open file. Serves a read from the contents that arrived with the open, from
- * read-ahead, from the small-read cache or directly from a replica. It sees only committed data, so
- * the caller flushes first.
+ * read-ahead, from the small-read cache or directly from a replica. It sees only committed data;
+ * {@link UnflushedView} adds the rest.
  *
  * <p>The caller must hold the file's lock, except where a method states otherwise.
  */
@@ -36,6 +37,7 @@ public final class HandleReader {
 
   private final Clock clock;
   private final ClusterClient cluster;
+  private final ClusterLevel level;
   private final LayoutSource layouts;
   private final ReadAhead readAhead;
 
@@ -44,6 +46,9 @@ public final class HandleReader {
 
   /** The number of bytes read sequentially up to {@link #nextOffset}. */
   private long sequentialBytes;
+
+  /** Whether the last read was a {@link FragmentedRead}, which needs no layout for read-ahead. */
+  private boolean fragmented;
 
   /** The size in the layout of the last read. */
   private volatile long lastSize;
@@ -58,9 +63,14 @@ public final class HandleReader {
   private long contentsVersion;
 
   public HandleReader(
-      Clock clock, ClusterClient cluster, LayoutSource layouts, ReadAhead readAhead) {
+      Clock clock,
+      ClusterClient cluster,
+      ClusterLevel level,
+      LayoutSource layouts,
+      ReadAhead readAhead) {
     this.clock = clock;
     this.cluster = cluster;
+    this.level = level;
     this.layouts = layouts;
     this.readAhead = readAhead;
   }
@@ -111,7 +121,7 @@ public final class HandleReader {
     Deadline deadline = cluster.deadline();
     List<Extent> failedExtents = List.of();
     while (true) {
-      long window = sequential ? ReadAhead.STREAMING_BYTES : 0;
+      long window = sequential && !fragmented ? ReadAhead.STREAMING_BYTES : 0;
       Answer layout =
           announced
               ? layouts.getShared(offset, into.remaining(), window)
@@ -124,7 +134,10 @@ public final class HandleReader {
       int length = (int) Math.min(into.remaining(), coveredEnd(layout, size) - offset);
       int mark = into.position();
       try {
-        fill(into, offset, length, layout, sequential);
+        fragmented = failedExtents.isEmpty() && fillFragmented(into, offset, length, layout);
+        if (!fragmented) {
+          fill(into, offset, length, layout, sequential);
+        }
         nextOffset = offset + length;
         sequentialBytes += length;
         return length;
@@ -164,6 +177,21 @@ public final class HandleReader {
     return last.getOffset() + last.getLength();
   }
 
+  /** Copies a range of the file if it has many small extents. Otherwise returns false. */
+  private boolean fillFragmented(ByteBuffer into, long offset, int length, Answer layout)
+      throws IOException {
+    if (layout.getExtentsCount() < FragmentedRead.EXTENTS_MIN) {
+      return false;
+    }
+    FragmentedRead read = new FragmentedRead(layout.getExtentsList(), offset, length);
+    if (!read.isWorthwhile() || !level.includes(ClusterLevel.RELEASE_0_3)) {
+      return false;
+    }
+    readAhead.clear();
+    read.copyTo(into, cluster);
+    return true;
+  }
+
   /** Copies a range of the file into the buffer. Holes read as zeros. */
   private void fill(ByteBuffer into, long offset, int length, Answer layout, boolean sequential)
       throws IOException {
@@ -191,7 +219,7 @@ public final class HandleReader {
     putZeros(into, end - at);
   }
 
-  private static void putZeros(ByteBuffer into, long count) {
+  static void putZeros(ByteBuffer into, long count) {
     for (long left = count; left > 0; left -= ZEROS.length) {
       into.put(ZEROS, 0, (int) Math.min(left, ZEROS.length));
     }

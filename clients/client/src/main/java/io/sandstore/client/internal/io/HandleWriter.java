@@ -1,119 +1,65 @@
 package io.sandstore.client.internal.io;
 
-import static io.sandstore.rpc.internal.Waits.interrupted;
-
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.client.internal.commit.CompoundPacker;
-import io.sandstore.client.internal.commit.GroupCommit;
-import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Numbers;
-import io.sandstore.client.internal.session.Session;
-import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.transport.FromWire;
-import io.sandstore.client.internal.writeback.WriteBackCache;
-import io.sandstore.host.Deadline;
-import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.NewExtent;
+import io.sandstore.wire.FileRange;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
-import io.sandstore.wire.WriteBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Iterator;
 import java.util.List;
-import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The write buffer of one open file. Collects writes in a buffer of up to one block, uploads full
- * buffers concurrently and commits the uploaded blocks to the file in write order. Once data is
- * lost, every later write and flush fails.
- *
- * <p>A record is a run of blocks that one command commits, so that it becomes visible atomically.
- * With O_APPEND each write is a record; otherwise each block is.
+ * The write path of one open file. Collects writes in {@link DirtyRanges} of up to one block, hands
+ * full buffers to {@link BlockUploads} and commits them in write order through {@link
+ * WriteCommitter}. A buffer is committed atomically, so other clients always see a prefix of the
+ * written bytes. Once data is lost, every later write and flush fails.
  *
  * <p>The caller must hold the file's lock, except where a method states otherwise.
  */
 public final class HandleWriter {
 
-  private static final int EXTENTS_PER_COMMAND = 500;
-
-  /** The extents of a record must fit in one command, which is limited to 256 KiB. */
-  private static final int RECORD_BLOCKS_MAX = 4096;
-
-  /** How often a writer that waits for a buffer checks for files that have become idle. */
-  private static final Duration RECLAIM_INTERVAL = Duration.ofMillis(50);
-
   private static final long NO_POSITION = -1;
-
-  /**
-   * A block that is being uploaded, or is uploaded but not committed.
-   *
-   * @param endsRecord whether it can be committed without the blocks that follow it
-   */
-  private record PendingBlock(
-      long offset,
-      boolean endsRecord,
-      long sentNanos,
-      CompletableFuture<NewExtent.Builder> reply) {}
 
   private final Host host;
   private final ClientConfig config;
-  private final ClusterClient cluster;
+  private final ClusterLevel level;
   private final Numbers numbers;
   private final WriteBuffers writeBuffers;
-  private final GroupCommit groupCommit;
-  private final MetadataClient metadata;
-  private final BufferReclaimer reclaimer;
-  private final HandleLocks locks;
-  private final LayoutSource layouts;
+  private final BlockUploads uploads;
+  private final WriteCommitter committer;
 
   private final long inode;
   private final boolean append;
   private final HandoverState.@Nullable Open handoverRecord;
 
-  /** Written under the file's lock. Other threads read it to find idle buffers. */
-  private volatile @Nullable ByteBuffer buffer;
-
-  /** The file offset of the buffer's first byte. */
-  private long bufferStart;
-
-  private final ArrayDeque<PendingBlock> pendingBlocks = new ArrayDeque<>();
-  private volatile boolean hasPendingBlocks;
-
-  /** IDs of the uploaded blocks that no command references yet. The cluster must retain them. */
-  private final NavigableSet<Long> uncommittedBlocks = new ConcurrentSkipListSet<>();
-
-  /** The number of blocks sent since the last record ended. */
-  private int recordBlocks;
+  /**
+   * Never empty between calls. With O_APPEND its offsets start at 0. Written under the file's lock;
+   * other threads read it to find idle buffers.
+   */
+  private volatile @Nullable DirtyRanges buffer;
 
   private volatile @Nullable IOException failure;
   private boolean uninterruptible;
 
-  /** Whether the file had no name at its creation or its last commit. */
-  private volatile boolean nameless;
-
-  /** {@code Journal.losses} before this file first wrote back; negative if it never has. */
-  private volatile long lossesBefore = -1;
+  /** Caches a positive result of {@link #supportsRanges}. */
+  private boolean supportsRanges;
 
   // With O_APPEND only the commit reveals the file offset of a write. These count the bytes that
   // were accepted, accepted up to the last write that moves the position, and committed.
@@ -125,35 +71,26 @@ public final class HandleWriter {
   private long appendPosition = NO_POSITION;
 
   /**
-   * @param locks commits fail if the session that holds these locks has expired
-   * @param layouts is notified of each commit
    * @param handoverRecord tracks unflushed bytes for a successor process; null if there is none
    */
   public HandleWriter(
       Host host,
       ClientConfig config,
-      ClusterClient cluster,
+      ClusterLevel level,
       Numbers numbers,
       WriteBuffers writeBuffers,
-      GroupCommit groupCommit,
-      MetadataClient metadata,
-      BufferReclaimer reclaimer,
-      HandleLocks locks,
-      LayoutSource layouts,
+      BlockUploads uploads,
+      WriteCommitter committer,
       long inode,
       boolean append,
       HandoverState.@Nullable Open handoverRecord) {
     this.host = host;
     this.config = config;
-    this.cluster = cluster;
+    this.level = level;
     this.numbers = numbers;
     this.writeBuffers = writeBuffers;
-    this.groupCommit = groupCommit;
-    this.metadata = metadata;
-    this.reclaimer = reclaimer;
-    this.locks = locks;
-    this.layouts = layouts;
-
+    this.uploads = uploads;
+    this.committer = committer;
     this.inode = inode;
     this.append = append;
     this.handoverRecord = handoverRecord;
@@ -166,7 +103,7 @@ public final class HandleWriter {
 
   /** Assumes that a predecessor process has written back through this handle. */
   public void inherit() {
-    lossesBefore = 0;
+    committer.inherit();
   }
 
   private <T> T runBlocking(Uninterrupted.Action<T> action) throws IOException {
@@ -183,34 +120,35 @@ public final class HandleWriter {
     }
   }
 
+  /** Returns true if a write command may have several ranges per block, and a time. */
+  private boolean supportsRanges() throws IOException {
+    supportsRanges = supportsRanges || runBlocking(() -> level.includes(ClusterLevel.RELEASE_0_4));
+    return supportsRanges;
+  }
+
   // --- Buffering ---
 
   /** Accepts all remaining bytes of {@code from} and returns their number. */
   public int write(ByteBuffer from, long offset) throws IOException {
     checkNotFailed("write");
-    if (offset < 0) {
-      throw new PosixException(
-          Errno.EINVAL,
-          "cannot write inode " + inode + ": the offset is " + offset + ", but must be at least 0");
-    }
     int count = from.remaining();
+    checkRange(offset, count);
     if (!numbers.writes(handoverRecord, count)) {
       from.position(from.limit()); // The predecessor process has committed this write.
       return count;
     }
-    if (append && buffer != null && buffer.position() + count > config.blockBytes()) {
-      uploadBuffer(true); // A record either fits in the current block or starts a new one.
+    if (needsNewBuffer(offset, count)) {
+      uploadBuffer(true);
     }
     while (from.hasRemaining()) {
-      long at = offset + count - from.remaining();
-      if (buffer != null && !append && at != bufferStart + buffer.position()) {
-        uploadBuffer(true);
-      }
-      ByteBuffer target = bufferWithSpace(at, from.remaining());
-      int part = Math.min(from.remaining(), target.remaining());
-      target.put(from.slice(from.position(), part));
-      from.position(from.position() + part);
-      if (target.position() == config.blockBytes()) {
+      DirtyRanges target = buffer;
+      target = target == null ? new DirtyRanges(allocate(from.remaining())) : target;
+      buffer = target;
+      target.write(from, append ? target.bytes() : offset + count - from.remaining());
+      int capacity = target.memory().capacity();
+      if (capacity < config.blockBytes() && from.hasRemaining()) {
+        writeBuffers.release(target.moveTo(allocate((long) capacity + from.remaining())));
+      } else if (target.bytes() == config.blockBytes() || from.hasRemaining()) {
         uploadBuffer(!append || !from.hasRemaining());
       }
     }
@@ -219,6 +157,45 @@ public final class HandleWriter {
       handoverRecord.take(count);
     }
     return count;
+  }
+
+  private void checkRange(long offset, int count) throws PosixException {
+    if (offset < 0) {
+      throw new PosixException(
+          Errno.EINVAL,
+          "cannot write inode " + inode + ": the offset is " + offset + ", but must be at least 0");
+    }
+    if (!append && offset > Long.MAX_VALUE - count) {
+      throw new PosixException(
+          Errno.EFBIG,
+          "cannot write inode "
+              + inode
+              + " at offset "
+              + offset
+              + ": a file has at most 2^60 bytes");
+    }
+  }
+
+  private boolean needsNewBuffer(long offset, int count) throws IOException {
+    DirtyRanges current = buffer;
+    if (current == null) {
+      return false;
+    }
+    // A record either fits in the current block or starts a new one.
+    return append
+        ? count > config.blockBytes() - current.bytes()
+        : (offset < current.start() || offset > current.end()) && !supportsRanges();
+  }
+
+  /** Prefers a small buffer to a block buffer. */
+  private ByteBuffer allocate(long bytes) throws IOException {
+    Optional<ByteBuffer> small = writeBuffers.small(bytes);
+    try {
+      return small.isPresent() ? small.get() : runBlocking(uploads::awaitBuffer);
+    } catch (PosixException timedOut) {
+      fail(timedOut);
+      throw timedOut;
+    }
   }
 
   /** Records that, with O_APPEND, the handle position follows the bytes accepted so far. */
@@ -233,80 +210,54 @@ public final class HandleWriter {
     return position;
   }
 
-  /** Returns the buffer with at least one free byte. Prefers a small buffer to a block buffer. */
-  private ByteBuffer bufferWithSpace(long at, int wanted) throws IOException {
-    ByteBuffer current = buffer;
-    if (current != null && current.hasRemaining()) {
-      return current;
-    }
-    if (current == null) {
-      bufferStart = at;
-    }
-    long needed = (current == null ? 0L : current.capacity()) + wanted;
-    ByteBuffer next = writeBuffers.small(needed).orElse(null);
-    next = next == null ? runBlocking(this::awaitBlockBuffer) : next;
-    if (current != null) {
-      next.put(current.flip());
-      writeBuffers.release(current);
-    }
-    buffer = next;
-    return next;
-  }
-
-  /** Waits for a block buffer, and meanwhile makes idle files upload theirs. */
-  private ByteBuffer awaitBlockBuffer() throws IOException {
-    CompletableFuture<ByteBuffer> ticket = writeBuffers.block();
-    long since = host.clock().nanos();
-    Duration timeout = cluster.timeout();
-    Deadline deadline = cluster.deadline();
-    try {
-      while (!ticket.isDone() && !deadline.passed()) {
-        reclaimer.reclaimWriteBuffer();
-        try {
-          host.clock().await(ticket, deadline.leftAtMost(RECLAIM_INTERVAL));
-        } catch (TimeoutException e) {
-          deadline = cluster.uploads().withoutProgress(since, timeout);
-        }
-      }
-      if (ticket.isDone()) {
-        return ticket.get();
-      }
-    } catch (InterruptedException e) {
-      writeBuffers.cancel(ticket);
-      throw interrupted(e);
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e); // A ticket never completes exceptionally.
-    }
-    writeBuffers.cancel(ticket);
-    PosixException timedOut =
-        new PosixException(
-            Errno.ETIMEDOUT,
-            "cannot write inode "
-                + inode
-                + ": all write buffers are in use and uploads made no progress for "
-                + timeout.toMillis()
-                + " ms");
-    fail(timedOut);
-    throw timedOut;
-  }
-
   /**
    * Returns the buffered bytes, at least 1, if this file holds a block buffer, or else 0. Needs no
    * lock, but the result may then be stale.
    */
   public int blockBufferBytes() {
-    ByteBuffer current = buffer;
-    if (current == null || current.capacity() < config.blockBytes()) {
+    DirtyRanges current = buffer;
+    if (current == null || current.memory().capacity() < config.blockBytes()) {
       return 0;
     }
-    return Math.max(1, current.position());
+    return Math.max(1, current.bytes());
   }
 
   /** Frees an idle block buffer if another file waits for one. Call this without the lock. */
   public void yieldBufferIfContended() {
-    if (writeBuffers.isContended()) {
-      reclaimer.reclaimWriteBuffer();
+    uploads.yieldBufferIfContended();
+  }
+
+  // --- For UnflushedView ---
+
+  /**
+   * Returns the buffer, after committing the uploaded blocks that overlap a range. The file then
+   * has the committed bytes in that range, overlaid with those of the buffer.
+   */
+  @Nullable DirtyRanges bufferOver(long offset, int length) throws IOException {
+    DirtyRanges current = buffer;
+    if (append) {
+      flushIfDirty(); // Only a commit reveals the offsets.
+    } else if (current == null || !current.covers(offset, length)) {
+      commitBlocks(uploads.countThrough(offset, offset + length));
     }
+    return buffer;
+  }
+
+  /** Returns the offset after the highest unflushed byte, or 0. Not valid with O_APPEND. */
+  long unflushedEnd() {
+    DirtyRanges current = buffer;
+    return Math.max(uploads.end(), current == null ? 0 : current.end());
+  }
+
+  /**
+   * Returns the buffer if it has all unflushed data and its commit can keep a reported time.
+   * Otherwise flushes and returns null. With write-back, a flush usually sends no request.
+   */
+  @Nullable DirtyRanges bufferForStat() throws IOException {
+    if (buffer == null || uploads.count() > 0 || committer.writesBack() || !supportsRanges()) {
+      flushIfDirty();
+    }
+    return buffer;
   }
 
   // --- Uploading ---
@@ -323,61 +274,14 @@ public final class HandleWriter {
   /** Starts to upload the buffer. If too many blocks are in flight, commits the oldest. */
   private void uploadBuffer(boolean endsRecord) throws IOException {
     startUpload(endsRecord);
-    int limit = config.blocksInFlight();
-    if (pendingBlocks.size() >= limit) {
-      commitBlocks(pendingBlocks.size() - limit + 1);
-    }
+    commitBlocks(uploads.count() - config.blocksInFlight() + 1);
   }
 
   private void startUpload(boolean endsRecord) {
-    ByteBuffer data = buffer;
-    if (data == null) {
-      return;
-    }
-    buffer = null;
-    data.flip();
-    writeBuffers.uploading(data);
-    recordBlocks++;
-    boolean ends = endsRecord || recordBlocks == RECORD_BLOCKS_MAX;
-    recordBlocks = ends ? 0 : recordBlocks;
-    hasPendingBlocks = true;
-    Deadline deadline = cluster.deadline();
-    var reply = Uninterrupted.start(host, "block", () -> upload(data, deadline));
-    pendingBlocks.addLast(new PendingBlock(bufferStart, ends, host.clock().nanos(), reply));
-  }
-
-  /** Runs on its own thread, without the file's lock. */
-  private NewExtent.Builder upload(ByteBuffer data, Deadline deadline) throws IOException {
-    try {
-      NewExtent.Builder stored = cluster.store(WriteBlock.getDefaultInstance(), data, deadline);
-      uncommittedBlocks.add(stored.getBlock());
-      return stored;
-    } finally {
-      writeBuffers.release(data);
-    }
-  }
-
-  private NewExtent.Builder awaitUpload(CompletableFuture<NewExtent.Builder> reply)
-      throws IOException {
-    Duration timeout = cluster.timeout().multipliedBy(2);
-    try {
-      return cluster.uploads().await(reply, timeout);
-    } catch (ExecutionException e) {
-      if (e.getCause() instanceof PosixException rejected) {
-        throw PosixException.of(rejected.fault());
-      }
-      throw new IOException(
-          "cannot upload a block of inode " + inode + ": " + Failures.describe(e), e);
-    } catch (TimeoutException e) {
-      throw new PosixException(
-          Errno.ETIMEDOUT,
-          "cannot upload a block of inode "
-              + inode
-              + ": timed out after "
-              + timeout.toMillis()
-              + " ms");
-    } catch (InterruptedException e) {
-      throw interrupted(e);
+    DirtyRanges full = buffer;
+    if (full != null) {
+      uploads.start(full, endsRecord);
+      buffer = null;
     }
   }
 
@@ -386,74 +290,76 @@ public final class HandleWriter {
   /** Makes all accepted bytes visible, and durable unless they are written back. */
   public void flush() throws IOException {
     checkNotFailed("flush");
-    ByteBuffer rest = pendingBlocks.isEmpty() ? buffer : null;
-    if (rest != null && writeBack(rest)) {
+    DirtyRanges rest = uploads.count() == 0 ? buffer : null;
+    if (rest == null) {
+      flushBlocks();
       return;
     }
-    if (rest != null && rest.position() <= config.inlineBytes()) {
-      Write.Builder write = takeInline(rest);
-      commit(write, write.getInlineData().size());
-    } else if (rest != null && !append && isShareable(rest) && metadata.combinesCommands()) {
+    boolean shareable = fitsInStep(rest) && committer.isShareable(rest.bytes());
+    if (shareable && committer.writesBack() && writeBack(rest)) {
+      return;
+    }
+    if (rest.bytes() <= config.inlineBytes()) {
+      Write.Builder write = inline(rest, true);
+      releaseBuffer();
+      commit(write, rest.writtenBytes());
+    } else if (shareable && !append && committer.combinesCommands() && !numbers.isNoted()) {
+      // A successor cannot tell whether a shared commit happened, so a noted write has its own.
       flushWithOthers(rest);
     } else {
       flushBlocks();
     }
   }
 
+  /** A step of a compound command has one range, and no time of its own. */
+  private static boolean fitsInStep(DirtyRanges data) {
+    return data.isContiguous() && data.reportedMs() == 0;
+  }
+
   private void flushBlocks() throws IOException {
-    uploadBuffer(true);
-    commitBlocks(pendingBlocks.size());
+    startUpload(true);
+    commitBlocks(uploads.count());
   }
 
-  private Write.Builder takeInline(ByteBuffer rest) {
-    Write.Builder write = inline(ByteString.copyFrom(rest.duplicate().flip()));
-    releaseBuffer();
-    return write;
+  /**
+   * @param copy false if the command is not used after the buffer is released
+   */
+  private Write.Builder inline(DirtyRanges data, boolean copy) {
+    List<FileRange> ranges = data.sort();
+    ByteBuffer bytes = data.memory().duplicate().flip();
+    Write.Builder write = newWrite().setTimeMs(data.reportedMs());
+    write.setInlineData(copy ? ByteString.copyFrom(bytes) : UnsafeByteOperations.unsafeWrap(bytes));
+    return ranges.size() == 1
+        ? write.setInlineOffset(data.start())
+        : write.addAllInlineRanges(ranges);
   }
 
-  private Write.Builder inline(ByteString data) {
-    return newWrite().setInlineOffset(append ? 0 : bufferStart).setInlineData(data);
-  }
-
-  /** A write under a lock must run in that lock's session, which a shared command may not. */
-  private boolean isShareable(ByteBuffer rest) {
-    return rest.position() <= CompoundPacker.WRITE_BYTES_MAX && locks.session() == Session.ANY;
-  }
-
-  private void flushWithOthers(ByteBuffer rest) throws IOException {
-    if (numbers.isNoted()) {
-      flushBlocks(); // A successor can tell whether this commit happened, but not a shared one.
-      return;
-    }
-    boolean alone = groupCommit.beginFlush();
+  private void flushWithOthers(DirtyRanges rest) throws IOException {
+    boolean alone = committer.beginFlush();
     try {
       if (alone) {
         flushBlocks();
       } else {
-        flushInGroup(rest);
+        committer.sendInGroup(inline(rest, false).build(), rest.writtenBytes());
+        releaseBuffer();
       }
-    } finally {
-      groupCommit.endFlush();
-    }
-  }
-
-  private void flushInGroup(ByteBuffer rest) throws IOException {
-    layouts.recordLocalChange();
-    try {
-      groupCommit.write(
-          metadata, inline(UnsafeByteOperations.unsafeWrap(rest.duplicate().flip())).build());
     } catch (IOException e) {
       fail(e);
       throw e;
+    } finally {
+      committer.endFlush();
     }
-    handedOver(rest.position());
   }
 
-  private void handedOver(int bytes) {
-    releaseBuffer();
-    if (handoverRecord != null) {
-      handoverRecord.setStored(handoverRecord.stored() + bytes);
+  /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
+  private boolean writeBack(DirtyRanges rest) throws IOException {
+    Write write = inline(rest, true).build();
+    Optional<Outcome> outcome = runOrFail(() -> committer.writeBack(write, rest.writtenBytes()));
+    if (outcome.isPresent()) {
+      committed(outcome.get(), rest.writtenBytes());
+      releaseBuffer();
     }
+    return outcome.isPresent();
   }
 
   /**
@@ -463,19 +369,20 @@ public final class HandleWriter {
    */
   public Optional<FileStat> flushAndSet(SetAttributes change) throws IOException {
     checkNotFailed("flush");
-    ByteBuffer rest = pendingBlocks.isEmpty() ? buffer : null;
+    DirtyRanges rest = uploads.count() == 0 ? buffer : null;
     if (rest == null
-        || rest.position() > config.inlineBytes()
+        || rest.bytes() > config.inlineBytes()
+        || !fitsInStep(rest)
         || append
-        || !metadata.combinesCommands()) {
+        || !committer.combinesCommands()) {
       return Optional.empty();
     }
-    int bytes = rest.position();
     Compound.Builder both =
         Compound.newBuilder()
-            .addSteps(Compound.Step.newBuilder().setWrite(takeInline(rest)))
+            .addSteps(Compound.Step.newBuilder().setWrite(inline(rest, true)))
             .addSteps(Compound.Step.newBuilder().setSetAttributes(change));
-    Outcome outcome = send(Command.newBuilder().setCompound(both), bytes);
+    releaseBuffer();
+    Outcome outcome = send(Command.newBuilder().setCompound(both), rest.writtenBytes());
     if (outcome.hasStepFault()) {
       PosixException refused = PosixException.of(outcome.getStepFault());
       if (outcome.getValue() == 0) {
@@ -486,25 +393,6 @@ public final class HandleWriter {
     return Optional.of(FromWire.stat(outcome.getAttributes()));
   }
 
-  /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
-  private boolean writeBack(ByteBuffer rest) throws IOException {
-    WriteBackCache writeBack = metadata.writeBack();
-    int bytes = rest.position();
-    if (writeBack == null || !isShareable(rest)) {
-      return false;
-    }
-    Write.Builder write = inline(ByteString.copyFrom(rest.duplicate().flip()));
-    Command command = Command.newBuilder().setWrite(write).build();
-    long losses = writeBack.journal().losses();
-    Optional<Outcome> outcome = runOrFail(() -> writeBack.complete(metadata, command));
-    if (outcome.isPresent()) {
-      lossesBefore = lossesBefore < 0 ? losses : lossesBefore;
-      committed(outcome.get(), bytes);
-      handedOver(bytes);
-    }
-    return outcome.isPresent();
-  }
-
   /** Flushes if there is unflushed data. Unlike {@link #flush}, it ignores an earlier failure. */
   public void flushIfDirty() throws IOException {
     if (isDirty()) {
@@ -512,48 +400,24 @@ public final class HandleWriter {
     }
   }
 
-  private boolean isDirty() {
-    return buffer != null || !pendingBlocks.isEmpty();
+  boolean isDirty() {
+    return buffer != null || uploads.count() > 0;
   }
 
   /** Commits the finished uploads that started before a time. Waits for no upload. */
   public void commitBlocksSentBefore(long nanos) throws IOException {
-    int count = 0;
-    for (PendingBlock block : pendingBlocks) {
-      if (!block.reply.isDone() || block.sentNanos - nanos > 0) {
-        break;
-      }
-      count++;
-    }
-    commitBlocks(count);
+    commitBlocks(uploads.countSentBefore(nanos));
   }
 
   /** Waits for the {@code count} oldest uploads and commits the complete records among them. */
   private void commitBlocks(int count) throws IOException {
-    List<PendingBlock> oldest = pendingBlocks.stream().limit(count).toList();
-    int complete = 0;
-    for (int i = 0; i < oldest.size(); i++) {
-      var reply = oldest.get(i).reply;
-      runOrFail(() -> awaitUpload(reply));
-      complete = oldest.get(i).endsRecord ? i + 1 : complete;
-    }
-    Write.Builder write = newWrite();
-    long bytes = 0;
-    for (PendingBlock block : oldest.subList(0, complete)) {
-      pendingBlocks.removeFirst();
-      NewExtent.Builder stored = block.reply.resultNow();
-      write.addExtents(stored.setOffset(append ? bytes : block.offset));
-      bytes += stored.getLength();
-      if (block.endsRecord && write.getExtentsCount() >= EXTENTS_PER_COMMAND) {
-        commit(write, bytes);
-        write = newWrite();
-        bytes = 0;
-      }
-    }
-    if (write.getExtentsCount() > 0) {
+    int left = count <= 0 ? 0 : runOrFail(() -> uploads.await(count));
+    while (left > 0) {
+      Write.Builder write = newWrite();
+      long bytes = uploads.take(left, write);
+      left -= write.getExtentsCount();
       commit(write, bytes);
     }
-    hasPendingBlocks = !pendingBlocks.isEmpty();
   }
 
   private Write.Builder newWrite() {
@@ -564,32 +428,17 @@ public final class HandleWriter {
     try {
       committed(send(Command.newBuilder().setWrite(write), bytes), bytes);
     } finally {
-      write.getExtentsList().forEach(extent -> uncommittedBlocks.remove(extent.getBlock()));
+      uploads.forget(write);
     }
   }
 
   private Outcome send(Command.Builder command, long bytes) throws IOException {
-    layouts.recordLocalChange();
-    Outcome outcome =
-        runOrFail(
-            () -> {
-              awaitWrittenBack();
-              return metadata.mutate(
-                  command, locks.session(), handoverRecord, bytes, cluster.deadline());
-            });
-    if (outcome.hasAttributes()) {
-      nameless = outcome.getAttributes().getLinks() == 0;
-    }
-    return outcome;
-  }
-
-  /** A write must not be committed if an earlier one of this handle is lost. */
-  private void awaitWrittenBack() throws IOException {
-    WriteBackCache writeBack = metadata.writeBack();
-    if (writeBack != null && lossesBefore >= 0) {
-      writeBack.drain();
-      checkNotFailed("write");
-    }
+    return runOrFail(
+        () -> {
+          committer.awaitWrittenBack();
+          checkNotFailed("write"); // A write must not be committed if an earlier one is lost.
+          return committer.send(command, bytes);
+        });
   }
 
   private void committed(Outcome outcome, long bytes) {
@@ -602,24 +451,23 @@ public final class HandleWriter {
 
   /** Returns whether a block is being uploaded or awaits its commit. Needs no lock. */
   public boolean hasPendingBlocks() {
-    return hasPendingBlocks;
+    return uploads.hasPending();
   }
 
   /** Returns the lowest block ID that a commit may still reference. Needs no lock. */
   public OptionalLong lowestUncommittedBlock() {
-    Iterator<Long> ids = uncommittedBlocks.iterator();
-    return failure == null && ids.hasNext() ? OptionalLong.of(ids.next()) : OptionalLong.empty();
+    return failure == null ? uploads.lowestUncommitted() : OptionalLong.empty();
   }
 
   // --- Failure and close ---
 
   /** Returns whether the file is known to have no name. Needs no lock. */
   public boolean isNameless() {
-    return nameless;
+    return committer.isNameless();
   }
 
   public void setNameless(boolean nameless) {
-    this.nameless = nameless;
+    committer.setNameless(nameless);
   }
 
   /** Returns whether accepted data was lost. Needs no lock. */
@@ -628,10 +476,8 @@ public final class HandleWriter {
   }
 
   private @Nullable IOException failure() {
-    WriteBackCache writeBack = metadata.writeBack();
-    return (failure != null || writeBack == null || lossesBefore < 0)
-        ? failure
-        : writeBack.journal().lossSince(inode, lossesBefore);
+    IOException own = failure;
+    return own != null ? own : committer.writeBackLoss();
   }
 
   /** Discards unflushed data. If there was any, later writes and flushes report the cause. */
@@ -654,17 +500,15 @@ public final class HandleWriter {
 
   private void fail(IOException cause) {
     failure = cause;
-    pendingBlocks.clear();
-    recordBlocks = 0;
-    hasPendingBlocks = false;
+    uploads.discard();
     releaseBuffer();
   }
 
   private void releaseBuffer() {
-    ByteBuffer current = buffer;
+    DirtyRanges current = buffer;
     buffer = null;
     if (current != null) {
-      writeBuffers.release(current);
+      writeBuffers.release(current.memory());
     }
   }
 

@@ -1,0 +1,82 @@
+package io.sandstore.client.internal.io;
+
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.Readers;
+import io.sandstore.host.Frame;
+import io.sandstore.rpc.RpcClient;
+import io.sandstore.rpc.internal.Waits;
+import io.sandstore.wire.Extent;
+import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.ReadRanges;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * Fetches many small ranges of blocks, with one request per node that is needed. The nodes verify
+ * the checksums. Needs feature level 10.
+ */
+public final class RangeReader {
+
+  /** The most data in one call, which is a node's limit for one response. */
+  public static final int BYTES_MAX = 1 << 20;
+
+  /**
+   * A range to fetch.
+   *
+   * @param target receives the bytes, which are valid only during that call
+   * @param missing runs instead if the node did not return them
+   */
+  public record Part(
+      ReadBlock range, List<String> holders, Consumer<ByteBuffer> target, Runnable missing) {}
+
+  private RangeReader() {}
+
+  /** Returns the range of an extent's block that holds a range of the file. */
+  public static ReadBlock range(Extent extent, long start, long end) {
+    return ReadBlock.newBuilder()
+        .setBlock(extent.getBlock())
+        .setCapability(extent.getCapability())
+        .setOffset(extent.getBlockOffset() + (int) (start - extent.getOffset()))
+        .setLength((int) (end - start))
+        .build();
+  }
+
+  /** Fetches at most 2,048 ranges with {@link #BYTES_MAX} in total. */
+  public static void fetch(ClusterClient cluster, List<Part> parts) throws IOException {
+    List<Part> remaining = new ArrayList<>(parts);
+    while (!remaining.isEmpty()) {
+      List<String> holders = remaining.getFirst().holders;
+      RpcClient node = cluster.replica(holders);
+      String name = Readers.name(node);
+      Predicate<Part> there = part -> part.holders.contains(name) || part.holders.equals(holders);
+      fetch(cluster, node, remaining.stream().filter(there).toList());
+      remaining.removeIf(there);
+    }
+  }
+
+  private static void fetch(ClusterClient cluster, RpcClient node, List<Part> parts)
+      throws IOException {
+    ReadRanges.Builder request = ReadRanges.newBuilder();
+    parts.forEach(part -> request.addRanges(part.range));
+    try (Frame reply = cluster.fetch(request.build(), node, cluster.deadline())) {
+      Set<Integer> missing = Set.copyOf(reply.header().getReadRangesReply().getMissingList());
+      int offset = 0;
+      for (int i = 0; i < parts.size(); i++) {
+        Part part = parts.get(i);
+        if (missing.contains(i)) {
+          part.missing.run();
+        } else {
+          part.target.accept(reply.payload().slice(offset, part.range.getLength()));
+          offset += part.range.getLength();
+        }
+      }
+    } catch (InterruptedException e) {
+      throw Waits.interrupted(e);
+    }
+  }
+}

@@ -1,0 +1,158 @@
+package io.sandstore.client.internal.io;
+
+import io.sandstore.client.internal.commit.CompoundPacker;
+import io.sandstore.client.internal.commit.GroupCommit;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.HandoverState;
+import io.sandstore.client.internal.session.Session;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.writeback.WriteBackCache;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.Write;
+import java.io.IOException;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Commits the writes of one open file: alone, together with concurrent flushes, or through
+ * write-back. Each method takes the number of written bytes that the command commits, and records
+ * it for a successor process.
+ *
+ * <p>The caller must hold the file's lock, except where a method states otherwise.
+ */
+public final class WriteCommitter {
+
+  private final ClusterClient cluster;
+  private final GroupCommit groupCommit;
+  private final MetadataClient metadata;
+  private final HandleLocks locks;
+  private final LayoutSource layouts;
+  private final long inode;
+  private final HandoverState.@Nullable Open handoverRecord;
+
+  /** Whether the file had no name at its creation or its last commit. */
+  private volatile boolean nameless;
+
+  /** {@code Journal.losses} before this file first wrote back; negative if it never has. */
+  private volatile long lossesBefore = -1;
+
+  /**
+   * @param locks commits fail if the session that holds these locks has expired
+   * @param layouts is notified of each commit
+   * @param handoverRecord null if there will be no successor process
+   */
+  public WriteCommitter(
+      ClusterClient cluster,
+      GroupCommit groupCommit,
+      MetadataClient metadata,
+      HandleLocks locks,
+      LayoutSource layouts,
+      long inode,
+      HandoverState.@Nullable Open handoverRecord) {
+    this.cluster = cluster;
+    this.groupCommit = groupCommit;
+    this.metadata = metadata;
+    this.locks = locks;
+    this.layouts = layouts;
+    this.inode = inode;
+    this.handoverRecord = handoverRecord;
+  }
+
+  /** Applies a command of its own. Call {@link #awaitWrittenBack} first. */
+  Outcome send(Command.Builder command, long bytes) throws IOException {
+    layouts.recordLocalChange();
+    Outcome outcome =
+        metadata.mutate(command, locks.session(), handoverRecord, bytes, cluster.deadline());
+    if (outcome.hasAttributes()) {
+      nameless = outcome.getAttributes().getLinks() == 0;
+    }
+    return outcome;
+  }
+
+  // --- Shared commands ---
+
+  /** Returns true if a write may be a step of a durable compound command. */
+  boolean combinesCommands() {
+    return metadata.combinesCommands();
+  }
+
+  /** A write under a lock must run in that lock's session, which a shared command may not. */
+  boolean isShareable(int dataBytes) {
+    return dataBytes <= CompoundPacker.WRITE_BYTES_MAX && locks.session() == Session.ANY;
+  }
+
+  /** Returns true if no other flush is in progress. Call {@link #endFlush} in either case. */
+  boolean beginFlush() {
+    return groupCommit.beginFlush();
+  }
+
+  void endFlush() {
+    groupCommit.endFlush();
+  }
+
+  /** Commits inline data together with concurrent flushes. */
+  void sendInGroup(Write write, long bytes) throws IOException {
+    layouts.recordLocalChange();
+    groupCommit.write(metadata, write);
+    recordStored(bytes);
+  }
+
+  private void recordStored(long bytes) {
+    if (handoverRecord != null) {
+      handoverRecord.setStored(handoverRecord.stored() + bytes);
+    }
+  }
+
+  // --- Write-back ---
+
+  boolean writesBack() {
+    return metadata.writeBack() != null;
+  }
+
+  /** Hands inline data over to write-back. Returns empty if it must be committed instead. */
+  Optional<Outcome> writeBack(Write write, long bytes) throws IOException {
+    WriteBackCache writeBack = metadata.writeBack();
+    if (writeBack == null) {
+      return Optional.empty();
+    }
+    long losses = writeBack.journal().losses();
+    Optional<Outcome> outcome =
+        writeBack.complete(metadata, Command.newBuilder().setWrite(write).build());
+    if (outcome.isPresent()) {
+      lossesBefore = lossesBefore < 0 ? losses : lossesBefore;
+      recordStored(bytes);
+    }
+    return outcome;
+  }
+
+  /** Assumes that a predecessor process has written back through this handle. */
+  void inherit() {
+    lossesBefore = 0;
+  }
+
+  /** Waits until everything that this handle has written back is committed or lost. */
+  void awaitWrittenBack() throws IOException {
+    WriteBackCache writeBack = metadata.writeBack();
+    if (writeBack != null && lossesBefore >= 0) {
+      writeBack.drain();
+    }
+  }
+
+  /** Returns why data that this handle has written back was lost, or null. Needs no lock. */
+  @Nullable IOException writeBackLoss() {
+    WriteBackCache writeBack = metadata.writeBack();
+    return (writeBack == null || lossesBefore < 0)
+        ? null
+        : writeBack.journal().lossSince(inode, lossesBefore);
+  }
+
+  /** Needs no lock. */
+  boolean isNameless() {
+    return nameless;
+  }
+
+  void setNameless(boolean nameless) {
+    this.nameless = nameless;
+  }
+}
