@@ -87,6 +87,18 @@ final class KernelPages {
     }
   }
 
+  /** Returns true if the kernel may have pages of an open file. */
+  boolean usesPages(long inode) {
+    KernelFile file = open.get(inode);
+    return file != null && file.usesPages();
+  }
+
+  /** Returns true if the kernel has this size for an open file. */
+  boolean hasSize(long inode, long size) {
+    KernelFile file = open.get(inode);
+    return file != null && file.size().bytes() == size;
+  }
+
   /** Returns false if the kernel must request the attributes again before it reads. */
   boolean attributesSent(FileStat stat, long version) {
     KernelFile file = open.get(stat.inode());
