@@ -2,6 +2,7 @@ package io.sandstore.mount;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.InodeCache;
 import io.sandstore.client.LockHolder;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
@@ -88,6 +89,41 @@ final class FileOperations {
     return files.settle(inode, null);
   }
 
+  /** Returns an inode's attributes after the writes that programs here have not flushed. */
+  InodeCache.Inode withLocalWrites(InodeCache.Inode found) throws IOException {
+    long inode = found.stat().inode();
+    Optional<InodeCache.Inode> unflushed = statUnflushed(inode);
+    if (unflushed.isPresent()) {
+      return unflushed.get();
+    }
+    return settle(inode) ? kernel.inodes().stat(inode) : found;
+  }
+
+  /**
+   * Returns an inode's attributes including unflushed writes, without a flush. Returns empty unless
+   * one handle has all of them, and the kernel has no pages or size that may need an update.
+   */
+  Optional<InodeCache.Inode> statUnflushed(long inode) throws IOException {
+    Optional<OpenFile> writer = files.onlyWriter(inode).filter(OpenFile::hasOneHandle);
+    if (writer.isEmpty() || durability.writesBack() || kernel.pages().usesPages(inode)) {
+      return Optional.empty();
+    }
+    long unflushed = writer.get().unflushedBytes();
+    InodeCache.Inode committed = kernel.inodes().stat(inode);
+    FileStat stat;
+    try {
+      stat = writer.get().file().stat();
+    } catch (PosixException e) {
+      requireFaultOf(writer.get(), e);
+      return Optional.empty();
+    }
+    // At most the true value, because programs skip what they take for a hole.
+    long holes = committed.holeBytes() + stat.size() - committed.stat().size() - unflushed;
+    return kernel.pages().hasSize(inode, stat.size())
+        ? Optional.of(new InodeCache.Inode(stat, Math.max(0, holes), 0))
+        : Optional.empty();
+  }
+
   /**
    * Changes attributes after the writes that programs here have not flushed, as tar and cp -p do.
    */
@@ -114,12 +150,16 @@ final class FileOperations {
     try {
       return Optional.of(writer.flushAndSet(change));
     } catch (PosixException e) {
-      boolean ofHandle =
-          writer.hasFailed() || e.errno() == Errno.EBADF || e.errno() == Errno.ESTALE;
-      if (!ofHandle || e.errno() == Errno.ETIMEDOUT) {
-        throw e;
-      }
+      requireFaultOf(writer, e);
       return Optional.empty();
+    }
+  }
+
+  /** Rethrows an error unless it concerns only this handle. */
+  private static void requireFaultOf(OpenFile writer, PosixException e) throws PosixException {
+    boolean ofHandle = writer.hasFailed() || e.errno() == Errno.EBADF || e.errno() == Errno.ESTALE;
+    if (!ofHandle || e.errno() == Errno.ETIMEDOUT) {
+      throw e;
     }
   }
 
@@ -286,7 +326,8 @@ final class FileOperations {
     if (!direct) {
       kernel.pages().filled(file.inode());
     }
-    files.settle(file.inode(), file);
+    // Only a commit changes the version by which a direct read finds outdated pages.
+    files.settle(file.inode(), direct && kernel.pages().usesPages(file.inode()) ? null : file);
     ByteBuffer room = request.room(size);
     file.read(room, offset);
     int count = room.position();

@@ -33,7 +33,7 @@ final class OpenFile {
   /** For writes after fcntl(2) changed O_APPEND. */
   private volatile @Nullable SandFile other;
 
-  // Writes that were taken, and how many of them are durable. What is being flushed is not yet.
+  // Bytes that were taken, and how many of them are durable. What is being flushed is not yet.
   private final AtomicLong taken = new AtomicLong();
   private final AtomicLong durable = new AtomicLong();
 
@@ -64,6 +64,16 @@ final class OpenFile {
 
   boolean isDirty() {
     return taken.get() != durable.get();
+  }
+
+  /** Returns the bytes written since the last {@link #flush}, an upper bound of those buffered. */
+  long unflushedBytes() {
+    return taken.get() - durable.get();
+  }
+
+  /** Returns true if {@link #file} has received all writes. */
+  boolean hasOneHandle() {
+    return other == null;
   }
 
   /** True of what others can flush, so that all see it. */
@@ -133,10 +143,11 @@ final class OpenFile {
 
   int write(ByteBuffer from, long offset, boolean append) throws IOException {
     SandFile to = append == appends ? file : other(append);
+    int bytes = from.remaining();
     try {
       return to.write(from, offset);
     } finally {
-      taken.incrementAndGet(); // afterwards, since a flush at the same time may have missed it
+      taken.addAndGet(bytes); // afterwards, since a flush at the same time may have missed it
     }
   }
 
@@ -182,7 +193,7 @@ final class OpenFile {
 
   /** Returns true if this caller may use {@link #flushAndSet}. */
   boolean flushesAs(SandstoreClient caller) {
-    return opener == caller && other == null;
+    return opener == caller && hasOneHandle();
   }
 
   /** Flushes and then changes the attributes, with one commit if possible. */
