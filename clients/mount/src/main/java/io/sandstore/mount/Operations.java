@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumSet;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -201,7 +202,7 @@ final class Operations implements FuseSession.Handler {
         entries.remove(entry);
       }
       // Includes what programs here have written and not flushed.
-      found = files.settle(inode) ? inodes.stat(inode) : found;
+      found = files.withLocalWrites(found);
       found = kernel.pages().lookupExtends(found.stat()) ? stat(inode) : found;
       return Replies.entry(
           ids.node(inode),
@@ -323,7 +324,10 @@ final class Operations implements FuseSession.Handler {
   }
 
   private InodeCache.Inode stat(long inode) throws IOException {
-    return kernel.pages().stat(inode, () -> files.settle(inode));
+    Optional<InodeCache.Inode> unflushed = files.statUnflushed(inode);
+    return unflushed.isPresent()
+        ? unflushed.get()
+        : kernel.pages().stat(inode, () -> files.settle(inode));
   }
 
   /** Checks the caller's permissions. A removed directory has nothing left to protect. */
