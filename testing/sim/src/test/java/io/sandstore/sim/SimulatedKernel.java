@@ -34,6 +34,10 @@ final class SimulatedKernel {
   private static final long ROOT = 1;
   private static final int EIO = 5;
   private static final int O_RDWR = 2;
+
+  /** Marks a direct read, which is what a file that is open for writing gets. */
+  private static final int READ_LOCKOWNER = 2;
+
   private static final Duration PATIENCE = Duration.ofMinutes(10);
 
   private record Answer(int error, ByteBuffer payload) {}
@@ -141,7 +145,8 @@ final class SimulatedKernel {
   private void answer(Host from, Request request, int error, ByteBuffer payload) {
     dawdle(from);
     unanswered.remove(request.unique);
-    request.answer.complete(new Answer(error, payload.order(ByteOrder.nativeOrder())));
+    ByteBuffer copy = buffer(payload.remaining()).put(payload.duplicate()).flip();
+    request.answer.complete(new Answer(error, copy));
     dawdle(from);
   }
 
@@ -240,7 +245,12 @@ final class SimulatedKernel {
 
     @Override
     public byte[] read(int at, int length) throws IOException {
-      ByteBuffer read = done(15, node, 40, to -> to.putLong(handle).putLong(at).putInt(length));
+      ByteBuffer read =
+          done(
+              15,
+              node,
+              40,
+              to -> to.putLong(handle).putLong(at).putInt(length).putInt(READ_LOCKOWNER));
       byte[] bytes = new byte[read.remaining()];
       read.get(bytes);
       return bytes;
@@ -288,6 +298,10 @@ final class SimulatedKernel {
     @Override
     public long size() throws IOException {
       ask(25, node, 24, to -> to.putLong(handle)); // what the program starts closes its copy
+      return statSize();
+    }
+
+    long statSize() throws IOException {
       return done(3, node, 16, to -> {}).getLong(24);
     }
 
