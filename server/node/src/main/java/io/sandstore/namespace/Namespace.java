@@ -1,6 +1,7 @@
 package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.lock.internal.FileLocks.Delegation;
 import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.namespace.internal.auth.Callers;
@@ -552,6 +553,21 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   public CompletableFuture<Boolean> waitEnds(long inode, long session, long ticket) {
     CompletableFuture<Boolean> ends = lockWaits.add(new Keys.Request(session, ticket));
     if (!reading(n -> n.locks.isWaiting(inode, session, ticket))) {
+      ends.complete(true);
+    }
+    return ends;
+  }
+
+  /** Returns the delegations of a file's locks. Not a stable API. */
+  public List<Delegation> delegations(long inode) {
+    return reading(n -> n.locks.of(inode).delegations());
+  }
+
+  /** As {@link #waitEnds}, for a delegation and its {@link Delegation#ticket}. Not a stable API. */
+  public CompletableFuture<Boolean> delegationEnds(long inode, Delegation delegation) {
+    CompletableFuture<Boolean> ends =
+        lockWaits.add(new Keys.Request(delegation.session(), delegation.ticket()));
+    if (!delegations(inode).contains(delegation)) {
       ends.complete(true);
     }
     return ends;

@@ -21,6 +21,7 @@ import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
+import io.sandstore.wire.DelegateLocks;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Evict;
@@ -30,6 +31,7 @@ import io.sandstore.wire.ExpireLocks;
 import io.sandstore.wire.ExpireSessions;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Fault;
+import io.sandstore.wire.FileLock;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.KeepSession;
 import io.sandstore.wire.Layout;
@@ -52,6 +54,7 @@ import io.sandstore.wire.ReapOrphans;
 import io.sandstore.wire.Rename;
 import io.sandstore.wire.ReserveInodes;
 import io.sandstore.wire.RetainOrphans;
+import io.sandstore.wire.ReturnLocks;
 import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.SetXattr;
@@ -217,6 +220,20 @@ class CommandCheckTest {
             .setSession(1)
             .setSequence(1)
             .setKeepSession(KeepSession.getDefaultInstance())
+            .build(),
+        Command.newBuilder()
+            .setSession(1)
+            .setSequence(1)
+            .setDelegateLocks(DelegateLocks.newBuilder().setInode(FILE))
+            .build(),
+        Command.newBuilder()
+            .setSession(1)
+            .setSequence(2)
+            .setReturnLocks(
+                ReturnLocks.newBuilder()
+                    .setInode(FILE)
+                    .setDelegation(1)
+                    .addLocks(FileLock.newBuilder().setOwner(3).setStart(5).setLength(10)))
             .build(),
         Command.newBuilder().setExpireLocks(ExpireLocks.newBuilder().setUnusedSinceMs(5)).build(),
         Command.newBuilder()

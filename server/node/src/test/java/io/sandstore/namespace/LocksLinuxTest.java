@@ -3,9 +3,9 @@ package io.sandstore.namespace;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sandstore.lock.internal.FileLocks.Held;
+import io.sandstore.lock.internal.FileLocks.Owner;
 import io.sandstore.namespace.internal.state.Locks;
-import io.sandstore.namespace.internal.table.FileLocks.Held;
-import io.sandstore.namespace.internal.table.FileLocks.Owner;
 import io.sandstore.wire.LockState;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;

@@ -1,10 +1,10 @@
 package io.sandstore.namespace.internal.checkpoint;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.lock.internal.FileLocks;
 import io.sandstore.namespace.internal.effect.LockCommands;
 import io.sandstore.namespace.internal.state.LinkedFiles;
 import io.sandstore.namespace.internal.state.NamespaceState;
-import io.sandstore.namespace.internal.table.FileLocks;
 import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;

@@ -40,6 +40,8 @@ public final class Operations {
       case RESERVE_INODES -> new SessionOperations.ReserveInodesOp(c, c.getReserveInodes());
       case LOCK_FILE -> new SessionOperations.LockFileOp(c, c.getLockFile());
       case CANCEL_LOCK -> new SessionOperations.CancelLockOp(c, c.getCancelLock());
+      case DELEGATE_LOCKS -> new SessionOperations.DelegateLocksOp(c, c.getDelegateLocks());
+      case RETURN_LOCKS -> new SessionOperations.ReturnLocksOp(c, c.getReturnLocks());
       case EXPIRE_LOCKS -> new SessionOperations.ExpireLocksOp(c, c.getExpireLocks());
       case RETAIN_ORPHANS -> new SessionOperations.RetainOrphansOp(c, c.getRetainOrphans());
       case REAP_ORPHANS -> new SessionOperations.ReapOrphansOp(c, c.getReapOrphans());

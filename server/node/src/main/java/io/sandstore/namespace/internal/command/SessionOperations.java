@@ -5,21 +5,25 @@ import static io.sandstore.namespace.internal.command.Checks.checkIds;
 import static io.sandstore.namespace.internal.table.Limits.checkCount;
 
 import io.sandstore.host.Subject.Role;
+import io.sandstore.lock.internal.FileLocks.Delegation;
+import io.sandstore.lock.internal.LockMessages;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
-import io.sandstore.namespace.internal.effect.LockCommands;
 import io.sandstore.namespace.internal.effect.Outcomes;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.CancelLock;
 import io.sandstore.wire.CloseSession;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.DelegateLocks;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.ExpireLocks;
 import io.sandstore.wire.ExpireSessions;
+import io.sandstore.wire.FileLock;
 import io.sandstore.wire.KeepSession;
 import io.sandstore.wire.LockFile;
 import io.sandstore.wire.OpenSession;
@@ -27,6 +31,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.ReapOrphans;
 import io.sandstore.wire.ReserveInodes;
 import io.sandstore.wire.RetainOrphans;
+import io.sandstore.wire.ReturnLocks;
 import java.util.Set;
 
 /** The commands for what a client holds: its session, inode numbers, locks and unlinked files. */
@@ -150,7 +155,7 @@ final class SessionOperations {
       if (op.getHow() == LockFile.How.UNRECOGNIZED) {
         throw new Refused(Errno.EPROTO, Reason.UNKNOWN_LOCK_MODE);
       }
-      if (LockCommands.isNoRange(op.getStart(), op.getLength())) {
+      if (LockMessages.isNoRange(op.getStart(), op.getLength())) {
         throw new Refused(Errno.EINVAL, Reason.LOCK_RANGE_INVALID);
       }
     }
@@ -205,6 +210,63 @@ final class SessionOperations {
     @Override
     public Outcome apply(Effects effects) {
       return effects.locks().cancel(command);
+    }
+  }
+
+  static final class DelegateLocksOp extends OnSession<DelegateLocks> {
+
+    /** The locks in the stored outcome. */
+    private static final int OUTCOME_BYTES = 64 * Delegation.LOCKS_MAX;
+
+    DelegateLocksOp(Command command, DelegateLocks op) {
+      super(
+          command,
+          op,
+          FeatureLevel.RELEASE_0_4,
+          op.getShared() ? READERS : WRITERS,
+          grows(Weights.DELEGATION + OUTCOME_BYTES));
+    }
+
+    @Override
+    public void validate() {
+      checkSession(command);
+      checkId("inode", op.getInode());
+      checkId("sequence", command.getSequence());
+    }
+
+    @Override
+    public void checkScope(Confined user) {
+      user.requireOpen(op.getInode(), op.getShared() ? Access.READ : Access.READ | Access.WRITE);
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.locks().delegate(command);
+    }
+  }
+
+  /** Frees heap, because a delegation's weight includes the locks that may replace it. */
+  static final class ReturnLocksOp extends OnSession<ReturnLocks> {
+    ReturnLocksOp(Command command, ReturnLocks op) {
+      super(command, op, FeatureLevel.RELEASE_0_4, READERS, FREES);
+    }
+
+    @Override
+    public void validate() {
+      checkSession(command);
+      checkId("inode", op.getInode());
+      checkCount("locks", op.getLocksCount(), 0, Delegation.LOCKS_MAX);
+      for (FileLock lock : op.getLocksList()) {
+        if (LockMessages.isNoRange(lock.getStart(), lock.getLength())
+            || (lock.getWhole() && (lock.getStart() != 0 || lock.getLength() != 0))) {
+          throw new Refused(Errno.EINVAL, Reason.LOCK_RANGE_INVALID);
+        }
+      }
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return effects.locks().returnDelegation(command);
     }
   }
 

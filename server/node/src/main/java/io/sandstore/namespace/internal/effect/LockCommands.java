@@ -1,17 +1,20 @@
 package io.sandstore.namespace.internal.effect;
 
+import io.sandstore.lock.internal.FileLocks;
+import io.sandstore.lock.internal.FileLocks.Delegation;
+import io.sandstore.lock.internal.FileLocks.Held;
+import io.sandstore.lock.internal.FileLocks.Owner;
+import io.sandstore.lock.internal.FileLocks.Waiter;
+import io.sandstore.lock.internal.LockMessages;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Locks;
 import io.sandstore.namespace.internal.state.NamespaceState;
-import io.sandstore.namespace.internal.table.FileLocks;
-import io.sandstore.namespace.internal.table.FileLocks.Held;
-import io.sandstore.namespace.internal.table.FileLocks.Owner;
-import io.sandstore.namespace.internal.table.FileLocks.Waiter;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CancelLock;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.DelegateLocks;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.ExpireLocks;
 import io.sandstore.wire.FileLock;
@@ -20,7 +23,9 @@ import io.sandstore.wire.GetLock;
 import io.sandstore.wire.LockFile;
 import io.sandstore.wire.LockState;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.ReturnLocks;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Commands and questions about locks, between the wire and {@link Locks}. */
@@ -30,38 +35,80 @@ public record LockCommands(NamespaceState namespace) {
 
   public Outcome lock(Command command) {
     LockFile op = command.getLockFile();
-    if (!namespace.tree.open(op.getInode()).isRegular()) {
+    requireRegular(op.getInode());
+    Held wanted = LockMessages.wanted(command.getSession(), op);
+    Outcome.Builder outcome = Outcome.newBuilder();
+    try {
+      outcome.setLock(lock(op, wanted));
+    } catch (Refused refused) {
+      if (!Reason.LOCKS_DELEGATED.is(refused.coded())) {
+        throw refused;
+      }
+      outcome.setLock(LockState.LOCK_DELEGATED).setFault(refused.coded());
+    }
+    return outcome.setValue(namespace.locks.of(op.getInode()).countOf(wanted.owner())).build();
+  }
+
+  private LockState lock(LockFile op, Held lock) {
+    boolean deadlocks = namespace.level.includes(FeatureLevel.DEADLOCKS);
+    Held wanted = deadlocks ? LockMessages.inParty(lock, op.getParty()) : lock;
+    Locks locks = namespace.locks;
+    return switch (op.getHow()) {
+      case TRY ->
+          deadlocks
+              ? locks.attempt(op.getInode(), wanted)
+              : locks.attemptAsBeforeDeadlocks(op.getInode(), wanted);
+      case WAIT -> locks.request(op.getInode(), wanted, op.getTicket());
+      case UNLOCK -> {
+        locks.unlock(op.getInode(), wanted);
+        yield LockState.LOCK_NONE;
+      }
+      case RELEASE -> {
+        locks.release(op.getInode(), wanted.owner());
+        yield LockState.LOCK_NONE;
+      }
+      case UNRECOGNIZED -> throw new Refused(Errno.EPROTO, Reason.UNKNOWN_COMMAND);
+    };
+  }
+
+  private void requireRegular(long inode) {
+    if (!namespace.tree.open(inode).isRegular()) {
       throw new Refused(Errno.EINVAL, Reason.LOCK_NOT_REGULAR);
     }
-    Owner owner = new Owner(command.getSession(), op.getOwner());
-    Held wanted =
-        op.getWhole()
-            ? Held.whole(owner, op.getShared())
-            : new Held(
-                owner, false, op.getShared(), op.getStart(), end(op.getStart(), op.getLength()));
-    boolean deadlocks = namespace.level.includes(FeatureLevel.DEADLOCKS);
-    if (deadlocks && op.getParty() != 0) {
-      wanted = wanted.of(new Owner(command.getSession(), op.getParty()));
+  }
+
+  public Outcome delegate(Command command) {
+    DelegateLocks op = command.getDelegateLocks();
+    requireRegular(op.getInode());
+    Delegation wanted = new Delegation(command.getSession(), command.getSequence(), op.getShared());
+    if (!namespace.locks.delegate(op.getInode(), wanted)) {
+      return outcome(LockState.LOCK_REFUSED, 0);
     }
-    Locks locks = namespace.locks;
-    LockState state =
-        switch (op.getHow()) {
-          case TRY ->
-              deadlocks
-                  ? locks.attempt(op.getInode(), wanted)
-                  : locks.attemptAsBeforeDeadlocks(op.getInode(), wanted);
-          case WAIT -> locks.request(op.getInode(), wanted, op.getTicket());
-          case UNLOCK -> {
-            locks.unlock(op.getInode(), wanted);
-            yield LockState.LOCK_NONE;
-          }
-          case RELEASE -> {
-            locks.release(op.getInode(), owner);
-            yield LockState.LOCK_NONE;
-          }
-          case UNRECOGNIZED -> throw new Refused(Errno.EPROTO, Reason.UNKNOWN_COMMAND);
-        };
-    return outcome(state, locks.of(op.getInode()).countOf(owner));
+    Outcome.Builder granted =
+        Outcome.newBuilder().setLock(LockState.LOCK_GRANTED).setValue(wanted.id());
+    for (Held lock : namespace.locks.of(op.getInode()).heldBy(wanted.session())) {
+      granted.addLocks(LockMessages.message(lock));
+    }
+    return granted.build();
+  }
+
+  /** A return that is repeated or late has no effect on a later delegation. */
+  public Outcome returnDelegation(Command command) {
+    ReturnLocks op = command.getReturnLocks();
+    long session = command.getSession();
+    Optional<Delegation> current = namespace.locks.of(op.getInode()).delegationOf(session);
+    if (op.getDelegation() == 0) {
+      current
+          .filter(delegation -> delegation.id() < command.getSequence())
+          .ifPresent(delegation -> namespace.locks.cancelDelegation(op.getInode(), delegation));
+    } else if (current.isPresent() && current.get().id() == op.getDelegation()) {
+      List<Held> locks =
+          op.getLocksList().stream()
+              .map(lock -> LockMessages.held(lock.toBuilder().setSession(session).build()))
+              .toList();
+      namespace.locks.returnDelegation(op.getInode(), current.get(), locks);
+    }
+    return Outcome.getDefaultInstance();
   }
 
   private static Outcome outcome(LockState state, int left) {
@@ -97,11 +144,10 @@ public record LockCommands(NamespaceState namespace) {
   }
 
   private Answer holders(GetLock op) {
-    if (isNoRange(op.getStart(), op.getLength())) {
+    if (LockMessages.isNoRange(op.getStart(), op.getLength())) {
       throw new Refused(Errno.EINVAL, Reason.LOCK_RANGE_INVALID);
     }
-    Held range =
-        new Held(new Owner(0, 0), false, false, op.getStart(), end(op.getStart(), op.getLength()));
+    Held range = LockMessages.range(op.getStart(), op.getLength());
     List<FileLock> found =
         all(namespace.locks.of(op.getInode()), range).limit(ANSWERED_MAX + 1L).toList();
     return Answer.newBuilder()
@@ -110,66 +156,55 @@ public record LockCommands(NamespaceState namespace) {
         .build();
   }
 
+  /** Delegations come first, so that the limit of an answer does not hide them. */
   private static Stream<FileLock> all(FileLocks locks, Held range) {
-    return Stream.concat(
-        locks.held().stream().filter(range::overlaps).map(one -> message(one).build()),
-        locks.waiters().stream()
-            .filter(waiter -> range.overlaps(waiter.wanted()))
-            .map(LockCommands::message));
+    return Stream.of(
+            locks.delegations().stream().map(LockCommands::message),
+            locks.held().stream()
+                .filter(range::overlaps)
+                .map(one -> LockMessages.message(one).build()),
+            locks.waiters().stream()
+                .filter(waiter -> range.overlaps(waiter.wanted()))
+                .map(LockCommands::message))
+        .flatMap(part -> part);
   }
 
   private static FileLock message(Waiter waiter) {
-    return message(waiter.wanted()).setWaiting(true).setTicket(waiter.ticket()).build();
+    return LockMessages.message(waiter.wanted())
+        .setWaiting(true)
+        .setTicket(waiter.ticket())
+        .build();
   }
 
-  private static FileLock.Builder message(Held one) {
+  private static FileLock message(Delegation delegation) {
     return FileLock.newBuilder()
-        .setSession(one.owner().session())
-        .setOwner(one.owner().id())
-        .setParty(one.party().equals(one.owner()) ? 0 : one.party().id())
-        .setWhole(one.whole())
-        .setShared(one.shared())
-        .setStart(one.start())
-        .setLength(one.end() == Long.MAX_VALUE ? 0 : one.end() - one.start() + 1);
+        .setDelegated(true)
+        .setSession(delegation.session())
+        .setTicket(delegation.id())
+        .setShared(delegation.shared())
+        .build();
   }
 
   /** What a snapshot says of a file. */
   public static FileLocksRecord record(long inode, FileLocks locks) {
     FileLocksRecord.Builder record = FileLocksRecord.newBuilder().setInode(inode);
-    locks.held().forEach(one -> record.addLocks(message(one)));
-    locks.waiters().forEach(waiter -> record.addLocks(message(waiter)));
+    all(locks, LockMessages.range(0, 0)).forEach(record::addLocks);
     return record.build();
   }
 
   public static FileLocks of(FileLocksRecord record) {
     return new FileLocks(
         record.getLocksList().stream()
-            .filter(l -> !l.getWaiting())
-            .map(LockCommands::held)
+            .filter(lock -> !lock.getWaiting() && !lock.getDelegated())
+            .map(LockMessages::held)
             .toList(),
         record.getLocksList().stream()
             .filter(FileLock::getWaiting)
-            .map(lock -> new Waiter(held(lock), lock.getTicket()))
+            .map(lock -> new Waiter(LockMessages.held(lock), lock.getTicket()))
+            .toList(),
+        record.getLocksList().stream()
+            .filter(FileLock::getDelegated)
+            .map(lock -> new Delegation(lock.getSession(), lock.getTicket(), lock.getShared()))
             .toList());
-  }
-
-  private static Held held(FileLock lock) {
-    Held held =
-        new Held(
-            new Owner(lock.getSession(), lock.getOwner()),
-            lock.getWhole(),
-            lock.getShared(),
-            lock.getStart(),
-            end(lock.getStart(), lock.getLength()));
-    return lock.getParty() == 0 ? held : held.of(new Owner(lock.getSession(), lock.getParty()));
-  }
-
-  private static long end(long start, long length) {
-    return length == 0 ? Long.MAX_VALUE : start + length - 1;
-  }
-
-  /** True of what is negative somewhere, or has its last byte beyond {@link Long#MAX_VALUE}. */
-  public static boolean isNoRange(long start, long length) {
-    return start < 0 || length < 0 || (length > 0 && start > Long.MAX_VALUE - (length - 1));
   }
 }

@@ -77,6 +77,7 @@ public enum Reason {
   LIMIT_OUT_OF_RANGE(51, "invalid {} {}: must be 0 to {}"),
   LINK_ACROSS_QUOTA(52, "hard links cannot cross the boundary of a directory quota"),
   LINK_TO_DIRECTORY(53, "cannot create a hard link to a directory"),
+  LOCKS_DELEGATED(176, "another client has not returned its lock delegation yet"),
   LOCK_ALREADY_WAITING(54, "this lock owner is already waiting for a lock"),
   LOCK_DEADLOCK(55, "deadlock: waiting for this lock would create a cycle"),
   LOCK_GRAPH_TOO_LARGE(56, "too many lock waiters to check for a deadlock"),
@@ -141,6 +142,8 @@ public enum Reason {
   REQUEST_ACKNOWLEDGED(110, "request {} was already answered and acknowledged"),
   REQUEST_ACKNOWLEDGED_EARLY(111, "a request cannot be acknowledged before its response"),
   REQUEST_NUMBER_INVALID(112, "session and request numbers must be at least 1"),
+  RETURNED_LOCKS_CONFLICT(
+      177, "the returned locks conflict with each other or exceed the delegation"),
   ROOT_ONLY_CHOWN(113, "only root can change the owner or group of {}"),
   ROOT_ONLY_CLONE_OWNER(114, "only root can create a clone for another user"),
   ROOT_ONLY_CONTENTS(115, "only root can list a directory with its files' contents"),

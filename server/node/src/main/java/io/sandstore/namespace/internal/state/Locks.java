@@ -1,11 +1,12 @@
 package io.sandstore.namespace.internal.state;
 
+import io.sandstore.lock.internal.FileLocks;
+import io.sandstore.lock.internal.FileLocks.Delegation;
+import io.sandstore.lock.internal.FileLocks.Held;
+import io.sandstore.lock.internal.FileLocks.Owner;
+import io.sandstore.lock.internal.FileLocks.Waiter;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
-import io.sandstore.namespace.internal.table.FileLocks;
-import io.sandstore.namespace.internal.table.FileLocks.Held;
-import io.sandstore.namespace.internal.table.FileLocks.Owner;
-import io.sandstore.namespace.internal.table.FileLocks.Waiter;
 import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Weights;
@@ -38,6 +39,11 @@ import org.jspecify.annotations.Nullable;
  * #WAITERS_MAX} that wait for one, {@link #SESSION_MAX} locks and waits of a session. A lock that
  * was waited for may exceed the first and the last by two, for what is left at its sides of one of
  * the other type.
+ *
+ * <p>A delegation stands for locks that only its client knows. A waiter queues behind it. A request
+ * whose result depends on those locks is refused with EAGAIN, and repeated after the return. A
+ * delegation counts as {@link Delegation#LOCKS_MAX} locks of its session, and its return may exceed
+ * the file's bound by as many.
  */
 public final class Locks {
 
@@ -49,6 +55,9 @@ public final class Locks {
 
   /** Locks and waits of one session: one for each file that a client may have open. */
   static final int SESSION_MAX = 65_536;
+
+  /** Delegations of one file. */
+  static final int DELEGATIONS_MAX = 256;
 
   /** Locks and waits that are looked at to find a circle; a request that takes more is refused. */
   static final int SEARCH_MAX = 1_000_000;
@@ -70,7 +79,7 @@ public final class Locks {
   /** Those of a party that wait, and the file that each waits for a lock of. */
   private final Map<Owner, TreeMap<Owner, Long>> waiting = new HashMap<>();
 
-  /** Waits that ended since they were taken: by (session, ticket). */
+  /** Waits and delegations that ended since they were taken: by (session, ticket). */
   private List<Keys.Request> ended = new ArrayList<>();
 
   public FileLocks of(long inode) {
@@ -81,6 +90,9 @@ public final class Locks {
   /** Asks for a lock, and does not wait for it. */
   public LockState attempt(long inode, Held wanted) {
     FileLocks before = of(inode);
+    if (before.isDelegatedAgainst(wanted)) {
+      throw new Refused(Errno.EAGAIN, Reason.LOCKS_DELEGATED);
+    }
     if (overtakesWhomItWaitsFor(before, wanted)) {
       replace(inode, before, converting(before, wanted));
       return LockState.LOCK_REFUSED;
@@ -119,9 +131,12 @@ public final class Locks {
     FileLocks file = converting(before, wanted);
     boolean held = file.isHeldAgainst(wanted);
     boolean behind = file.waiters().stream().anyMatch(w -> wanted.conflicts(w.wanted()));
+    long session = wanted.owner().session();
+    requireNoHiddenCycle(file, wanted, session);
     boolean circle =
         (held || behind)
-            && waitFor(inTheWay(file, wanted, file.waiters().size()), Set.of(wanted.party()));
+            && waitFor(
+                inTheWay(file, wanted, file.waiters().size()), Set.of(wanted.party()), session);
     if (circle && (held || overtakesWhomItWaitsFor(file, wanted))) {
       throw new Refused(Errno.EDEADLK, Reason.LOCK_DEADLOCK);
     }
@@ -202,7 +217,7 @@ public final class Locks {
             .toList();
     for (long inode : inodes) {
       FileLocks before = of(inode);
-      replace(inode, before, before.withoutThoseOf(session, id -> true));
+      replace(inode, before, before.withoutThoseOf(session, id -> true).withoutDelegation(session));
     }
   }
 
@@ -225,6 +240,59 @@ public final class Locks {
     List<Keys.Request> taken = ended;
     ended = new ArrayList<>();
     return taken;
+  }
+
+  // --- Delegations ---
+
+  /** Grants a delegation unless the file is contended or a bound is reached. */
+  public boolean delegate(long inode, Delegation wanted) {
+    FileLocks file = of(inode);
+    long session = wanted.session();
+    List<Held> own = file.heldBy(session);
+    boolean contended =
+        !file.waiters().isEmpty()
+            || file.held().stream().anyMatch(wanted::conflicts)
+            || file.delegations().stream().anyMatch(wanted::conflicts);
+    boolean covers = !wanted.shared() || own.stream().allMatch(Held::shared);
+    boolean fits =
+        own.size() <= Delegation.LOCKS_MAX
+            && file.held().size() + Delegation.LOCKS_MAX <= FILE_MAX
+            && file.delegations().size() < DELEGATIONS_MAX
+            && ofSession.getOrDefault(session, 0) + Delegation.LOCKS_MAX <= SESSION_MAX;
+    // A request that timed out may arrive after its successor.
+    boolean late = file.delegationOf(session).filter(has -> has.id() > wanted.id()).isPresent();
+    if (contended || !covers || !fits || late) {
+      return false;
+    }
+    replace(inode, file, file.withDelegation(wanted));
+    return true;
+  }
+
+  /** Ends a delegation that was not used, and keeps the session's locks. */
+  public void cancelDelegation(long inode, Delegation delegation) {
+    FileLocks before = of(inode);
+    replace(inode, before, before.withoutDelegation(delegation.session()));
+  }
+
+  /**
+   * Replaces a delegation and its session's locks with the locks that the client now holds.
+   *
+   * @throws Refused EINVAL if the delegation did not allow them
+   */
+  public void returnDelegation(long inode, Delegation delegation, List<Held> locks) {
+    FileLocks before = of(inode);
+    FileLocks after =
+        before.withoutDelegation(delegation.session()).withoutHeldBy(delegation.session());
+    for (Held lock : locks) {
+      if ((delegation.shared() && !lock.shared()) || after.isHeldAgainst(lock)) {
+        throw new Refused(Errno.EINVAL, Reason.RETURNED_LOCKS_CONFLICT);
+      }
+      after = after.with(lock);
+    }
+    if (after.heldBy(delegation.session()).size() > Delegation.LOCKS_MAX) {
+      throw new Refused(Errno.EINVAL, Reason.RETURNED_LOCKS_CONFLICT); // They split each other.
+    }
+    replace(inode, before, after);
   }
 
   // --- Those that wait ---
@@ -270,11 +338,12 @@ public final class Locks {
         overtaken.add(waiter.wanted().party());
       }
     }
-    return !overtaken.isEmpty() && waitFor(Set.of(wanted.party()), overtaken);
+    return !overtaken.isEmpty()
+        && waitFor(Set.of(wanted.party()), overtaken, wanted.owner().session());
   }
 
   /** True if one of some parties is one of some others, or waits for one, in the end. */
-  private boolean waitFor(Set<Owner> some, Set<Owner> others) {
+  private boolean waitFor(Set<Owner> some, Set<Owner> others, long requester) {
     Set<Owner> seen = new HashSet<>(some);
     ArrayDeque<Owner> next = new ArrayDeque<>(some);
     int looked = some.size();
@@ -290,6 +359,7 @@ public final class Locks {
           place++;
         }
         Held waited = file.waiters().get(place).wanted();
+        requireNoHiddenCycle(file, waited, requester);
         looked += file.held().size() + place;
         if (looked > SEARCH_MAX) {
           throw new Refused(Errno.ENOLCK, Reason.LOCK_GRAPH_TOO_LARGE);
@@ -298,6 +368,20 @@ public final class Locks {
       }
     }
     return false;
+  }
+
+  /**
+   * Refuses to search past a delegation whose unknown locks could be part of a cycle. That takes a
+   * session that waits, or is about to.
+   */
+  private void requireNoHiddenCycle(FileLocks file, Held waited, long requester) {
+    for (Delegation delegation : file.delegations()) {
+      long holder = delegation.session();
+      if (delegation.conflicts(waited)
+          && (holder == requester || waits.stream().anyMatch(owner -> owner.session() == holder))) {
+        throw new Refused(Errno.EAGAIN, Reason.LOCKS_DELEGATED);
+      }
+    }
   }
 
   /** Parties of holders, and of those that wait before a place in the queue. */
@@ -324,6 +408,11 @@ public final class Locks {
             ofSession.merge(session, more, Locks::sum);
           }
         });
+    for (Delegation delegation : before.delegations()) {
+      if (!after.delegations().contains(delegation)) {
+        ended.add(new Keys.Request(delegation.session(), delegation.ticket()));
+      }
+    }
     Set<Waiter> still = new HashSet<>(after.waiters());
     for (Waiter waiter : before.waiters()) {
       if (!still.contains(waiter)) {
@@ -347,6 +436,8 @@ public final class Locks {
   private static void count(FileLocks file, int sign, Map<Long, Integer> change) {
     file.held().forEach(one -> change.merge(one.owner().session(), sign, Integer::sum));
     file.waiters().forEach(w -> change.merge(w.wanted().owner().session(), sign, Integer::sum));
+    file.delegations()
+        .forEach(one -> change.merge(one.session(), sign * Delegation.LOCKS_MAX, Integer::sum));
   }
 
   private static @Nullable Integer sum(Integer a, Integer b) {

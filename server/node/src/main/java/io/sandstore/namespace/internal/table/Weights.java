@@ -2,6 +2,7 @@ package io.sandstore.namespace.internal.table;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
+import io.sandstore.lock.internal.FileLocks;
 import io.sandstore.wire.Account;
 
 /**
@@ -22,6 +23,9 @@ public final class Weights {
 
   /** An entry of the set of inodes that have a cache mark. */
   public static final long MARK = ENTRY + LONG;
+
+  /** A lock delegation, and the locks that its return may add: a full node must accept those. */
+  public static final long DELEGATION = 168L * (1 + FileLocks.Delegation.LOCKS_MAX);
 
   private Weights() {}
 
@@ -78,7 +82,12 @@ public final class Weights {
 
   /** With what is noted of each beside it. */
   public static long locks(Long inode, FileLocks locks) {
-    return ENTRY + LONG + 72 + 168L * locks.held().size() + 392L * locks.waiters().size();
+    return ENTRY
+        + LONG
+        + 72
+        + 168L * locks.held().size()
+        + 392L * locks.waiters().size()
+        + DELEGATION * locks.delegations().size();
   }
 
   /** One byte a character while all fit into it, as most names do; else two. */

@@ -50,6 +50,9 @@ final class CacheHolder {
   /** The newest tenure of exclusive leases that the client has named. */
   long tenure;
 
+  /** The session of the client's last command, by which its lock delegations are recalled. */
+  long session;
+
   private final long grant;
   private final ArrayDeque<Queued> queue = new ArrayDeque<>();
   private final CompletableFuture<Boolean> ended = new CompletableFuture<>();

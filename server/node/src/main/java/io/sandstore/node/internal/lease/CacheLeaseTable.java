@@ -448,6 +448,25 @@ public final class CacheLeaseTable {
     return recall(directories, from, at);
   }
 
+  // --- Lock delegations ---
+
+  /** Records the session of a client whose command the namespace has accepted. */
+  synchronized void setSession(CacheRequest request, long session) {
+    CacheHolder holder = holders.get(id(request));
+    if (holder != null) {
+      holder.session = session;
+    }
+  }
+
+  /** Asks sessions to return their delegations. A client without leases returns them unasked. */
+  synchronized void recallLocks(long inode, Collection<Long> sessions) {
+    for (CacheHolder holder : holders.values()) {
+      if (holder.session != 0 && sessions.contains(holder.session)) {
+        holder.invalidate(Invalidation.newBuilder().setRecalledLocks(inode));
+      }
+    }
+  }
+
   // --- Renewals ---
 
   /**

@@ -173,6 +173,9 @@ public final class CacheLeases {
         Optional.of(mutate.getCredentials()).filter(_ -> mutate.hasCredentials());
     Optional<CacheUpdate.Builder> update =
         grant(mutate.getCache(), caller, leases.ticket(), inodes, new LinkedHashSet<>(names));
+    if (!outcome.hasFault() && mutate.getCommand().getSession() != 0) {
+      table.setSession(mutate.getCache(), mutate.getCommand().getSession());
+    }
     List<Long> created =
         mutate.getCommand().getCompound().getStepsList().stream()
             .limit(outcome.getValue())

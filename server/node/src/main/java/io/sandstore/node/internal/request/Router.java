@@ -14,6 +14,7 @@ import io.sandstore.node.internal.admission.TreeCommandQueue;
 import io.sandstore.node.internal.eviction.CacheUses;
 import io.sandstore.node.internal.lease.CacheLeases;
 import io.sandstore.node.internal.lease.Leases;
+import io.sandstore.node.internal.lease.LockRecalls;
 import io.sandstore.node.internal.maintenance.BlockHolds;
 import io.sandstore.node.internal.maintenance.UpgradeOutlook;
 import io.sandstore.node.internal.peer.Peers;
@@ -87,6 +88,7 @@ public final class Router implements Cluster {
   private final boolean othersAnswer;
   private final Leases leases;
   private final CacheLeases caches;
+  private final LockRecalls locks;
   private final TreeCommandQueue trees;
 
   /** The lowest last index seen: a new primary may discard the end of the log. */
@@ -127,6 +129,7 @@ public final class Router implements Cluster {
     this.leases = leases;
     this.trees = new TreeCommandQueue(log, namespace);
     this.caches = new CacheLeases(clock, namespace, leases, !othersAnswer);
+    this.locks = new LockRecalls(clock, namespace, leases);
   }
 
   @Override
@@ -182,7 +185,9 @@ public final class Router implements Cluster {
         othersAnswer && !ask.getQuery().hasWatch()
             ? clock.deadline(deadline.leftAtMost(KNOWING_LIMIT))
             : deadline;
-    return route(leased ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);
+    boolean onPrimary = leased || ask.getQuery().hasGetLock(); // Only it can recall a delegation.
+    return route(
+        onPrimary ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);
   }
 
   /** Renews a client's leases on the primary. */
@@ -272,6 +277,7 @@ public final class Router implements Cluster {
                   RetainOrphans.newBuilder().addAllInodes(orphans).setClosed(retain.getClosed()))
               .build();
     }
+    locks.recallFor(command, deadline);
     proposed = withCaller(toppedUp(proposed, deadline), mutate, deadline);
     AtomicReference<Touched> touched = new AtomicReference<>(Touched.NOTHING);
     Admission.Proposer recalling =
@@ -327,6 +333,12 @@ public final class Router implements Cluster {
     if (ask.getQuery().hasLayout()) {
       uses.read(ask.getQuery().getLayout().getInode());
     }
+    if (ask.getQuery().hasGetLock()) {
+      Answer answer = explained(locks.answer(ask, deadline));
+      return ask.hasCache()
+          ? caches.answer(ask, () -> answer)
+          : Header.newBuilder().setAnswer(answer);
+    }
     return ask.hasCache()
         ? caches.answer(ask, () -> answer(ask))
         : Header.newBuilder().setAnswer(answer(ask));
@@ -337,6 +349,10 @@ public final class Router implements Cluster {
     for (Answer file : answer.getFilesList()) {
       uses.read(file.getAttributes().getInode());
     }
+    return explained(answer);
+  }
+
+  private Answer explained(Answer answer) {
     return answer.getFault().getErrno() == Errno.EPROTO
         ? answer.toBuilder().setFault(outlook.explain(answer.getFault())).build()
         : answer;

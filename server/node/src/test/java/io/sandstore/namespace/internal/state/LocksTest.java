@@ -3,11 +3,11 @@ package io.sandstore.namespace.internal.state;
 import static java.util.Collections.disjoint;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.lock.internal.FileLocks;
+import io.sandstore.lock.internal.FileLocks.Held;
+import io.sandstore.lock.internal.FileLocks.Owner;
+import io.sandstore.lock.internal.FileLocks.Waiter;
 import io.sandstore.namespace.internal.fault.Refused;
-import io.sandstore.namespace.internal.table.FileLocks;
-import io.sandstore.namespace.internal.table.FileLocks.Held;
-import io.sandstore.namespace.internal.table.FileLocks.Owner;
-import io.sandstore.namespace.internal.table.FileLocks.Waiter;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.LockState;

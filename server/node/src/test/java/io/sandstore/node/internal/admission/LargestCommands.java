@@ -180,6 +180,11 @@ final class LargestCommands {
               LOCK,
               "lock_file { inode: FILE owner: 2 how: WAIT ticket: 1 }",
               "cancel_lock { inode: FILE owner: 2 ticket: 1 }");
+      case DELEGATE_LOCKS -> small(LOCK, "delegate_locks { inode: FILE }");
+      case RETURN_LOCKS ->
+          small(
+              "delegate_locks { inode: FILE }",
+              "return_locks { inode: FILE %s }".formatted("locks { owner: 1 } ".repeat(32)));
       case EXPIRE_LOCKS -> small(LOCK, "expire_locks { unused_since_ms: 9999999999999 }");
       case EXPIRE_SESSIONS -> small(LOCK, "expire_sessions { unused_since_ms: 9999999999999 }");
       case OPEN_SESSION -> small("open_session { nonce: 2 }");

@@ -84,6 +84,8 @@ class PermissionsTest {
       mutate.retain_orphans       x      x      x       -        -     x      x      -
       mutate.cancel_lock          x      x      x       -        -     x      x      -
       mutate.lock_file            x      x      x       -        -     x      -      -
+      mutate.delegate_locks       x      x      x       -        -     x      -      -
+      mutate.return_locks         x      x      x       -        -     x      x      -
       mutate.create               x      x      x       -        -     x      -      -
       mutate.mkdir                x      x      x       -        -     x      -      -
       mutate.symlink              x      x      x       -        -     x      -      -

@@ -1,7 +1,8 @@
-package io.sandstore.namespace.internal.table;
+package io.sandstore.lock.internal;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.LongPredicate;
 
 /**
@@ -10,10 +11,13 @@ import java.util.function.LongPredicate;
  * <p>An owner has at most one lock on the whole file (flock), and on each byte at most one of
  * ranges (fcntl); the two kinds do not see each other. Ranges of an owner that touch and are of one
  * type are one lock, as POSIX has it.
+ *
+ * <p>While a session has a delegation, its entries in {@code held} are those from the time of the
+ * grant, and only its client knows the current ones.
  */
-public record FileLocks(List<Held> held, List<Waiter> waiters) {
+public record FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> delegations) {
 
-  public static final FileLocks NONE = new FileLocks(List.of(), List.of());
+  public static final FileLocks NONE = new FileLocks(List.of(), List.of(), List.of());
 
   /**
    * Who has a lock: one open file of one client.
@@ -80,8 +84,34 @@ public record FileLocks(List<Held> held, List<Waiter> waiters) {
    */
   public record Waiter(Held wanted, long ticket) {}
 
+  /**
+   * A session's right to take locks on the file without telling the cluster. It excludes whatever
+   * any of those locks could.
+   *
+   * @param id the sequence number of the command that requested it
+   * @param shared whether it covers only shared locks
+   */
+  public record Delegation(long session, long id, boolean shared) {
+
+    /** The most locks that a session can hold under one delegation. */
+    public static final int LOCKS_MAX = 32;
+
+    public boolean conflicts(Held lock) {
+      return session != lock.owner.session && !(shared && lock.shared);
+    }
+
+    public boolean conflicts(Delegation other) {
+      return session != other.session && !(shared && other.shared);
+    }
+
+    /** Identifies a wait for its end. It is negative, unlike the tickets of waiters. */
+    public long ticket() {
+      return ~id;
+    }
+  }
+
   public boolean isEmpty() {
-    return held.isEmpty() && waiters.isEmpty();
+    return held.isEmpty() && waiters.isEmpty() && delegations.isEmpty();
   }
 
   public int size() {
@@ -97,7 +127,36 @@ public record FileLocks(List<Held> held, List<Waiter> waiters) {
   }
 
   public boolean isHeldAgainst(Held wanted) {
-    return held.stream().anyMatch(wanted::conflicts);
+    return held.stream().anyMatch(wanted::conflicts) || isDelegatedAgainst(wanted);
+  }
+
+  public boolean isDelegatedAgainst(Held wanted) {
+    return delegations.stream().anyMatch(delegation -> delegation.conflicts(wanted));
+  }
+
+  public List<Held> heldBy(long session) {
+    return held.stream().filter(one -> one.owner.session == session).toList();
+  }
+
+  public Optional<Delegation> delegationOf(long session) {
+    return delegations.stream().filter(one -> one.session == session).findFirst();
+  }
+
+  /** Replaces the session's delegation, if it has one. */
+  public FileLocks withDelegation(Delegation granted) {
+    List<Delegation> after = new ArrayList<>(withoutDelegation(granted.session).delegations);
+    after.add(granted);
+    return new FileLocks(held, waiters, List.copyOf(after));
+  }
+
+  public FileLocks withoutDelegation(long session) {
+    return new FileLocks(
+        held, waiters, delegations.stream().filter(one -> one.session != session).toList());
+  }
+
+  /** Removes a session's locks, but not its waiters. */
+  public FileLocks withoutHeldBy(long session) {
+    return new FileLocks(withoutThoseOf(session, _ -> true).held, waiters, delegations);
   }
 
   /** With a lock that conflicts with none: it takes the place of what the owner had there. */
@@ -114,7 +173,7 @@ public record FileLocks(List<Held> held, List<Waiter> waiters) {
       }
     }
     after.add(merged);
-    return new FileLocks(List.copyOf(after), waiters);
+    return new FileLocks(List.copyOf(after), waiters, delegations);
   }
 
   /** Without what this owner has in a range; {@code range} says which, and of which kind. */
@@ -127,7 +186,7 @@ public record FileLocks(List<Held> held, List<Waiter> waiters) {
         after.add(one);
       }
     }
-    return new FileLocks(List.copyOf(after), waiters);
+    return new FileLocks(List.copyOf(after), waiters, delegations);
   }
 
   private static void carve(Held one, Held range, List<Held> rest) {
@@ -146,18 +205,20 @@ public record FileLocks(List<Held> held, List<Waiter> waiters) {
   public FileLocks withWaiter(Waiter waiter) {
     List<Waiter> after = new ArrayList<>(waiters);
     after.add(waiter);
-    return new FileLocks(held, List.copyOf(after));
+    return new FileLocks(held, List.copyOf(after), delegations);
   }
 
   public FileLocks withoutWaiter(Waiter waiter) {
-    return new FileLocks(held, waiters.stream().filter(one -> !one.equals(waiter)).toList());
+    return new FileLocks(
+        held, waiters.stream().filter(one -> !one.equals(waiter)).toList(), delegations);
   }
 
-  /** Without anything of a session, or of one owner of it. */
+  /** Without the locks and waits of a session, or of one owner of it. */
   public FileLocks withoutThoseOf(long session, LongPredicate ids) {
     return new FileLocks(
         held.stream().filter(one -> !isOf(one.owner, session, ids)).toList(),
-        waiters.stream().filter(one -> !isOf(one.wanted.owner, session, ids)).toList());
+        waiters.stream().filter(one -> !isOf(one.wanted.owner, session, ids)).toList(),
+        delegations);
   }
 
   private static boolean isOf(Owner owner, long session, LongPredicate ids) {
