@@ -1,6 +1,7 @@
 package io.sandstore.client;
 
 import io.sandstore.client.internal.session.HandoverState;
+import io.sandstore.client.internal.session.LockRecord;
 import io.sandstore.client.internal.transport.ClusterRecord;
 import java.nio.ByteBuffer;
 
@@ -22,7 +23,7 @@ public final class Handover {
    * @throws IllegalArgumentException if it is anything else, what another release left for instance
    */
   public Handover(ByteBuffer memory) {
-    state = new HandoverState(memory, ClusterRecord.none());
+    state = new HandoverState(memory, ClusterRecord.none(), new LockRecord(null));
   }
 
   /**
@@ -32,7 +33,22 @@ public final class Handover {
    * @param clusterMemory {@link #clusterBytes} long: zeros, or what a client left
    */
   public Handover(ByteBuffer memory, ByteBuffer clusterMemory) {
-    state = new HandoverState(memory, new ClusterRecord(clusterMemory));
+    state = new HandoverState(memory, new ClusterRecord(clusterMemory), new LockRecord(null));
+  }
+
+  /**
+   * Also hands over the locks that a client with an {@link InodeCache} takes without a command.
+   * With the other constructors, every lock is a command.
+   *
+   * @param lockMemory {@link #lockBytes} long: zeros, or what a client left
+   */
+  public Handover(ByteBuffer memory, ByteBuffer clusterMemory, ByteBuffer lockMemory) {
+    state = new HandoverState(memory, new ClusterRecord(clusterMemory), new LockRecord(lockMemory));
+  }
+
+  /** Returns the size of the memory for locks. */
+  public static int lockBytes() {
+    return LockRecord.BYTES;
   }
 
   /** Returns the size of the memory for the cluster's ID and nodes. */

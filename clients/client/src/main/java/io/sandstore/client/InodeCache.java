@@ -5,6 +5,7 @@ import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CachedInode;
 import io.sandstore.client.internal.cache.CachedNames;
+import io.sandstore.client.internal.io.ReadPieces;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Clock;
@@ -73,8 +74,11 @@ public final class InodeCache {
   private final Clock clock;
   private final MetadataClient metadata;
   private final CacheSession session;
+  private final ReadPieces smallReads;
 
-  private InodeCache(Clock clock, MetadataClient metadata, CacheSession session) {
+  private InodeCache(
+      Clock clock, MetadataClient metadata, CacheSession session, ReadPieces smallReads) {
+    this.smallReads = smallReads;
     this.clock = clock;
     this.metadata = metadata;
     this.session = session;
@@ -117,7 +121,8 @@ public final class InodeCache {
           }
         },
         capacity);
-    return new InodeCache(client.host.clock(), client.metadata(), client.cache);
+    return new InodeCache(
+        client.host.clock(), client.metadata(), client.cache, new ReadPieces(client.cluster));
   }
 
   /** Looks up one name for a caller, without following a symbolic link. */
@@ -140,6 +145,14 @@ public final class InodeCache {
           Errno.EACCES);
     }
     return Inode.of(caller.metadata().query(query.toBuilder()), 0);
+  }
+
+  /**
+   * Serves a file's repeated reads of less than 64 KiB from memory, without a request while its
+   * layout is leased. All files share a sixteenth of the heap, between 8 and 64 MiB.
+   */
+  public void cacheSmallReads(SandFile file) {
+    file.useSmallReadCache(smallReads);
   }
 
   /** Returns the clock by which leases are measured. */

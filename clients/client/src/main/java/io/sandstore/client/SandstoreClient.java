@@ -10,6 +10,7 @@ import io.sandstore.client.internal.io.HandleLocks;
 import io.sandstore.client.internal.io.HandleReader;
 import io.sandstore.client.internal.io.HandleWriter;
 import io.sandstore.client.internal.io.LayoutSource;
+import io.sandstore.client.internal.io.LockDelegations;
 import io.sandstore.client.internal.io.LockKeeper;
 import io.sandstore.client.internal.io.ReadAhead;
 import io.sandstore.client.internal.io.UnflushedView;
@@ -98,6 +99,7 @@ public final class SandstoreClient implements Closeable {
   private final Session session;
   private final AtomicReference<@Nullable WriteBackCache> writeBack;
   private final OpenFileTable openFiles;
+  private final LockDelegations delegations;
   private final AdminClient admin;
   private final List<DoorSign> doors;
 
@@ -149,7 +151,11 @@ public final class SandstoreClient implements Closeable {
     Semaphore readAheadPermits = new Semaphore(host.buffers().size() / 2);
     // Every lock wait takes a command, so no ticket of a predecessor exceeds its sequence number.
     long lastTicket = handover == null ? 0 : handover.sequence();
-    LockKeeper lockKeeper = new LockKeeper(host, session, closing::get, metadata, lastTicket);
+    delegations =
+        new LockDelegations(host, level, session, cache, metadata, closing::get, handover);
+    cache.onLockRecall(delegations::recalled);
+    LockKeeper lockKeeper =
+        new LockKeeper(host, session, closing::get, metadata, delegations, lastTicket);
     OpenFileTable.Factory files = fileFactory(lockKeeper, readAheadPermits);
     openFiles =
         new OpenFileTable(
@@ -180,6 +186,7 @@ public final class SandstoreClient implements Closeable {
     this.session = base.session;
     this.writeBack = base.writeBack;
     this.openFiles = base.openFiles;
+    this.delegations = base.delegations;
     this.opener = base.opener;
     this.admin = base.admin;
     this.doors = base.doors;
@@ -686,6 +693,7 @@ public final class SandstoreClient implements Closeable {
    * once, after {@link #askedAgain}.
    */
   public List<SandFile> inherited() {
+    delegations.returnInherited();
     return openFiles.reopenFiles(metadata);
   }
 

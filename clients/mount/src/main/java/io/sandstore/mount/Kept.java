@@ -29,7 +29,8 @@ public final class Kept {
   private static final int HEADER_BYTES = 8;
   private static final int WRITE_BACK = HEADER_BYTES + Handover.BYTES + ShownPlaces.BYTES;
   private static final int CLUSTER = WRITE_BACK + WriteBack.memoryBytes();
-  private static final int BYTES = CLUSTER + Handover.clusterBytes();
+  private static final int LOCKS = CLUSTER + Handover.clusterBytes();
+  private static final int BYTES = LOCKS + Handover.lockBytes();
 
   private final ByteBuffer header;
   private final Handover handover;
@@ -40,7 +41,9 @@ public final class Kept {
     header = all.slice(0, HEADER_BYTES);
     handover =
         new Handover(
-            all.slice(HEADER_BYTES, Handover.BYTES), all.slice(CLUSTER, Handover.clusterBytes()));
+            all.slice(HEADER_BYTES, Handover.BYTES),
+            all.slice(CLUSTER, Handover.clusterBytes()),
+            all.slice(LOCKS, Handover.lockBytes()));
     places = new ShownPlaces(all.slice(HEADER_BYTES + Handover.BYTES, ShownPlaces.BYTES));
     writeBack = all.slice(WRITE_BACK, WriteBack.memoryBytes());
   }

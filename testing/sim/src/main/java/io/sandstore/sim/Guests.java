@@ -20,6 +20,9 @@ final class Guests {
   /** Seeds that it divides have clients that lock. */
   static final int LOCKING = 3;
 
+  /** Seeds that it divides have lock delegations, for all clients that lock but one. */
+  static final int DELEGATING = 2 * LOCKING;
+
   /** Seeds that it divides have clients that watch. */
   static final int WATCHING = 5;
 
@@ -73,7 +76,8 @@ final class Guests {
                 locks,
                 lockInvariants,
                 new Random(random.nextLong()),
-                i == 0 ? mishap : Mishap.NONE));
+                i == 0 ? mishap : Mishap.NONE,
+                seed % DELEGATING == 0 && i < LOCKERS - 1));
       }
     }
     if (seed % WATCHING == 0) {

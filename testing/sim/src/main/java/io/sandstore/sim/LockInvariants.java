@@ -21,7 +21,7 @@ import java.util.Set;
  * What must hold of the locks in the newest state, by name:
  *
  * <ul>
- *   <li><b>LocksExclude</b>: no two are held that exclude each other.
+ *   <li><b>LocksExclude</b>: no two locks or delegations are held that exclude each other.
  *   <li><b>LocksOfTheLiving</b>: all belong to sessions that there are.
  *   <li><b>WaitersInOrder</b>: who waits gets nothing before one that waited before for something
  *       in its way, be it one that was there already or one that came then.
@@ -97,6 +97,9 @@ final class LockInvariants {
   }
 
   private static boolean excludes(FileLock one, FileLock other) {
+    if (one.getDelegated() || other.getDelegated()) {
+      return one.getSession() != other.getSession() && !(one.getShared() && other.getShared());
+    }
     return !Owner.of(one).equals(Owner.of(other))
         && one.getWhole() == other.getWhole()
         && !(one.getShared() && other.getShared())

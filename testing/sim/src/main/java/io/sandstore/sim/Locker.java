@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -51,6 +52,7 @@ final class Locker extends Load {
   private final LockBook book;
   private final LockInvariants state;
   private final Random random;
+  private final boolean caches;
   private Mishap mishap;
   private int opened;
   private boolean wasSilent;
@@ -62,8 +64,13 @@ final class Locker extends Load {
       LockBook book,
       LockInvariants state,
       Random random,
-      Mishap mishap) {
+      Mishap mishap,
+      boolean caches) {
     super(simulation, process, process.name);
+    this.caches = caches;
+    if (caches) {
+      InodeCache.enable(client, InodeCache.Listener.NONE); // It requests lock delegations.
+    }
     this.client = client;
     this.book = book;
     this.state = state;
@@ -213,7 +220,8 @@ final class Locker extends Load {
     boolean take(boolean whole, boolean shared, long start, long end, Duration patience)
         throws IOException {
       // Who has something already passes those who wait for that.
-      boolean queues = terms.isEmpty() && !patience.isZero();
+      // So does a lock under a delegation whose recall has not arrived yet.
+      boolean queues = terms.isEmpty() && !patience.isZero() && !caches;
       FileLock wanted =
           FileLock.newBuilder()
               .setWhole(whole)

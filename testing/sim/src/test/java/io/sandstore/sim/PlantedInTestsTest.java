@@ -28,6 +28,35 @@ import org.junit.platform.launcher.core.LauncherFactory;
 class PlantedInTestsTest {
 
   enum Bug {
+    LOCAL_LOCK_IS_NOT_HANDED_OVER(
+        "sim.LockDelegationFaultsTest",
+        edit(
+            "client",
+            "client/internal/io/LockDelegation",
+            "locks = changed;\n    record.write(slot, returning);",
+            "if (locks == FileLocks.NONE) { record.write(slot, returning); } locks = changed;")),
+    LOCK_IS_GRANTED_AGAINST_A_DELEGATION(
+        "sim.LockDelegationFaultsTest",
+        edit(
+            "base",
+            "lock/internal/FileLocks",
+            "return delegations.stream().anyMatch(delegation -> delegation.conflicts(wanted));",
+            "return false;")),
+    DELEGATION_IS_DROPPED_WITH_ITS_LEASE(
+        "sim.LockDelegationFaultsTest",
+        edit(
+            "client",
+            "client/internal/io/LockDelegations",
+            "Uninterrupted.finish(host, () -> commit(held.returning(), held.session, deadline));",
+            "ReturnLocks op = cache.leasedEpoch() == 0 ? held.returning().toBuilder().clearLocks().build() : held.returning();"
+                + " Uninterrupted.finish(host, () -> commit(op, held.session, deadline));")),
+    DELEGATION_IS_USED_AFTER_A_PAUSE(
+        "sim.LockDelegationTest#holderThatWasPausedBeyondItsSessionGrantsNoLocalLock",
+        edit(
+            "client",
+            "client/internal/io/LockDelegation",
+            "return !recalled",
+            "return !recalled || !recalled")),
     A_COPY_DOES_NOT_REFERENCE_ITS_BLOCKS(
         "namespace.TreeModelTest",
         edit(

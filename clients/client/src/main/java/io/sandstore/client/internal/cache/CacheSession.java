@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -116,6 +117,7 @@ public final class CacheSession {
   private long tenure = 1;
 
   private volatile @Nullable Owner owner;
+  private volatile LongConsumer lockRecalls = _ -> {};
   private volatile boolean acceptsCompounds;
 
   public CacheSession(Host host, ClusterClient cluster) {
@@ -219,6 +221,21 @@ public final class CacheSession {
     Query any = Query.newBuilder().setStatFs(StatFs.getDefaultInstance()).build();
     Header.Builder request = Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any));
     Waits.interruptibly(() -> call(request, host.clock().deadline(RENEW_LIMIT)));
+  }
+
+  // --- Lock delegations ---
+
+  /** Sets the receiver of the inodes whose delegations are recalled. It must not block. */
+  public void onLockRecall(LongConsumer receiver) {
+    lockRecalls = receiver;
+  }
+
+  /**
+   * Returns the number of the epoch if its leases are valid, so that recalls arrive; otherwise 0.
+   */
+  public synchronized long leasedEpoch() {
+    Epoch current = current();
+    return current == null ? 0 : current.number;
   }
 
   // --- Requests ---
@@ -428,6 +445,9 @@ public final class CacheSession {
       Owner holder = owner;
       if (holder != null && invalidation.getRecalledTenure() != 0) {
         holder.recalled(invalidation.getRecalledTenure());
+      }
+      if (invalidation.getRecalledLocks() != 0) {
+        lockRecalls.accept(invalidation.getRecalledLocks());
       }
       listener.invalidate(invalidation.getInodesList(), invalidation.getDirectoriesList());
     }

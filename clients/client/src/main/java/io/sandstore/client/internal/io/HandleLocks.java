@@ -25,6 +25,7 @@ import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +45,11 @@ public final class HandleLocks {
   private static final Duration RETRY = Duration.ofMillis(250);
 
   private static final Duration RELEASE_LIMIT = Duration.ofSeconds(2);
+
+  /**
+   * How long a non-blocking attempt waits for a delegation: longer than a dead client's session.
+   */
+  private static final Duration RECALL_LIMIT = Duration.ofSeconds(90);
 
   private final Host host;
   private final ClusterClient cluster;
@@ -134,10 +140,10 @@ public final class HandleLocks {
     Deadline until = host.clock().deadline(limit);
     try {
       if (limit.isZero()) {
-        return attempt(op);
+        return attempt(op, host.clock().deadline(RECALL_LIMIT));
       }
       while (!waiting.tryAcquire()) {
-        if (attempt(op)) {
+        if (attempt(op, until)) {
           return true;
         }
         if (until.passed()) {
@@ -146,10 +152,10 @@ public final class HandleLocks {
         host.clock().sleep(until.leftAtMost(RETRY));
       }
       try {
-        long ticket = keeper.nextTicket();
-        LockState state =
-            command(op.setHow(LockFile.How.WAIT).setTicket(ticket), cluster.deadline()).getLock();
-        boolean granted = state == LockState.LOCK_GRANTED || await(ticket, until);
+        LockState state = decide(op.setHow(LockFile.How.WAIT), until);
+        boolean granted =
+            state == LockState.LOCK_GRANTED
+                || (state == LockState.LOCK_QUEUED && await(op.getTicket(), until));
         checkOpen(); // a wait ends with the handle, too
         return granted;
       } finally {
@@ -160,9 +166,21 @@ public final class HandleLocks {
     }
   }
 
-  private boolean attempt(LockFile.Builder op) throws IOException {
-    return command(op.setHow(LockFile.How.TRY), cluster.deadline()).getLock()
-        == LockState.LOCK_GRANTED;
+  private boolean attempt(LockFile.Builder op, Deadline until)
+      throws IOException, InterruptedException {
+    return decide(op.setHow(LockFile.How.TRY), until) == LockState.LOCK_GRANTED;
+  }
+
+  /** Repeats a request while its result depends on a delegation that has not been returned. */
+  private LockState decide(LockFile.Builder op, Deadline until)
+      throws IOException, InterruptedException {
+    while (true) {
+      LockState state = command(op, cluster.deadline()).getLock();
+      if (state != LockState.LOCK_DELEGATED || until.passed()) {
+        return state;
+      }
+      host.clock().sleep(until.leftAtMost(POLL_MIN));
+    }
   }
 
   private boolean await(long ticket, Deadline until) throws IOException, InterruptedException {
@@ -226,7 +244,11 @@ public final class HandleLocks {
   private boolean cancelAbandoned() throws IOException {
     CancelLock op =
         CancelLock.newBuilder().setInode(inode).setTicket(abandoned).setOwner(owner).build();
-    Outcome outcome = finish(Command.newBuilder().setCancelLock(op), cluster.deadline());
+    Deadline deadline = cluster.deadline();
+    Outcome outcome =
+        keeper
+            .delegations()
+            .send(inode, deadline, () -> finish(Command.newBuilder().setCancelLock(op), deadline));
     abandoned = 0;
     note(outcome);
     return outcome.getLock() == LockState.LOCK_GRANTED;
@@ -249,12 +271,11 @@ public final class HandleLocks {
       if (abandoned != 0) {
         cancelAbandoned();
       }
-      Command.Builder command =
-          Command.newBuilder().setLockFile(op.setInode(inode).setOwner(owner).setParty(party));
+      op.setInode(inode).setOwner(owner).setParty(party);
       boolean first = session == 0;
       Outcome outcome;
       try {
-        outcome = bound(command, deadline);
+        outcome = bound(op, deadline);
       } catch (PosixException e) {
         if (first && e.errno() != Errno.ETIMEDOUT) {
           note(Outcome.getDefaultInstance()); // there is nothing that could be lost
@@ -262,7 +283,7 @@ public final class HandleLocks {
         if (!first || e.errno() != Errno.ESTALE) {
           throw e;
         }
-        outcome = bound(command, deadline);
+        outcome = bound(op, deadline);
       }
       note(outcome);
       return outcome;
@@ -280,13 +301,21 @@ public final class HandleLocks {
         .orElse(0);
   }
 
-  private Outcome bound(Command.Builder command, Deadline deadline) throws IOException {
+  private Outcome bound(LockFile.Builder op, Deadline deadline) throws IOException {
     if (session == 0) {
       session = clientSession.id(deadline);
     }
     noteLocked(true);
     keeper.add(this);
-    return finish(command, deadline);
+    return keeper.delegations().apply(op.build(), session, deadline, () -> send(op, deadline));
+  }
+
+  /** A wait gets its ticket only here, so that no ticket exceeds the number of commands. */
+  private Outcome send(LockFile.Builder op, Deadline deadline) throws IOException {
+    if (op.getHow() == LockFile.How.WAIT) {
+      op.setTicket(keeper.nextTicket());
+    }
+    return finish(Command.newBuilder().setLockFile(op), deadline);
   }
 
   /** An interrupt would leave open whether there is a lock. */
@@ -321,7 +350,13 @@ public final class HandleLocks {
   public List<LockHolder> holders(long start, long length) throws IOException {
     GetLock op = GetLock.newBuilder().setInode(inode).setStart(start).setLength(length).build();
     long own = session;
-    return metadata.query(Query.newBuilder().setGetLock(op)).getLocksList().stream()
+    Optional<List<FileLock>> local =
+        keeper.delegations().list(inode, start, length, cluster.deadline());
+    List<FileLock> locks =
+        local.isPresent()
+            ? local.get()
+            : metadata.query(Query.newBuilder().setGetLock(op)).getLocksList();
+    return locks.stream()
         .map(lock -> FromWire.holder(lock, lock.getSession() == own && lock.getOwner() == owner))
         .toList();
   }

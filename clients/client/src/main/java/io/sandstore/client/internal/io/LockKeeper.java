@@ -4,6 +4,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.Session;
+import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
@@ -39,6 +40,7 @@ public final class LockKeeper {
   private final Session clientSession;
   private final BooleanSupplier closing;
   private final MetadataClient metadata;
+  private final LockDelegations delegations;
   private final Set<HandleLocks> handles = ConcurrentHashMap.newKeySet();
 
   /** Locks to be given up, by their handle, and whose session they are. */
@@ -58,17 +60,23 @@ public final class LockKeeper {
       Session clientSession,
       BooleanSupplier closing,
       MetadataClient metadata,
+      LockDelegations delegations,
       long lastTicket) {
     this.host = host;
     this.clientSession = clientSession;
     this.closing = closing;
     this.metadata = metadata;
+    this.delegations = delegations;
     this.tickets = new AtomicLong(lastTicket);
   }
 
   /** Returns a new ID for a lock wait, unique within this client. */
   long nextTicket() {
     return tickets.incrementAndGet();
+  }
+
+  LockDelegations delegations() {
+    return delegations;
   }
 
   Semaphore polls() {
@@ -149,7 +157,11 @@ public final class LockKeeper {
       return; // all goes with the session
     }
     Command.Builder command = Command.newBuilder().setLockFile(op);
-    Attempts.Task send = () -> metadata.mutate(command, session, host.clock().deadline(limit));
+    Deadline deadline = host.clock().deadline(limit);
+    Attempts.Task send =
+        () ->
+            delegations.apply(
+                op, session, deadline, () -> metadata.mutate(command, session, deadline));
     try {
       Uninterrupted.run(host, () -> Attempts.run(send, Errno.ESTALE)); // Gone with its session.
       releases.remove(op);

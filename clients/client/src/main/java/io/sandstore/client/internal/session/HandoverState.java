@@ -73,13 +73,15 @@ public final class HandoverState {
 
   private volatile ByteBuffer memory;
   private final ClusterRecord cluster;
+  private final LockRecord locks;
   private final Places requestPlaces = new Places(2 * REQUESTS_MAX);
   private final Places filePlaces = new Places(OPEN_MAX);
   private final List<Request> requests = new ArrayList<>();
   private final List<Open> files = new ArrayList<>();
 
-  public HandoverState(ByteBuffer memory, ClusterRecord cluster) {
+  public HandoverState(ByteBuffer memory, ClusterRecord cluster, LockRecord locks) {
     this.cluster = cluster;
+    this.locks = locks;
     if (!memory.isDirect() || memory.capacity() < BYTES) {
       throw new IllegalArgumentException(
           "the handover memory must be a direct buffer of at least %d bytes".formatted(BYTES));
@@ -125,11 +127,15 @@ public final class HandoverState {
     memory = ByteBuffer.allocateDirect(BYTES).put(0, shared, 0, BYTES);
     stop.run();
     shared.put(0, new byte[BYTES]);
-    return new HandoverState(shared, cluster.reset());
+    return new HandoverState(shared, cluster.reset(), locks.reset());
   }
 
   public ClusterRecord cluster() {
     return cluster;
+  }
+
+  public LockRecord locks() {
+    return locks;
   }
 
   private long load(int index) {

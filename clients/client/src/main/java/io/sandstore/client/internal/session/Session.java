@@ -14,6 +14,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.KeepSession;
+import io.sandstore.wire.LockState;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.OpenSession;
 import io.sandstore.wire.Outcome;
@@ -160,6 +161,9 @@ public final class Session {
           continue;
         }
         confirm(session, sent);
+        if (outcome.getLock() == LockState.LOCK_DELEGATED) {
+          return outcome; // The caller decides how long to wait for the delegation.
+        }
         if (outcome.getFault().getErrno() == Errno.EAGAIN && !deadline.passed()) {
           // Refused, not applied: too many answers wait for the oldest one to be acknowledged.
           host.clock().sleep(RETRY);

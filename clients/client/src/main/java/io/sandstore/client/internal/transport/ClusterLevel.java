@@ -47,6 +47,11 @@ public final class ClusterLevel {
     return cluster.reportedLevel() >= level || (recheck.passed() && query(level, false));
   }
 
+  /** Sends no request, so it misses a rise until the next handshake or poll. */
+  public boolean isKnownToInclude(int level) {
+    return cluster.reportedLevel() >= level;
+  }
+
   /** Queries the cluster before it returns false. */
   public boolean includesNow(int level) throws IOException {
     return cluster.reportedLevel() >= level || query(level, true);
