@@ -473,6 +473,11 @@ final class FileOperations {
       }
       return Replies.NOTHING;
     }
+    if (!files.usesPageCache(file.file())) {
+      kernel
+          .inodes()
+          .cacheSmallReads(file.file()); // A database rereads its header under each lock.
+    }
     boolean shared = type == Fuse.LOCK_READ;
     boolean locked =
         whole ? file.flock(shared, wait) : ranges.lock(file, process, start, last, shared, wait);

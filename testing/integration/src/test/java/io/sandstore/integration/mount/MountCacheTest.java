@@ -2,6 +2,7 @@ package io.sandstore.integration.mount;
 
 import static io.sandstore.integration.mount.SystemCalls.call;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.integration.TestCluster;
 import java.io.IOException;
@@ -399,6 +400,29 @@ class MountCacheTest {
     assertThat(requestsOf(replace, "cat " + file + " >/dev/null", 1)).isEqualTo(1);
     String again = "stat %s; cat %s >/dev/null; ls -lR; ! stat missing".formatted(file, file);
     assertThat(requestsOf(again, again, 0)).isZero();
+  }
+
+  @Test
+  void hundredSqliteQueriesTakeAtMostTwentyRequests() throws Exception {
+    assumeTrue(Files.isExecutable(Path.of("/usr/bin/sqlite3")), "needs sqlite3");
+    String create = "sqlite3 db 'create table if not exists t(a); insert into t values(1)'";
+    String queries = "yes 'select count(*) from t;' | head -100 | sqlite3 db | wc -l | grep -x 100";
+    assertThat(requestsOf(create, queries, 20)).isLessThanOrEqualTo(20);
+  }
+
+  @Test
+  void sqliteOnTwoMountsLosesNoRow() throws Exception {
+    assumeTrue(Files.isExecutable(Path.of("/usr/bin/sqlite3")), "needs sqlite3");
+    shell(
+        here,
+        """
+        sqlite3 db 'create table t(a)'
+        add() { yes 'insert into t select count(*) from t;' | head -20 | sqlite3 -cmd '.timeout 60000' $1/db; }
+        add . & add %s
+        wait $!
+        """
+            .formatted(there));
+    assertThat(shell(there, "sqlite3 db 'select count(distinct a) from t'")).isEqualTo("40");
   }
 
   // --- Commits ---
