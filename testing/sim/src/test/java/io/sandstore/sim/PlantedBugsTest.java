@@ -47,7 +47,7 @@ class PlantedBugsTest {
         edit(
             "node",
             "node/internal/request/Router",
-            "return route(onPrimary ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);",
+            "return route(\n        onPrimary ? log::commands : log::queries, limit, () -> askHere(ask, limit), forward);",
             "return Header.newBuilder().setAnswer(namespace.ask(ask));")),
     NO_BLOCK_CHECKSUM(
         edit(

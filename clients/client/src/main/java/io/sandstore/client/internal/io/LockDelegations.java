@@ -158,7 +158,14 @@ public final class LockDelegations {
     }
     boolean acquires = op.getHow() == LockFile.How.TRY || op.getHow() == LockFile.How.WAIT;
     Need need = !acquires ? Need.ANY : op.getShared() ? Need.SHARED : Need.EXCLUSIVE;
-    return run(op.getInode(), session, need, deadline, held -> held.apply(op), remote);
+    return run(
+            op.getInode(),
+            session,
+            need,
+            deadline,
+            held -> held.apply(op),
+            () -> Optional.of(remote.run()))
+        .orElseThrow();
   }
 
   /** Returns the locks that overlap a range, or empty if the cluster must be queried. */
@@ -169,46 +176,54 @@ public final class LockDelegations {
         Session.ANY,
         Need.EXCLUSIVE,
         deadline,
-        held -> held.list(start, length).map(Optional::of),
+        held -> held.list(start, length),
         Optional::empty);
   }
 
   /** Runs a command that needs the cluster to know the file's locks. */
   Outcome send(long inode, Deadline deadline, Uninterrupted.Action<Outcome> remote)
       throws IOException {
-    return run(inode, Session.ANY, Need.ANY, deadline, _ -> Optional.empty(), remote);
+    return run(
+            inode,
+            Session.ANY,
+            Need.ANY,
+            deadline,
+            _ -> Optional.empty(),
+            () -> Optional.of(remote.run()))
+        .orElseThrow();
   }
 
-  private <T> T run(
+  private <T> Optional<T> run(
       long inode,
       long session,
       Need need,
       Deadline deadline,
       Function<LockDelegation, Optional<T>> local,
-      Uninterrupted.Action<T> remote)
+      Uninterrupted.Action<Optional<T>> remote)
       throws IOException {
     File file = enter(inode);
     try {
       boolean repeated = recordUse(file, need);
-      file.gate.readLock().lock();
-      if (file.delegation != null || (repeated && mayRequest(file))) {
-        file.gate.readLock().unlock();
-        file.gate.writeLock().lock();
-        try {
-          Optional<T> result = runLocally(file, session, need, repeated, deadline, local);
-          if (result.isPresent()) {
-            return result.get();
+      while (true) { // Again only if another thread got a delegation between the two locks.
+        if (file.delegation != null || (repeated && mayRequest(file))) {
+          file.gate.writeLock().lock();
+          try {
+            Optional<T> result = runLocally(file, session, need, repeated, deadline, local);
+            if (result.isPresent()) {
+              return result;
+            }
+          } finally {
+            file.gate.writeLock().unlock();
           }
-          file.gate.readLock().lock();
-        } finally {
-          file.gate.writeLock().unlock();
         }
-      }
-      try {
-        assert file.delegation == null;
-        return remote.run();
-      } finally {
-        file.gate.readLock().unlock();
+        file.gate.readLock().lock();
+        try {
+          if (file.delegation == null) {
+            return remote.run();
+          }
+        } finally {
+          file.gate.readLock().unlock();
+        }
       }
     } finally {
       leave(file);
