@@ -8,6 +8,8 @@
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-wire</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.conscrypt</groupId><artifactId>conscrypt-openjdk-uber</artifactId></dependency>
+    <!-- Only for the public class Authority. -->
+    <dependency><groupId>org.bouncycastle</groupId><artifactId>bcpkix-jdk18on</artifactId></dependency>
   </dependencies>
 
   <build>

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes the certificates that lie here, for tests that cannot wait for keytool: until 2126.
+# Makes the certificates that lie here, which are valid until 2126.
 set -eu
 cd "$(dirname "$0")"
 work=$(mktemp -d)

@@ -1,7 +1,5 @@
 package io.sandstore.host.jvm;
 
-import static io.sandstore.host.jvm.Keytool.PASSWORD;
-
 import io.sandstore.host.Subject;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -15,20 +13,16 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
-import java.security.Key;
-import java.security.KeyFactory;
-import java.security.KeyStore;
+import java.security.KeyPair;
+import java.security.PublicKey;
 import java.security.SecureRandom;
 import java.security.cert.Certificate;
 import java.security.cert.X509CRL;
 import java.security.cert.X509Certificate;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
@@ -36,12 +30,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Makes the certificates of a cluster, in a directory that has one for each node and client. The
- * JDK's own keytool does the work: nothing else is needed, and nothing of it is in a node.
+ * Issues the certificates of a cluster, in a directory with a subdirectory for each node and client.
  *
  * <p>There may be two authorities while one takes the other's place: everybody believes in both,
  * and the newest signs.
@@ -63,14 +55,18 @@ public final class Authority {
   private static final Pattern CLUSTER = Pattern.compile("CN=([^,]+)");
   private static final FileAttribute<?> OWNERS_FILE =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
-  private static final FileAttribute<?> OWNERS_DIRECTORY =
-      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
   private final Path home;
+  private final AuthorityFile keys;
   private final List<String> hosts;
 
-  private Authority(Path home, List<String> hosts) {
+  private Authority(Path home) {
+    this(home, new AuthorityFile(home.resolve(FILE)), List.of());
+  }
+
+  private Authority(Path home, AuthorityFile keys, List<String> hosts) {
     this.home = home;
+    this.keys = keys;
     this.hosts = List.copyOf(hosts);
   }
 
@@ -80,7 +76,7 @@ public final class Authority {
    * @param names DNS names, which may start with {@code *.}, or IP addresses
    */
   public Authority naming(List<String> names) {
-    return new Authority(home, normalize(names));
+    return new Authority(home, keys, normalize(names));
   }
 
   /**
@@ -101,13 +97,13 @@ public final class Authority {
         throw new IllegalArgumentException(problem, e);
       }
     }
-    if (!host.matches("(\\*\\.)?[A-Za-z0-9][A-Za-z0-9.-]*")) {
+    if (!host.matches("(\\*\\.)?[A-Za-z0-9][A-Za-z0-9.-]*") || host.matches(".*\\.([.-].*)?")) {
       throw new IllegalArgumentException(problem);
     }
     return host;
   }
 
-  private static boolean isAddress(String host) {
+  static boolean isAddress(String host) {
     return host.matches("\\d+(\\.\\d+){3}|[0-9A-Fa-f.]*:[0-9A-Fa-f.:]*");
   }
 
@@ -124,7 +120,7 @@ public final class Authority {
           null,
           "is missing; create it with 'sandstore certs create'");
     }
-    return new Authority(home, List.of());
+    return new Authority(home);
   }
 
   /**
@@ -141,7 +137,7 @@ public final class Authority {
     if (isIn(home)) {
       throw new IOException("cannot create the CA: " + home.resolve(FILE) + " already exists");
     }
-    Authority authority = new Authority(home, List.of());
+    Authority authority = new Authority(home);
     authority.addAuthority(name);
     return authority;
   }
@@ -157,34 +153,7 @@ public final class Authority {
 
   /** The certificates of those who may sign, the newest first. */
   public List<X509Certificate> authorities() throws IOException {
-    return authorities(open(home.resolve(FILE)));
-  }
-
-  private static List<X509Certificate> authorities(KeyStore store) throws IOException {
-    try {
-      List<X509Certificate> all = new ArrayList<>();
-      for (String alias : aliases(store)) {
-        all.add((X509Certificate) store.getCertificate(alias));
-      }
-      return all;
-    } catch (GeneralSecurityException e) {
-      throw new IOException(e.getMessage(), e);
-    }
-  }
-
-  /** Those of authorities, the newest first. */
-  private static List<String> aliases(KeyStore store) throws GeneralSecurityException {
-    return Collections.list(store.aliases()).stream()
-        .sorted(Comparator.<String>comparingInt(Integer::parseInt).reversed())
-        .toList();
-  }
-
-  private static KeyStore open(Path file) throws IOException {
-    try {
-      return KeyStore.getInstance(file.toFile(), PASSWORD.toCharArray());
-    } catch (GeneralSecurityException e) {
-      throw new IOException(file + ": " + e.getMessage(), e);
-    }
+    return keys.read().stream().map(SigningKey::certificate).toList();
   }
 
   /** Directories of those who have a certificate, by name. */
@@ -215,94 +184,41 @@ public final class Authority {
   }
 
   /**
-   * Likewise.
+   * Issues a certificate that is valid for {@code days} from {@code begin}.
    *
-   * @param begin as keytool understands it
+   * @param begin offsets from now in the units y, m, d, H, M and S, such as {@code -1d+2H}; or a
+   *     local {@code yyyy/mm/dd}, {@code HH:MM:SS} or both
    */
   public void issue(Subject.Role role, String name, String begin, int days) throws IOException {
-    issue(new Subject(cluster(), role, name), begin, days, false);
+    issue(new Subject(cluster(), role, name), Validity.of(begin, days), false);
   }
 
-  private void issue(Subject subject, String begin, int days, boolean keepKey) throws IOException {
+  private void issue(Subject subject, Validity validity, boolean keepKey) throws IOException {
     Path own = home.resolve(subject.name());
-    Path work = Files.createTempDirectory(home, ".making", OWNERS_DIRECTORY);
-    Path store = work.resolve(FILE);
+    byte[] key;
+    X509Certificate certificate;
     try {
-      Files.copy(home.resolve(FILE), store);
-      KeyStore before = open(store);
-      String also =
-          hosts.stream()
-              .map(host -> (isAddress(host) ? ",ip:" : ",dns:") + host)
-              .collect(Collectors.joining());
-      String signer = aliases(before).getFirst();
-      List<String> contents =
-          List.of(
-              "-startdate",
-              begin,
-              "-validity",
-              "" + days,
-              "-ext",
-              "san=uri:" + subject.uri() + also,
-              "-ext",
-              "ku:c=digitalSignature",
-              "-ext",
-              "eku=serverAuth,clientAuth");
-      Certificate certificate;
-      byte[] key;
+      PublicKey certified;
       if (keepKey) {
         key = Certificates.privateKey(own.resolve(Certificates.KEY));
-        certificate = recertify(own, key, store, signer, contents);
+        certified = Certificates.readWithKey(own).getFirst().getPublicKey();
       } else {
-        Keytool.run(
-            store,
-            List.of(
-                "-genkeypair", "-alias", "0", "-signer", signer, "-dname", "CN=" + subject.name()),
-            contents);
-        KeyStore made = open(store);
-        key = made.getKey("0", PASSWORD.toCharArray()).getEncoded();
-        certificate = made.getCertificate("0");
+        KeyPair pair = SigningKey.newKeyPair();
+        key = pair.getPrivate().getEncoded();
+        certified = pair.getPublic();
       }
-      PrivateFiles.createDirectory(own);
-      publishTo(own, pem(authorities(before)));
-      List<X509Certificate> earlier = lasting(own);
-      if (!earlier.isEmpty()) {
-        write(own.resolve(BEFORE), pem(earlier));
-      }
-      write(own.resolve(Certificates.KEY), pem("PRIVATE KEY", key));
-      write(own.resolve(Certificates.CERTIFICATE), pem(List.of(certificate)));
+      certificate = keys.read().getFirst().certify(subject, hosts, certified, validity);
     } catch (GeneralSecurityException e) {
       throw new IOException("cannot issue a certificate for " + subject + ": " + e.getMessage(), e);
-    } finally {
-      Files.deleteIfExists(store);
-      Files.delete(work);
     }
-  }
-
-  /** Signs a member's existing key again, through a certificate request in a copy of the store. */
-  private static Certificate recertify(
-      Path member, byte[] key, Path store, String signer, List<String> contents)
-      throws IOException, GeneralSecurityException {
-    Certificate old = certificate(member);
-    Key own = KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(key));
-    KeyStore keys = open(store);
-    keys.setKeyEntry("0", own, PASSWORD.toCharArray(), new Certificate[] {old});
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    keys.store(bytes, PASSWORD.toCharArray());
-    write(store, bytes.toByteArray());
-    Path request = store.resolveSibling("request");
-    Path signed = store.resolveSibling("signed");
-    try {
-      Keytool.run(store, List.of("-certreq", "-alias", "0", "-file", request.toString()));
-      Keytool.run(
-          store,
-          List.of("-gencert", "-rfc", "-alias", signer),
-          List.of("-infile", request.toString(), "-outfile", signed.toString()),
-          contents);
-      return Certificates.read(signed).getFirst();
-    } finally {
-      Files.deleteIfExists(request);
-      Files.deleteIfExists(signed);
+    PrivateFiles.createDirectory(own);
+    publishTo(own, pem(authorities()));
+    List<X509Certificate> earlier = lasting(own);
+    if (!earlier.isEmpty()) {
+      write(own.resolve(BEFORE), pem(earlier));
     }
+    write(own.resolve(Certificates.KEY), pem("PRIVATE KEY", key));
+    write(own.resolve(Certificates.CERTIFICATE), pem(List.of(certificate)));
   }
 
   /** All that somebody may still show. */
@@ -331,7 +247,7 @@ public final class Authority {
     for (Path member : members()) {
       Subject subject = subject(member);
       boolean keepKey = subject.role() == Subject.Role.NODE;
-      naming(hosts(certificate(member))).issue(subject, A_LITTLE_AGO, validityDays(), keepKey);
+      naming(hosts(certificate(member))).issue(subject, Validity.of(A_LITTLE_AGO, validityDays()), keepKey);
     }
   }
 
@@ -342,24 +258,13 @@ public final class Authority {
   }
 
   private void addAuthority(String cluster) throws IOException {
-    Path file = home.resolve(FILE);
-    int next = isIn(home) ? authorities().size() + 1 : 1;
-    Path work = Files.createTempDirectory(home, ".making", OWNERS_DIRECTORY);
-    Path store = work.resolve(FILE);
+    List<SigningKey> all = new ArrayList<>(isIn(home) ? keys.read() : List.of());
     try {
-      if (next > 1) {
-        Files.copy(file, store);
-      }
-      Keytool.run(
-          store,
-          List.of("-genkeypair", "-alias", "" + next, "-dname", "CN=" + cluster + ",O=Sand Store"),
-          List.of("-startdate", A_LITTLE_AGO, "-validity", "" + AUTHORITY_DAYS),
-          List.of("-ext", "bc:c=ca:true,pathlen:0", "-ext", "ku:c=keyCertSign,cRLSign"));
-      write(file, Files.readAllBytes(store));
-    } finally {
-      Files.deleteIfExists(store);
-      Files.delete(work);
+      all.addFirst(SigningKey.create(cluster, Validity.of(A_LITTLE_AGO, AUTHORITY_DAYS)));
+    } catch (GeneralSecurityException e) {
+      throw new IOException("cannot create a CA in " + home + ": " + e.getMessage(), e);
     }
+    keys.write(all);
   }
 
   /**
@@ -368,32 +273,19 @@ public final class Authority {
    * @throws IllegalArgumentException if somebody still has a certificate that another one signed
    */
   public void dropOldAuthorities() throws IOException {
-    try {
-      KeyStore store = open(home.resolve(FILE));
-      List<String> aliases = aliases(store);
-      X509Certificate newest = (X509Certificate) store.getCertificate(aliases.getFirst());
-      for (Path member : members()) {
-        try {
-          certificate(member).verify(newest.getPublicKey());
-        } catch (GeneralSecurityException e) {
-          throw new IllegalArgumentException(
-              "%s has a certificate from an old CA: run 'sandstore certs rotate' first"
-                  .formatted(member),
-              e);
-        }
+    SigningKey newest = keys.read().getFirst();
+    for (Path member : members()) {
+      try {
+        certificate(member).verify(newest.certificate().getPublicKey());
+      } catch (GeneralSecurityException e) {
+        throw new IllegalArgumentException(
+            "%s has a certificate from an old CA: run 'sandstore certs rotate' first"
+                .formatted(member),
+            e);
       }
-      KeyStore one = KeyStore.getInstance("PKCS12");
-      one.load(null, null);
-      char[] password = PASSWORD.toCharArray();
-      one.setKeyEntry(
-          "1", store.getKey(aliases.getFirst(), password), password, new Certificate[] {newest});
-      ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-      one.store(bytes, password);
-      write(home.resolve(FILE), bytes.toByteArray());
-      publish();
-    } catch (GeneralSecurityException e) {
-      throw new IOException(home.resolve(FILE) + ": " + e.getMessage(), e);
     }
+    keys.write(List.of(newest));
+    publish();
   }
 
   /**
@@ -414,18 +306,11 @@ public final class Authority {
       }
       lasting(member).forEach(each -> numbers.add(each.getSerialNumber()));
     }
-    List<String> options = new ArrayList<>(List.of("-gencrl", "-rfc"));
-    numbers.forEach(number -> options.addAll(List.of("-id", number.toString())));
-    Path made = Files.createTempFile(home, ".making", "", OWNERS_FILE);
     try {
       // One list does for all authorities: they have the same name, and numbers are by chance.
-      String signer = aliases(open(home.resolve(FILE))).getFirst();
-      Keytool.run(home.resolve(FILE), options, List.of("-alias", signer, "-file", made.toString()));
-      write(list, Files.readAllBytes(made));
+      write(list, pem("X509 CRL", keys.read().getFirst().revocationList(numbers)));
     } catch (GeneralSecurityException e) {
       throw new IOException(home.resolve(FILE) + ": " + e.getMessage(), e);
-    } finally {
-      Files.deleteIfExists(made);
     }
     publish();
     for (String name : names) {
@@ -498,7 +383,7 @@ public final class Authority {
   }
 
   /** Whoever reads it meanwhile sees the old one or the new one. */
-  private static void write(Path file, byte[] bytes) throws IOException {
+  static void write(Path file, byte[] bytes) throws IOException {
     Path beside = Files.createTempFile(file.getParent(), "." + file.getFileName(), "", OWNERS_FILE);
     Files.write(beside, bytes);
     Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);

@@ -244,7 +244,7 @@ class CertificatesTest {
     }
   }
 
-  /** With the JDK's keytool: what 'sandstore certs' does. */
+  /** What 'sandstore certs' does. */
   @Test
   void anAuthorityMakesWhatIsNeededForItsOwnersEyes() throws Exception {
     Path home = directory.resolve("home");
