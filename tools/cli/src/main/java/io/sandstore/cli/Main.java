@@ -43,8 +43,7 @@ public final class Main {
   public static void main(String[] args) {
     String name = args.length == 0 ? "" : args[0];
     if (!LOGGING.contains(name)) {
-      // Read by logback.xml, if anything is logged at all: most commands end before.
-      System.setProperty("sandstore.log", "ERROR");
+      System.setProperty(LogConfiguration.OWN_LEVEL, "ERROR");
     }
     StandardOutput output = StandardOutput.install();
     int code = asksForOverview(args) ? overview() : commandLine(args).execute(args);

@@ -504,7 +504,7 @@ public final class LocalCluster {
                   .formatted(limit.toSeconds(), ready, directory));
         }
         failIfNoneRuns();
-        Thread.sleep(Authority.isIn(certificates()) ? 200 : 50); // each look is a handshake
+        Thread.sleep(Authority.isIn(certificates()) ? 100 : 50); // each look is a handshake
       }
     }
   }
