@@ -23,10 +23,10 @@ public final class Logs {
 
   private static boolean hasProvider() {
     ClassLoader loader = LoggerFactory.class.getClassLoader();
-    // The first two are how SLF4J 1 and an explicit choice bind. A program with SLF4J 1 lacks the
+    // The first two are how an explicit choice and SLF4J 1 bind. A program with SLF4J 1 lacks the
     // interface.
-    return LoggerFactory.class.getResource("/org/slf4j/impl/StaticLoggerBinder.class") != null
-        || System.getProperty("slf4j.provider") != null
+    return System.getProperty("slf4j.provider") != null
+        || LoggerFactory.class.getResource("/org/slf4j/impl/StaticLoggerBinder.class") != null
         || (LoggerFactory.class.getResource("spi/SLF4JServiceProvider.class") != null
             && ServiceLoader.load(SLF4JServiceProvider.class, loader).stream()
                 .findAny()

@@ -7,6 +7,8 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.encoder.JsonEncoder;
 import ch.qos.logback.classic.spi.Configurator;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.LogbackServiceProvider;
+import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.LayoutBase;
 import ch.qos.logback.core.encoder.Encoder;
@@ -16,6 +18,11 @@ import ch.qos.logback.core.status.NopStatusListener;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.function.UnaryOperator;
+import org.slf4j.ILoggerFactory;
+import org.slf4j.IMarkerFactory;
+import org.slf4j.helpers.BasicMarkerFactory;
+import org.slf4j.spi.MDCAdapter;
+import org.slf4j.spi.SLF4JServiceProvider;
 
 /**
  * Configures Logback in code, because parsing XML would delay every start. A file named by {@code
@@ -31,8 +38,56 @@ public final class LogConfiguration extends ContextAwareBase implements Configur
     if (System.getProperty(ClassicConstants.CONFIG_FILE_PROPERTY) != null) {
       return ExecutionStatus.INVOKE_NEXT_IF_ANY;
     }
-    apply(context, name -> System.getProperty(name, System.getenv().getOrDefault(name, "")));
+    apply(context, LogConfiguration::setting);
     return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
+  }
+
+  /** Names {@link Provider} to SLF4J, whose own search for a provider would open every jar. */
+  static void preselect() {
+    if (System.getProperty(ClassicConstants.CONFIG_FILE_PROPERTY) == null) {
+      System.getProperties().putIfAbsent("slf4j.provider", Provider.class.getName());
+      System.getProperties().putIfAbsent("slf4j.internal.verbosity", "WARN");
+    }
+  }
+
+  private static String setting(String name) {
+    return System.getProperty(name, System.getenv().getOrDefault(name, ""));
+  }
+
+  /** Logback with this configuration. Public only because SLF4J instantiates it. */
+  public static final class Provider implements SLF4JServiceProvider {
+    private final LoggerContext context = new LoggerContext();
+    private final IMarkerFactory markers = new BasicMarkerFactory();
+
+    public Provider() {
+      context.setMDCAdapter(new LogbackMDCAdapter());
+    }
+
+    @Override
+    public void initialize() {
+      apply(context, LogConfiguration::setting);
+      context.start();
+    }
+
+    @Override
+    public ILoggerFactory getLoggerFactory() {
+      return context;
+    }
+
+    @Override
+    public IMarkerFactory getMarkerFactory() {
+      return markers;
+    }
+
+    @Override
+    public MDCAdapter getMDCAdapter() {
+      return context.getMDCAdapter();
+    }
+
+    @Override
+    public String getRequestedApiVersion() {
+      return LogbackServiceProvider.REQUESTED_API_VERSION;
+    }
   }
 
   /**

@@ -45,8 +45,8 @@ public final class Main {
     if (!LOGGING.contains(name)) {
       System.setProperty(LogConfiguration.OWN_LEVEL, "ERROR");
     }
-    StandardOutput output = StandardOutput.install();
-    int code = asksForOverview(args) ? overview() : commandLine(args).execute(args);
+    StandardOutput output = setUpProcess();
+    int code = run(args);
     int status = output.failure().map(Main::reportOutput).orElse(code);
     if (TIDYING.contains(name)) {
       System.exit(status);
@@ -54,6 +54,17 @@ public final class Main {
     // Nothing is left to be done at the end, and looking for it takes a command some 20 ms.
     System.err.flush();
     Runtime.getRuntime().halt(status);
+  }
+
+  static StandardOutput setUpProcess() {
+    System.setProperty("picocli.disable.closures", "true"); // else it searches every jar for Groovy
+    LogConfiguration.preselect();
+    return StandardOutput.install();
+  }
+
+  /** Runs one command and returns its exit code. */
+  static int run(String[] args) {
+    return asksForOverview(args) ? overview() : commandLine(args).execute(args);
   }
 
   private static boolean asksForOverview(String[] args) {

@@ -33,7 +33,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Issues the certificates of a cluster, in a directory with a subdirectory for each node and client.
+ * Issues the certificates of a cluster, in a directory with a subdirectory for each node and
+ * client.
  *
  * <p>There may be two authorities while one takes the other's place: everybody believes in both,
  * and the newest signs.
@@ -247,7 +248,8 @@ public final class Authority {
     for (Path member : members()) {
       Subject subject = subject(member);
       boolean keepKey = subject.role() == Subject.Role.NODE;
-      naming(hosts(certificate(member))).issue(subject, Validity.of(A_LITTLE_AGO, validityDays()), keepKey);
+      naming(hosts(certificate(member)))
+          .issue(subject, Validity.of(A_LITTLE_AGO, validityDays()), keepKey);
     }
   }
 

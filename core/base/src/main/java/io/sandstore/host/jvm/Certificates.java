@@ -75,7 +75,8 @@ public final class Certificates {
       List<X509Certificate> authorities,
       Instant signer,
       List<X509CRL> revoked,
-      InstantSource clock) {
+      InstantSource clock,
+      Optional<Provider> library) {
 
     boolean isRevoked(X509Certificate certificate) {
       return revoked.stream().anyMatch(list -> list.isRevoked(certificate));
@@ -117,10 +118,12 @@ public final class Certificates {
       }
       try {
         X509TrustManager trust = trust(now);
+        X509Certificate[] verified = chain.clone();
+        verified[0] = LibraryVerified.of(certificate, library);
         if (client) {
-          trust.checkClientTrusted(chain, "UNKNOWN"); // as TLS 1.3 calls all keys
+          trust.checkClientTrusted(verified, "UNKNOWN"); // as TLS 1.3 calls all keys
         } else {
-          trust.checkServerTrusted(chain, "UNKNOWN");
+          trust.checkServerTrusted(verified, "UNKNOWN");
         }
       } catch (CertificateException e) {
         log.debug("{} was rejected", whose, e);
@@ -345,12 +348,14 @@ public final class Certificates {
         tls,
         authorities,
         authorities.stream()
-            .filter(authority -> isSignedBy(chain.getFirst(), authority))
+            .filter(
+                authority -> isSignedBy(LibraryVerified.of(chain.getFirst(), library), authority))
             .map(authority -> authority.getNotAfter().toInstant())
             .max(Comparator.naturalOrder())
             .orElse(Instant.MAX),
         revoked(directory.resolve(REVOKED)),
-        clock);
+        clock,
+        library);
   }
 
   private static List<X509Certificate> chain(Path file) throws IOException {

@@ -38,9 +38,11 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
 /**
  * The private key and certificate of one CA. Signs certificates and revocation lists, which Bouncy
- * Castle encodes. The cryptography is the JDK's.
+ * Castle encodes. The cryptography is BoringSSL's where that is available, else the JDK's.
  */
 final class SigningKey {
+
+  static final String ALGORITHM = "SHA256withECDSA";
 
   private static final int SERIAL_BITS = 64;
 
@@ -71,7 +73,10 @@ final class SigningKey {
   }
 
   static KeyPair newKeyPair() throws GeneralSecurityException {
-    KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
+    KeyPairGenerator generator =
+        Tls.BORING_SSL.isPresent()
+            ? KeyPairGenerator.getInstance("EC", Tls.BORING_SSL.get())
+            : KeyPairGenerator.getInstance("EC");
     generator.initialize(new ECGenParameterSpec("secp256r1"));
     return generator.generateKeyPair();
   }
@@ -144,7 +149,8 @@ final class SigningKey {
 
   private static ContentSigner signer(PrivateKey key) throws GeneralSecurityException {
     try {
-      return new JcaContentSignerBuilder("SHA256withECDSA").build(key);
+      JcaContentSignerBuilder builder = new JcaContentSignerBuilder(ALGORITHM);
+      return Tls.BORING_SSL.map(builder::setProvider).orElse(builder).build(key);
     } catch (OperatorCreationException e) {
       throw new GeneralSecurityException(e.getMessage(), e);
     }

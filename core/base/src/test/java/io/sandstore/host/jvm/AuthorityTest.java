@@ -198,6 +198,16 @@ class AuthorityTest {
   }
 
   @Test
+  void certificateWithAWrongSignatureIsRejected() throws Exception {
+    releasedDirectory();
+    byte[] forged = releasedNode.getEncoded();
+    forged[forged.length - 1] ^= 1;
+    pem(home.resolve("node-1/cert.pem"), "CERTIFICATE", forged);
+    assertThat(new Certificates(home.resolve("node-1")).fault())
+        .hasValueSatisfying(why -> assertThat(why).contains("not signed by an unexpired CA"));
+  }
+
+  @Test
   void corruptCaIsReportedWithItsPath() throws Exception {
     Path file = Files.createFile(home.resolve(Authority.FILE));
     assertThatIOException()

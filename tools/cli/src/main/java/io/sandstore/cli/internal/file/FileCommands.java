@@ -49,8 +49,11 @@ public final class FileCommands {
   }
 
   public static final class Ls extends FileCommand {
-    private static final DateTimeFormatter TIME =
-        DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm").withZone(ZoneId.systemDefault());
+    /** Loads the time zones only for a long listing, because that searches every jar. */
+    private static final class Times {
+      static final DateTimeFormatter FORMAT =
+          DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm").withZone(ZoneId.systemDefault());
+    }
 
     @Parameters(
         arity = "0..*",
@@ -106,7 +109,7 @@ public final class FileCommands {
             stat.uid(),
             stat.gid(),
             stat.size(),
-            TIME.format(Instant.ofEpochMilli(stat.mtimeMs())),
+            Times.FORMAT.format(Instant.ofEpochMilli(stat.mtimeMs())),
             Escapes.value(name));
       } else {
         System.out.println(Escapes.value(name));
