@@ -55,18 +55,18 @@ RUN mkdir /tmp/rocksdb && cd /tmp/rocksdb && set -- /opt/sandstore/rocksdbjni-*.
 COPY --from=build /src/extensions /opt/sandstore/extensions
 # ENTRYPOINT cannot expand a variable, so it reads an argument file.
 RUN . /jvm-options.env && echo "$jvm_image" >/opt/sandstore/jvm.options && chmod 644 /opt/sandstore/jvm.options
+# The AOT cache, from a temporary cluster on loopback. A node also starts without it, only more slowly.
+RUN . /jvm-options.env; /opt/jre/bin/java $jvm_common $jvm_client_heap $jvm_short_lived -Dsandstore.log=ERROR \
+      -cp /opt/sandstore/sandstore-cli-current.jar io.sandstore.cli.internal.training.AotCaches /opt/sandstore 3 --servers-only \
+    || echo "warning: continuing without an AOT cache"
 ARG PROFILE
 # What the profile is made of, if it is not one of those that were copied.
 ARG PROFILE_PARTS=
-# The archive of loaded classes halves the start. It is made from a class list, because one that a running
-# program writes at its exit can be corrupt. The last step checks that a node runs from it.
+# Checks that a node runs with this profile and the cache.
 RUN . /jvm-options.env; export SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS; \
-    check() { /opt/jre/bin/java "$@" $jvm_archived $jvm_collector \
+    /opt/jre/bin/java -XX:AOTCache=/opt/sandstore/servers.aot $jvm_archived $jvm_collector \
       -cp "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*" \
-      io.sandstore.cli.Main node --check-profile "$PROFILE"; }; \
-    check -XX:DumpLoadedClassList=/tmp/classes \
-    && check -Xshare:dump -Xlog:disable -XX:SharedClassListFile=/tmp/classes -XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa \
-    && check -XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa
+      io.sandstore.cli.Main node --check-profile "$PROFILE"
 
 FROM --platform=$TARGETOS/$TARGETARCH $BASE_IMAGE AS node
 ARG BASE_IMAGE
@@ -85,6 +85,6 @@ EXPOSE 9070 9080
 # into 640 MiB. A profile that keeps blocks in memory takes SANDSTORE_MEMORY_MB more, which 'make
 # k8s-deploy' adds to the pod's limit. For more than 256 of it, and for other sizes of a node, the
 # deploy sets _JAVA_OPTIONS. docs/internals/profiling.md explains the other options.
-ENTRYPOINT ["/opt/jre/bin/java", "@/opt/sandstore/jvm.options", "-XX:SharedArchiveFile=/opt/sandstore/sandstore.jsa", \
+ENTRYPOINT ["/opt/jre/bin/java", "@/opt/sandstore/jvm.options", "-XX:AOTCache=/opt/sandstore/servers.aot", \
   "-cp", "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*", "io.sandstore.cli.Main"]
 CMD ["node"]

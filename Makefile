@@ -90,8 +90,13 @@ tools/cli/target/lib/.built: $(SOURCES) | jdk tools
 	@tools/remove-stale-outputs.sh
 	@touch target/quick
 	@$(MVN) -Dquick -Dmaven.test.skip=true -Dspotless.check.skip package > target/build.log 2>&1 || { grep -E 'ERROR|^.WARNING. .*java' target/build.log | head -40; echo "the build failed; all of it: target/build.log"; exit 1; }
-	@tools/archive-classes.sh
+	@$(JAVA_HOME)/bin/java -XX:TieredStopAtLevel=1 -cp tools/generators/target/classes io.sandstore.cli.ClassFiles $(@D)/picocli-*.jar $(@D)/bc*-jdk18on-*.jar
+	@tools/create-aot-caches.sh 0
 	@touch $@
+
+.PHONY: train
+train: build ## add method profiles to the AOT caches, as in the image and the tarball; lasts until the next build
+	@tools/create-aot-caches.sh 3
 
 check: | jdk tools linted ## the quick part of 'make test': it leaves out the tests tagged slow
 	@testing/gate.sh -q -Dtest.excluded=long,slow

@@ -37,8 +37,8 @@ find extensions -name '*.jar' -exec cp {} "$home/extensions" \;
 )
 rm -r "$home/rocksdb"
 
-tools/archive-classes.sh "$home"
-rm -f "$home/lib/commands.classlist" "$home/lib/jars/.built"
+tools/create-aot-caches.sh 3 "$home"
+rm -f "$home/lib/jars/.built"
 
 "$home/bin/sandstore" completion bash >"$home/share/bash-completion/completions/sandstore"
 "$home/bin/sandstore" completion zsh >"$home/share/zsh/site-functions/sandstore.zsh"

@@ -52,17 +52,13 @@
             </configuration>
           </execution>
           <execution>
-            <!-- Halves the start time of the nodes that later modules' tests run. They also work without it. -->
-            <id>archive-classes</id>
+            <!-- Speeds up the nodes that later modules' tests run. They also work without it. -->
+            <id>create-aot-caches</id>
             <phase>pre-integration-test</phase>
             <goals><goal>run</goal></goals>
             <configuration>
               <target>
-                <delete file="${project.build.directory}/sandstore.jsa"/>
-                <exec executable="${project.basedir}/../../bin/sandstore" output="${project.build.directory}/archive-classes.log" timeout="120000">
-                  <env key="ARCHIVE_CLASSES" value="yes"/>
-                  <arg line="node --check-profile raft"/>
-                </exec>
+                <exec executable="${project.basedir}/../create-aot-caches.sh"><arg value="0"/></exec>
               </target>
             </configuration>
           </execution>

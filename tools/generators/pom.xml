@@ -4,7 +4,7 @@
   <parent><groupId>io.sandstore</groupId><artifactId>sandstore</artifactId><version>0.4.0</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>sandstore-generators</artifactId>
   <name>Sand Store: generators</name>
-  <description>Build-time programs that derive files from the product: reference pages, man pages, class archives and the compatibility record. Not shipped.</description>
+  <description>Build-time programs that derive files from the product: reference pages, man pages, cacheable jars and the compatibility record. Not shipped.</description>
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version></dependency>

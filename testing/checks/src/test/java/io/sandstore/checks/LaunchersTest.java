@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,6 +60,26 @@ class LaunchersTest {
     assertThat(run("sandstore", "SANDSTORE_HEAP=2g SANDSTORE_MEMORY_MB=1GiB", "node"))
         .startsWith("[] ")
         .containsSubsequence("-Xmx364m", "-Xmx2g", "Main node", "exit 0");
+  }
+
+  @Test
+  void aotCacheIsUsedOnlyIfItIsCurrentAndNoOptionConflicts() throws Exception {
+    java("echo \"$*\"");
+    script("tools/cli/target/lib/sandstore-cli-0.jar", "");
+    script("tools/cli/target/lib/library.jar", "");
+    assertThat(run("sandstore", "", "ls")).doesNotContain("AOTCache").endsWith("exit 0");
+
+    script("tools/cli/target/commands.aot", "");
+    script("tools/cli/target/servers.aot", "");
+    assertThat(run("sandstore", "", "ls")).contains("commands.aot");
+    assertThat(run("sandstore", "", "node remove a")).contains("commands.aot");
+    assertThat(run("sandstore", "", "node")).contains("servers.aot");
+    assertThat(run("sandstore", "", "mount --foreground m")).contains("servers.aot");
+    assertThat(run("sandstore", "JAVA_TOOL_OPTIONS=-Xshare:off", "ls")).doesNotContain("AOTCache");
+
+    FileTime later = FileTime.from(Instant.now().plusSeconds(60));
+    Files.setLastModifiedTime(checkout.resolve("tools/cli/target/lib/library.jar"), later);
+    assertThat(run("sandstore", "", "ls")).doesNotContain("AOTCache").endsWith("exit 0");
   }
 
   @Test

@@ -13,7 +13,6 @@ import io.sandstore.host.jvm.TcpNetwork;
 import io.sandstore.testkit.internal.JvmOptions;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
-import java.io.File;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
@@ -24,7 +23,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
@@ -311,25 +309,8 @@ public final class LocalCluster {
    */
   public static List<String> command(String... options) {
     List<String> jvm = JvmOptions.of("jvm_node", "jvm_dns");
-    jvm.add("-Xshare:auto");
     jvm.addAll(List.of(options));
-    String classPath = System.getProperty("java.class.path");
-    Optional<Path> packaged =
-        Arrays.stream(classPath.split(File.pathSeparator, -1))
-            .map(Path::of)
-            .filter(part -> part.toString().matches(".*sandstore-cli-[^/]*\\.jar"))
-            .findFirst();
-    if (packaged.isPresent()) {
-      // As 'bin/sandstore' runs it: with the archive of loaded classes, which halves the start.
-      Path archive = packaged.get().resolveSibling("../sandstore.jsa");
-      jvm.add("-XX:SharedArchiveFile=" + archive);
-      jvm.add("-Xlog:disable");
-      // The JVM uses the archive only if the class path starts as it did when that was written.
-      if (!classPath.startsWith(packaged.get().toString())) {
-        classPath = packaged.get() + File.pathSeparator + classPath;
-      }
-    }
-    List<String> command = JvmOptions.command(jvm, classPath);
+    List<String> command = JvmOptions.command(jvm, System.getProperty("java.class.path"));
     command.add("node");
     return command;
   }

@@ -1,6 +1,8 @@
 package io.sandstore.cli;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.ClassFileVersion;
 import java.lang.classfile.ClassHierarchyResolver;
@@ -9,19 +11,22 @@ import java.lang.classfile.ClassTransform;
 import java.lang.classfile.CodeTransform;
 import java.net.URL;
 import java.net.URLClassLoader;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Enumeration;
+import java.util.List;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
 import java.util.jar.JarOutputStream;
+import java.util.jar.Manifest;
+import java.util.stream.Stream;
 
 /**
- * Brings the classes of a jar to today's version of the class file format. The JVM keeps no classes
- * from before Java 6 in its cache, and checks their code anew, slowly, at every start: picocli's
- * are of Java 5. Run by the build on its own copy of the jar; nothing but the version and the stack
- * maps changes.
+ * Rewrites the build's own copies of jars whose classes the JVM would not put into an AOT cache:
+ * those older than Java 6, such as picocli's, and signed ones, such as Bouncy Castle's.
  */
 final class ClassFiles {
 
@@ -32,11 +37,36 @@ final class ClassFiles {
 
   public static void main(String[] args) throws IOException {
     for (String jar : args) {
-      renew(Path.of(jar));
+      if (Path.of(jar).getFileName().toString().startsWith("picocli")) {
+        renew(Path.of(jar));
+      } else {
+        unsign(Path.of(jar));
+      }
     }
   }
 
-  /** Does nothing to a jar whose classes are new enough. */
+  /** Removes the signature and its digests, if there is one. */
+  static void unsign(Path jar) throws IOException {
+    try (FileSystem zip = FileSystems.newFileSystem(jar);
+        Stream<Path> files = Files.list(zip.getPath("META-INF"))) {
+      List<Path> signature =
+          files.filter(f -> f.toString().matches(".*\\.(SF|DSA|RSA|EC)")).toList();
+      if (signature.isEmpty()) {
+        return;
+      }
+      for (Path file : signature) {
+        Files.delete(file);
+      }
+      Path path = zip.getPath(JarFile.MANIFEST_NAME);
+      Manifest manifest = new Manifest(new ByteArrayInputStream(Files.readAllBytes(path)));
+      manifest.getEntries().clear();
+      try (OutputStream out = Files.newOutputStream(path)) {
+        manifest.write(out);
+      }
+    }
+  }
+
+  /** Raises the class file version and adds stack maps, unless the classes are new enough. */
   static void renew(Path jar) throws IOException {
     Path beside = jar.resolveSibling(jar.getFileName() + ".new");
     boolean changed = false;

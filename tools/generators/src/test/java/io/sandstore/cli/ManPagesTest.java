@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.host.ClassLocation;
 import java.io.File;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -15,6 +16,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
+import org.bouncycastle.cert.X509CertificateHolder;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -134,6 +136,23 @@ class ManPagesTest {
     long size = Files.size(jar);
     ClassFiles.renew(jar);
     assertThat(Files.size(jar)).as("once is enough").isEqualTo(size);
+  }
+
+  @Test
+  void unsignedJarKeepsItsClassesAndMainAttributes() throws Exception {
+    Path original = ClassLocation.of(X509CertificateHolder.class);
+    Path jar = Files.copy(original, directory.resolve("signed.jar"));
+    ClassFiles.unsign(jar);
+    try (JarFile before = new JarFile(original.toFile());
+        JarFile after = new JarFile(jar.toFile())) {
+      assertThat(after.stream().map(JarEntry::getName))
+          .noneMatch(name -> name.endsWith(".SF"))
+          .containsAll(
+              before.stream().map(JarEntry::getName).filter(n -> n.endsWith(".class")).toList());
+      assertThat(after.getManifest().getEntries()).isEmpty();
+      assertThat(after.getManifest().getMainAttributes())
+          .isEqualTo(before.getManifest().getMainAttributes());
+    }
   }
 
   private static boolean runs(String... command) throws InterruptedException {

@@ -7,10 +7,14 @@ import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class JvmOptionsTest {
 
@@ -43,10 +47,10 @@ class JvmOptionsTest {
             "bin/tool-java",
             "Dockerfile",
             "deploy/dist/build.sh",
-            "tools/archive-classes.sh")) {
+            "tools/create-aot-caches.sh")) {
       String text = Files.readString(Path.of("../..", script));
       assertThat(find("\\$(jvm_\\w+)", text)).as(script).isNotEmpty().isSubsetOf(names());
-      assertThat(text).doesNotContainPattern("-Xm[xn]\\d|-XX:(?!Shared|DumpLoaded)");
+      assertThat(text).doesNotContainPattern("-Xm[xn]\\d|-XX:(?!AOTCache|Shared|DumpLoaded)");
     }
   }
 
@@ -64,6 +68,24 @@ class JvmOptionsTest {
   @Test
   void directMemoryOfANodeMatchesItsDefaultSettings() {
     assertThat(JvmOptions.of("jvm_node")).contains(LocalCluster.memory(""));
+  }
+
+  @Test
+  void childGetsTheAotCacheOnlyIfItIsCurrentAndNoOptionConflicts(@TempDir Path home)
+      throws IOException {
+    Path jar =
+        Files.createFile(Files.createDirectory(home.resolve("lib")).resolve("sandstore-cli-1.jar"));
+    Path library = Files.createFile(jar.resolveSibling("library.jar"));
+    assertThat(JvmOptions.serverCache(jar, Map.of())).isEmpty();
+
+    Path cache = Files.createFile(home.resolve("servers.aot"));
+    assertThat(JvmOptions.command(List.of(), "tests:" + jar))
+        .contains("-XX:AOTCache=" + home + "/lib/../servers.aot", jar + ":tests");
+    assertThat(JvmOptions.serverCache(jar, Map.of("_JAVA_OPTIONS", "-Xshare:off"))).isEmpty();
+
+    Instant later = Files.getLastModifiedTime(cache).toInstant().plusSeconds(1);
+    Files.setLastModifiedTime(library, FileTime.from(later));
+    assertThat(JvmOptions.serverCache(jar, Map.of())).isEmpty();
   }
 
   @Test

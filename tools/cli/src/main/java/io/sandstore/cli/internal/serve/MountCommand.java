@@ -18,7 +18,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -215,19 +214,8 @@ public final class MountCommand implements Callable<Integer> {
     }
   }
 
-  /** The archive with which this process began, if it did: programs wait for the next one. */
-  private static List<String> loadedClasses() {
-    String[] arguments = ProcessHandle.current().info().arguments().orElse(new String[0]);
-    return Arrays.stream(arguments)
-        .filter(
-            argument ->
-                argument.startsWith("-XX:SharedArchiveFile=") || argument.equals("-Xlog:disable"))
-        .toList();
-  }
-
   private List<String> command(Path mountPoint) {
     List<String> options = JvmOptions.of("jvm_client_heap", "jvm_supervised");
-    options.addAll(loadedClasses());
     List<String> command = JvmOptions.command(options, System.getProperty("java.class.path"));
     command.addAll(List.of("mount", "--kept", mountPoint.toString()));
     command.addAll(List.of("--target", seeds.text(), "--timeout", "" + timeoutSeconds));
