@@ -60,6 +60,7 @@ final class FileOperations {
     List<SandFile> others = new ArrayList<>();
     for (SandFile file : client.inherited()) {
       if (file.markedKind() == OpenFile.OPENED) {
+        cacheSmallReads(file);
         OpenFile open = new OpenFile(file, null, this::openAgain);
         opened.put(files.add(open), open);
         kernel.pages().inherited(file.inode());
@@ -87,6 +88,21 @@ final class FileOperations {
   /** True if programs here had written something that the cluster did not have. */
   boolean settle(long inode) {
     return files.settle(inode, null);
+  }
+
+  /** Flushes the file that is about to be renamed, so that its new name never lacks its data. */
+  void settleEntry(SandstoreClient caller, long directory, String name) throws IOException {
+    if (!files.hasUnflushed()) {
+      return;
+    }
+    try {
+      settle(kernel.inodes().lookup(caller, directory, name).stat().inode());
+    } catch (PosixException e) {
+      // A rename that the kernel sends again may have removed the name already.
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+    }
   }
 
   /** Returns an inode's attributes after the writes that programs here have not flushed. */
@@ -264,7 +280,15 @@ final class FileOperations {
       files.closeOpenedBy(request.name());
     }
     file.mark(OpenFile.OPENED, request.name());
+    cacheSmallReads(file);
     return files.add(new OpenFile(file, callers.of(request), this::openAgain));
+  }
+
+  /** The kernel passes on every read of a file that bypasses its page cache. */
+  private void cacheSmallReads(SandFile file) {
+    if (!files.usesPageCache(file)) {
+      kernel.inodes().cacheSmallReads(file);
+    }
   }
 
   private SandFile openAgain(SandFile file, boolean append) throws IOException {
@@ -309,6 +333,9 @@ final class FileOperations {
 
   private ByteBuffer created(SandFile file, FuseRequest request) throws IOException {
     long handle = opened(file, request);
+    if (file.statWhenOpened().uid() == request.uid()) {
+      redundant.created(callers.of(request), file.statWhenOpened());
+    }
     Replies.Attributes attributes = kernel.attributes(file.statWhenOpened(), 0);
     ByteBuffer entry = Replies.entry(ids.node(file.inode()), attributes, Duration.ZERO);
     return Replies.created(entry, handle, flagsOf(file));
@@ -472,11 +499,6 @@ final class FileOperations {
         ranges.unlock(file.inode(), process, start, last);
       }
       return Replies.NOTHING;
-    }
-    if (!files.usesPageCache(file.file())) {
-      kernel
-          .inodes()
-          .cacheSmallReads(file.file()); // A database rereads its header under each lock.
     }
     boolean shared = type == Fuse.LOCK_READ;
     boolean locked =

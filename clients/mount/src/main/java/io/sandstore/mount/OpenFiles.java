@@ -144,6 +144,10 @@ final class OpenFiles {
     return some;
   }
 
+  boolean hasUnflushed() {
+    return byHandle.values().stream().anyMatch(OpenFile::isUnseen);
+  }
+
   /** Returns the handle that has unflushed writes to an inode, if there is exactly one. */
   Optional<OpenFile> onlyWriter(long inode) {
     List<OpenFile> writers =

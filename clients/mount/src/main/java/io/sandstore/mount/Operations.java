@@ -287,6 +287,10 @@ final class Operations implements FuseSession.Handler {
     String name = request.nextName();
     String newName = request.nextName();
     try {
+      files.settleEntry(caller, request.node(), name);
+      if (flags == Fuse.RENAME_EXCHANGE) {
+        files.settleEntry(caller, toDirectory, newName);
+      }
       switch (flags) {
         case 0, Fuse.RENAME_NOREPLACE -> from.rename(name, to, newName, flags != 0);
         case Fuse.RENAME_EXCHANGE -> from.exchange(name, to, newName);

@@ -11,7 +11,8 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 
 /**
  * Recognizes a chown or chmod that would change nothing. Archivers and copiers send these right
- * after setting a file's times, and each would cost a commit. Thread-safe.
+ * after setting a file's times, and SQLite after creating a journal. Each would cost a commit.
+ * Thread-safe.
  */
 final class RedundantChanges {
 
@@ -36,8 +37,17 @@ final class RedundantChanges {
         && (change.mtimeMs().isPresent()
             || change.mode().isPresent()
             || change.uid().isPresent())) {
-      recent.set(slot(result.inode()), new OwnersChange(caller, result, inodes.clock().nanos()));
+      record(caller, result);
     }
+  }
+
+  /** Records a new file that belongs to the caller. */
+  void created(SandstoreClient caller, FileStat file) {
+    record(caller, file);
+  }
+
+  private void record(SandstoreClient caller, FileStat result) {
+    recent.set(slot(result.inode()), new OwnersChange(caller, result, inodes.clock().nanos()));
   }
 
   /** Returns the file's attributes if the change is permitted and leaves them as they are. */

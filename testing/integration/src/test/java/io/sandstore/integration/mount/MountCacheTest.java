@@ -6,13 +6,11 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.integration.TestCluster;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.net.StandardProtocolFamily;
-import java.net.URI;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -29,8 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
-import java.util.function.Predicate;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -352,28 +348,7 @@ class MountCacheTest {
 
   /** Returns the number of queries, commands and block transfers that clients have sent. */
   private static long requests() throws IOException {
-    return requests("");
-  }
-
-  /** As {@link #requests()}, of the operations whose names match a pattern. */
-  private static long requests(String operations) throws IOException {
-    Predicate<String> matches = Pattern.compile("=\"(%s)".formatted(operations)).asPredicate();
-    long sum = 0;
-    for (String node : mounted.nodes.nodes.names()) {
-      URI metrics = URI.create(mounted.nodes.nodes.dashboard(node).replace("/ui", "/metrics"));
-      try (InputStream in = metrics.toURL().openStream()) {
-        sum +=
-            new String(in.readAllBytes(), StandardCharsets.UTF_8)
-                .lines()
-                .filter(line -> line.startsWith("sandstore_request_duration_seconds_count"))
-                .filter(
-                    line -> line.contains("origin=\"client\"") && !line.contains("retain_orphans"))
-                .filter(matches)
-                .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
-                .sum();
-      }
-    }
-    return sum;
+    return mounted.requests("");
   }
 
   /**
@@ -425,6 +400,26 @@ class MountCacheTest {
     assertThat(shell(there, "sqlite3 db 'select count(distinct a) from t'")).isEqualTo("40");
   }
 
+  @Test
+  void fiveHundredSmallReadsOfAWritableFileTakeAtMostTwentyRequests() throws Exception {
+    String write = "head -c 200000 /dev/urandom >file";
+    String read =
+        "perl -e 'open F, q(+<file); for (1..500) { sysseek F, rand 199000, 0; sysread F, $x, 99 }'";
+    assertThat(requestsOf(write, read, 20)).isLessThanOrEqualTo(20);
+  }
+
+  @Test
+  void fileThatIsRenamedBeforeItIsClosedHasItsContentsElsewhere() throws Exception {
+    for (int i = 0; i < 5; i++) {
+      try (var file = Files.newOutputStream(here.resolve("temporary"))) {
+        file.write(("version " + i).getBytes(StandardCharsets.UTF_8));
+        Files.move(
+            here.resolve("temporary"), here.resolve("final"), StandardCopyOption.ATOMIC_MOVE);
+        assertThat(there.resolve("final")).hasContent("version " + i);
+      }
+    }
+  }
+
   // --- Commits ---
 
   private static final String COMMANDS =
@@ -437,9 +432,9 @@ class MountCacheTest {
         source,
         "mkdir t; for i in $(seq %d); do echo $i >t/$i; done; tar cf t.tar t".formatted(files));
     Path target = Files.createDirectory(mount.resolve("extracted" + tests++));
-    long before = requests(COMMANDS);
+    long before = mounted.requests(COMMANDS);
     shell(target, "tar xf %s/t.tar; sync .".formatted(source));
-    double commands = requests(COMMANDS) - before;
+    double commands = mounted.requests(COMMANDS) - before;
     shell(shared.resolve(target.getFileName()), "tar df %s/t.tar".formatted(source));
     return commands / files;
   }
@@ -452,6 +447,13 @@ class MountCacheTest {
   @Test
   void extractingWithoutWriteBackCommitsDataAndTimesTogether() throws Exception {
     assertThat(commandsPerFile(own, 50)).isBetween(3.0, 4.2);
+  }
+
+  @Test
+  void chownOfANewFileToItsOwnerUsuallyTakesNoCommit() throws Exception {
+    long before = mounted.requests("set_attributes");
+    shell(here, "perl -e 'for (1..40) { open F, qq(>$_); chown 0, 0, *F or die }'");
+    assertThat(mounted.requests("set_attributes") - before).isLessThan(40);
   }
 
   @Test

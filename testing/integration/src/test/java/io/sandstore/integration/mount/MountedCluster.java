@@ -8,6 +8,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.sandstore.cli.InProcess;
 import io.sandstore.integration.TestCluster;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,6 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 
 /**
  * A cluster of three processes and what mounts it. Whatever a test did or left undone, {@link
@@ -71,6 +76,27 @@ final class MountedCluster implements AutoCloseable {
     assertThat(run.code()).as(run.err()).isZero();
     keepers.put(at, Long.parseLong(run.out().replaceAll("(?s).* process (\\d+),.*", "$1")));
     return at;
+  }
+
+  /** Returns the number of client requests so far whose operation starts with a pattern. */
+  long requests(String operations) throws IOException {
+    Predicate<String> matches = Pattern.compile("=\"(%s)".formatted(operations)).asPredicate();
+    long sum = 0;
+    for (String node : nodes.nodes.names()) {
+      URI metrics = URI.create(nodes.nodes.dashboard(node).replace("/ui", "/metrics"));
+      try (InputStream in = metrics.toURL().openStream()) {
+        sum +=
+            new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                .lines()
+                .filter(line -> line.startsWith("sandstore_request_duration_seconds_count"))
+                .filter(
+                    line -> line.contains("origin=\"client\"") && !line.contains("retain_orphans"))
+                .filter(matches)
+                .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
+                .sum();
+      }
+    }
+    return sum;
   }
 
   Path log(String name) {

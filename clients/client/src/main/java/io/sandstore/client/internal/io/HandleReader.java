@@ -54,7 +54,7 @@ public final class HandleReader {
   private volatile long lastSize;
 
   /** Null if small reads are not cached. */
-  private volatile @Nullable ReadPieces smallReadCache;
+  private @Nullable ReadPieces smallReadCache;
 
   /** The whole file as it was when it was opened, or null. */
   private volatile @Nullable AsOpened contents;
@@ -75,7 +75,7 @@ public final class HandleReader {
     this.readAhead = readAhead;
   }
 
-  /** Serves small reads from a shared cache from now on. Needs no lock. */
+  /** Serves small reads from a shared cache. Call this before the first read. */
   public void useSmallReadCache(ReadPieces cache) {
     smallReadCache = cache;
   }
