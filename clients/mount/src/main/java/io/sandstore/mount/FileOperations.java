@@ -60,7 +60,7 @@ final class FileOperations {
     List<SandFile> others = new ArrayList<>();
     for (SandFile file : client.inherited()) {
       if (file.markedKind() == OpenFile.OPENED) {
-        cacheSmallReads(file);
+        kernel.inodes().cacheSmallReads(file);
         OpenFile open = new OpenFile(file, null, this::openAgain);
         opened.put(files.add(open), open);
         kernel.pages().inherited(file.inode());
@@ -280,15 +280,8 @@ final class FileOperations {
       files.closeOpenedBy(request.name());
     }
     file.mark(OpenFile.OPENED, request.name());
-    cacheSmallReads(file);
+    kernel.inodes().cacheSmallReads(file);
     return files.add(new OpenFile(file, callers.of(request), this::openAgain));
-  }
-
-  /** The kernel passes on every read of a file that bypasses its page cache. */
-  private void cacheSmallReads(SandFile file) {
-    if (!files.usesPageCache(file)) {
-      kernel.inodes().cacheSmallReads(file);
-    }
   }
 
   private SandFile openAgain(SandFile file, boolean append) throws IOException {
