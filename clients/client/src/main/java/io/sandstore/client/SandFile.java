@@ -53,7 +53,6 @@ public final class SandFile implements Closeable {
 
   private static final int COPY_BUFFER_BYTES = 1 << 20;
   private static final int ARRAY_BYTES_MAX = Integer.MAX_VALUE - 8;
-  private static final long FILE_BYTES_MAX = 1L << 60;
 
   /** The access mode that an operation requires of the handle. */
   private enum Required {
@@ -431,7 +430,7 @@ public final class SandFile implements Closeable {
     try (var _ = lock.hold()) {
       checkOpen("copy to", Required.WRITE_AT_OFFSET);
       writer.flush();
-      long wanted = Math.min(length, FILE_BYTES_MAX - Math.max(sourceOffset, offset));
+      long wanted = Math.min(length, HandleWriter.FILE_BYTES_MAX - Math.max(sourceOffset, offset));
       long copied = 0;
       while (copied < wanted) {
         CopyRange.Builder range =

@@ -735,7 +735,7 @@ public final class SandstoreClient implements Closeable {
               inode,
               mode.append(),
               record);
-      var view = new UnflushedView(clock, layouts, reader, writer, mode.append());
+      var view = new UnflushedView(session.writeClock(), layouts, reader, writer, mode.append());
       var parts = new SandFile.Parts(locks, layouts, reader, writer, view);
       return new SandFile(session, caller, openFiles, id, stat, mode, record, parts);
     };

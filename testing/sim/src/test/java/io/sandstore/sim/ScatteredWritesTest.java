@@ -1,6 +1,7 @@
 package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.ClientConfig;
@@ -13,7 +14,9 @@ import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -185,6 +188,40 @@ class ScatteredWritesTest {
           }
           assertThat(file.stat().size()).isEqualTo(15);
           assertThat(commits()).isZero();
+        });
+  }
+
+  @Test
+  void slowClientClockDoesNotDateAWriteBeforeAnEarlierOne() throws Exception {
+    run(
+        () -> {
+          Host slow = cluster.begin("mount");
+          cluster.setWallOffset("mount", Duration.ofSeconds(-5));
+          SandstoreClient client = CalmCluster.client(slow);
+          SandFile source = client.open("/d/source", CREATE, 0644);
+          host.clock().sleep(Duration.ofSeconds(8));
+          client.open("/d/object", CREATE, 0644).close();
+          host.clock().sleep(Duration.ofSeconds(1));
+          source.write(ByteBuffer.allocate(1));
+          long reported = source.stat().mtimeMs();
+          source.close();
+          assertThat(other.stat("/d/source").mtimeMs())
+              .isEqualTo(reported)
+              .isGreaterThan(other.stat("/d/object").mtimeMs());
+        });
+  }
+
+  @Test
+  void writeBeyondTheLongestFileFailsAloneAndAtOnce() throws Exception {
+    run(
+        () -> {
+          SandFile file = open(cluster.begin("mount"), PAGE);
+          write(file, 10, 10);
+          assertThatThrownBy(() -> file.write(ByteBuffer.allocate(1), 1L << 60))
+              .isInstanceOfSatisfying(
+                  PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EFBIG));
+          file.close();
+          assertThat(other.readAll("/d/f")).isEqualTo(expected);
         });
   }
 

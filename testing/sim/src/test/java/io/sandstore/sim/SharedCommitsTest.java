@@ -8,6 +8,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Identity;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Host;
@@ -123,7 +124,10 @@ class SharedCommitsTest {
           for (int i = 0; i < 10; i++) {
             files.add(written(client, i, i == 5 ? 0 : BYTES));
           }
-          files.get(5).write(ByteBuffer.allocate(BYTES), (1L << 60) - 1);
+          other.mkdir("/full", 0777);
+          other.rename("/d/5", "/full/5");
+          new Quotas(other).setForDirectory("/full", 1, 10);
+          files.get(5).write(ByteBuffer.allocate(BYTES));
           assertThat(closeAll(files)).containsOnlyOnce(false).element(5).isEqualTo(false);
           assertThat(other.readAll("/d/9")).isEqualTo(content(9, BYTES));
         });

@@ -35,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class HandleWriter {
 
+  public static final long FILE_BYTES_MAX = 1L << 60;
+
   private static final long NO_POSITION = -1;
 
   private final Host host;
@@ -165,7 +167,7 @@ public final class HandleWriter {
           Errno.EINVAL,
           "cannot write inode " + inode + ": the offset is " + offset + ", but must be at least 0");
     }
-    if (!append && offset > Long.MAX_VALUE - count) {
+    if (!append && offset > FILE_BYTES_MAX - count) {
       throw new PosixException(
           Errno.EFBIG,
           "cannot write inode "

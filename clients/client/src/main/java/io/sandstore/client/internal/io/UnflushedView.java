@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.io;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.host.Clock;
+import io.sandstore.client.internal.session.WriteClock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -13,14 +13,18 @@ public final class UnflushedView {
 
   private static final int SET_IDS = 06000;
 
-  private final Clock clock;
+  private final WriteClock clock;
   private final LayoutSource layouts;
   private final HandleReader reader;
   private final HandleWriter writer;
   private final boolean append;
 
   public UnflushedView(
-      Clock clock, LayoutSource layouts, HandleReader reader, HandleWriter writer, boolean append) {
+      WriteClock clock,
+      LayoutSource layouts,
+      HandleReader reader,
+      HandleWriter writer,
+      boolean append) {
     this.clock = clock;
     this.layouts = layouts;
     this.reader = reader;

@@ -56,6 +56,7 @@ public final class Session {
   private final Semaphore outstandingPermits = new Semaphore(OUTSTANDING_MAX);
   private final @Nullable HandoverState handover;
   private final Numbers numbers;
+  private final WriteClock writeClock;
 
   /** That the client before this one had; 0: none. */
   private final long inherited;
@@ -83,6 +84,7 @@ public final class Session {
     this.host = host;
     this.clusterClient = clusterClient;
     this.cache = cache;
+    this.writeClock = new WriteClock(host.clock());
     this.handover = handover;
     this.numbers = new Numbers(handover);
     this.inherited = handover == null ? 0 : handover.session();
@@ -161,6 +163,7 @@ public final class Session {
           continue;
         }
         confirm(session, sent);
+        writeClock.committed(outcome.getAttributes().getCtimeMs());
         if (outcome.getLock() == LockState.LOCK_DELEGATED) {
           return outcome; // The caller decides how long to wait for the delegation.
         }
@@ -203,6 +206,10 @@ public final class Session {
     try (var _ = opening.hold()) {
       return id == session && !closed;
     }
+  }
+
+  public WriteClock writeClock() {
+    return writeClock;
   }
 
   /** True if the cluster is sure to have this session still. */
