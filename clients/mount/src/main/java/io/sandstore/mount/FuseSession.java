@@ -276,7 +276,8 @@ final class FuseSession {
       answer(request.unique(), -KernelException.EAGAIN, Replies.NOTHING, null); // over, or not yet
     } else if (target.opcode == Fuse.SETLKW) {
       interrupt(unique, target);
-    } else if (HARMLESS.contains(target.opcode)) {
+    } else if (HARMLESS.contains(target.opcode) || target.opcode == Fuse.SETLK) {
+      // SETLK can be interrupted only while it waits for another mount's delegation.
       Thread.startVirtualThread(() -> interruptLater(unique, target));
     }
   }

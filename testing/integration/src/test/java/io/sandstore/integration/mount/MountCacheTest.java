@@ -401,6 +401,27 @@ class MountCacheTest {
   }
 
   @Test
+  void processThatWaitsForTheDelegationOfAPausedMountCanBeKilled() throws Exception {
+    int paused = (int) mounted.server(own).pid();
+    String pause =
+        "open F, q(>lock); for (1..20) { flock F, 2; flock F, 8 } kill STOP, %d; warn; <STDIN>";
+    Process holder =
+        new ProcessBuilder("perl", "-e", pause.formatted(paused)).directory(here.toFile()).start();
+    try {
+      assertThat(holder.getErrorStream().read()).isPositive();
+      Process asks = new ProcessBuilder("flock", "-n", there + "/lock", "true").start();
+      asks.waitFor(Duration.ofSeconds(2));
+      asks.destroyForcibly();
+      assertThat(asks.waitFor(Duration.ofSeconds(25))).isTrue();
+    } finally {
+      call("kill", paused, SIGCONT);
+      holder.destroy();
+      holder.waitFor();
+    }
+    shell(there, "flock -w 30 lock true");
+  }
+
+  @Test
   void fiveHundredSmallReadsOfAWritableFileTakeAtMostTwentyRequests() throws Exception {
     String write = "head -c 200000 /dev/urandom >file";
     String read =
