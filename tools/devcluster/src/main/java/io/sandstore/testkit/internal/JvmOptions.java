@@ -85,7 +85,8 @@ public final class JvmOptions {
 
   /** Returns the AOT cache of long-lived processes, under the conditions of bin/sandstore. */
   static Optional<Path> serverCache(Path jar, Map<String, String> environment) {
-    File cache = jar.resolveSibling("../servers.aot").toFile();
+    File inImage = jar.resolveSibling("servers.aot").toFile();
+    File cache = inImage.isFile() ? inImage : jar.resolveSibling("../servers.aot").toFile();
     File[] jars = jar.resolveSibling(".").toFile().listFiles((_, name) -> name.endsWith(".jar"));
     boolean conflicts =
         Stream.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")

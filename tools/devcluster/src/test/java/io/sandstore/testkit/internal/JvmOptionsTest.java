@@ -89,6 +89,13 @@ class JvmOptionsTest {
   }
 
   @Test
+  void cacheBesideTheJarsIsFoundAsInTheImage(@TempDir Path home) throws Exception {
+    Path jar = Files.createFile(home.resolve("sandstore-cli-current.jar"));
+    Path cache = Files.createFile(home.resolve("servers.aot"));
+    assertThat(JvmOptions.serverCache(jar, Map.of())).contains(cache);
+  }
+
+  @Test
   void optionsOfTheCallerFollowTheDefaults() {
     assertThat(LocalCluster.command("-Xmx2g"))
         .containsSubsequence("-XX:+UseSerialGC", "-Xmx364m", "-Xmx2g", "-cp")
