@@ -16,6 +16,9 @@ import io.sandstore.wire.Outcome;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -187,14 +190,21 @@ class LockDelegationCommandsTest {
 
   @Test
   void snapshotKeepsDelegations() throws IOException {
+    assertThat(state(1, READ)).isEqualTo(LOCK_GRANTED); // The stored grant lists it.
     long id = send(1, SHARED).getValue();
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (var frozen = namespace.freeze()) {
       frozen.writeTo(out);
     }
+    Path file = Path.of("src/test/resources/formats/namespace-level11-delegation");
+    if (Boolean.getBoolean("formats.write")) {
+      Files.write(file, out.toByteArray(), StandardOpenOption.CREATE_NEW);
+    }
+    byte[] fixture = Files.readAllBytes(file);
+    assertThat(out.toByteArray()).isEqualTo(fixture);
     long digest = namespace.digest();
     namespace = TestNamespace.empty();
-    namespace.restore(new ByteArrayInputStream(out.toByteArray()));
+    namespace.restore(new ByteArrayInputStream(fixture));
     assertThat(namespace.digest()).isEqualTo(digest);
     assertThat(state(2, WRITE)).isEqualTo(LOCK_DELEGATED);
     giveBack(1, id, "");
