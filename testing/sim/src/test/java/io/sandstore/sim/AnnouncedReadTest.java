@@ -3,11 +3,13 @@ package io.sandstore.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -15,6 +17,8 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Reads after {@link SandFile#willRead}, of a range that spans two blocks. */
 class AnnouncedReadTest {
@@ -25,11 +29,13 @@ class AnnouncedReadTest {
 
   private final CalmCluster cluster = new CalmCluster(Map.of());
   private final byte[] content = new byte[9 << 20];
+  private int blockBytes = 256 << 10;
   private int queries;
   private long requestedBytes;
 
-  private static void write(Host host, byte[] bytes, long offset) throws IOException {
-    try (SandstoreClient client = CalmCluster.client(host);
+  private void write(Host host, byte[] bytes, long offset) throws IOException {
+    ClientConfig config = ClientConfig.of(CalmCluster.seeds()).withBlockBytes(blockBytes);
+    try (SandstoreClient client = new SandstoreClient(host, config);
         SandFile file = client.open("/file", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
       file.write(ByteBuffer.wrap(bytes), offset);
     }
@@ -52,8 +58,11 @@ class AnnouncedReadTest {
     assertThat(piece.flip().mismatch(ByteBuffer.wrap(content, offset, PIECE))).isEqualTo(-1);
   }
 
-  @Test
-  void rangeTakesOneLayoutQueryAndRequestsNoOtherBytes() throws Exception {
+  /** The smaller blocks make the file fragmented, so that it is read without read-ahead. */
+  @ParameterizedTest
+  @ValueSource(ints = {64 << 10, 256 << 10})
+  void rangeTakesOneLayoutQueryAndRequestsNoOtherBytes(int bytes) throws Exception {
+    blockBytes = bytes;
     cluster.run(
         host -> {
           SandFile file = announce(host);
@@ -62,6 +71,9 @@ class AnnouncedReadTest {
                 if (sent.from().name.equals("reader")) {
                   queries += sent.header().getAsk().getQuery().hasLayout() ? 1 : 0;
                   requestedBytes += sent.header().getReadBlock().getLength();
+                  for (ReadBlock range : sent.header().getReadRanges().getRangesList()) {
+                    requestedBytes += range.getLength();
+                  }
                 }
               });
           for (int offset = START; offset < END; offset += PIECE) {
