@@ -404,9 +404,9 @@ class MountCacheTest {
   void processThatWaitsForTheDelegationOfAPausedMountCanBeKilled() throws Exception {
     int paused = (int) mounted.server(own).pid();
     String pause =
-        "open F, q(>lock); for (1..20) { flock F, 2; flock F, 8 } kill STOP, %d; warn; <STDIN>";
-    Process holder =
-        new ProcessBuilder("perl", "-e", pause.formatted(paused)).directory(here.toFile()).start();
+        "open F, q(>lock); for (1..20) { flock F, 2; flock F, 8 } kill STOP, %d; warn; <STDIN>"
+            .formatted(paused);
+    Process holder = new ProcessBuilder("perl", "-e", pause).directory(here.toFile()).start();
     try {
       assertThat(holder.getErrorStream().read()).isPositive();
       Process asks = new ProcessBuilder("flock", "-n", there + "/lock", "true").start();
