@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * What the log drives. Called by one thread, in the order of the log, on every member alike: the
@@ -17,6 +18,11 @@ public interface StateMachine {
 
   /** Applies commands; one outcome for each. */
   List<Outcome> apply(long index, Batch batch);
+
+  /** Applies commands, and passes on their outcomes before any work that they do not depend on. */
+  default void apply(long index, Batch batch, Consumer<List<Outcome>> onApplied) {
+    onApplied.accept(apply(index, batch));
+  }
 
   /**
    * What a restart has to do for commands that were just applied, beside reading them: as many

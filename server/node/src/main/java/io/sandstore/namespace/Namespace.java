@@ -61,6 +61,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
@@ -180,6 +181,14 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
    */
   @Override
   public List<Outcome> apply(long index, Batch batch) {
+    List<Outcome> outcomes = new ArrayList<>();
+    apply(index, batch, outcomes::addAll);
+    return outcomes;
+  }
+
+  /** Responses do not wait for the files of inline blocks, which the log has made durable. */
+  @Override
+  public void apply(long index, Batch batch, Consumer<List<Outcome>> onApplied) {
     commands.requireKnown(index, batch);
     List<Outcome> outcomes = new ArrayList<>(batch.getCommandsCount());
     List<Long> garbage;
@@ -199,6 +208,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     }
     state.changes.tell();
     waitsEnded.forEach(lockWaits::ended);
+    onApplied.accept(outcomes);
     if (commands.effects.contents().takeStaged()) {
       try {
         sink.writeStaged();
@@ -209,7 +219,6 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     if (!garbage.isEmpty()) {
       sink.release(garbage);
     }
-    return outcomes;
   }
 
   private void measure() {

@@ -49,6 +49,9 @@ final class Applier {
   /** Entries up to this size are applied at once if nothing waits. */
   private static final long AT_ONCE_BYTES_MAX = 4096;
 
+  /** The same for a single command, such as a write of a few pages. */
+  private static final long AT_ONCE_COMMAND_BYTES_MAX = 16 << 10;
+
   /** How long to wait before a snapshot that found no room is tried again. */
   private static final Duration POSTPONED = Duration.ofSeconds(30);
 
@@ -203,10 +206,7 @@ final class Applier {
   /** Applies committed entries, now or soon. Called by the log's thread. */
   void apply(List<Entry> committed) {
     long bytes = committed.stream().mapToLong(Entry::bytes).sum();
-    if (bytes <= AT_ONCE_BYTES_MAX
-        && undone.get() == 0
-        && !machine.isOnDisk()
-        && committed.stream().noneMatch(this::isSlow)) {
+    if (undone.get() == 0 && !machine.isOnDisk() && areQuick(committed, bytes)) {
       applyAll(committed);
     } else {
       waitingBytes.addAndGet(bytes);
@@ -215,13 +215,22 @@ final class Applier {
   }
 
   /** The log's thread also sends the heartbeats, so a slow entry there would cause an election. */
-  private boolean isSlow(Entry entry) {
-    try {
-      return entry.kind() == Entry.Kind.COMMANDS
-          && Batch.parseFrom(entry.data()).getCommandsList().stream().anyMatch(machine::isSlow);
-    } catch (InvalidProtocolBufferException e) {
-      return false; // Applying it reports the error.
+  private boolean areQuick(List<Entry> entries, long bytes) {
+    if (bytes > AT_ONCE_COMMAND_BYTES_MAX) {
+      return false;
     }
+    int commands = 0;
+    for (Entry entry : entries) {
+      if (entry.kind() == Entry.Kind.COMMANDS) {
+        for (Command command : parse(entry).getCommandsList()) {
+          if (machine.isSlow(command)) {
+            return false;
+          }
+          commands++;
+        }
+      }
+    }
+    return bytes <= AT_ONCE_BYTES_MAX || commands == 1;
   }
 
   void restore(SnapshotMeta meta) {
@@ -402,20 +411,16 @@ final class Applier {
         long began = host.clock().nanos();
         appliedBatchNanos = began;
         Batch batch = parse(entry);
-        List<Outcome> outcomes = machine.apply(entry.index(), batch);
-        applied = entry.index();
-        replayed.addAndGet(machine.effort(outcomes.size()));
-        if (proposed != null && ours) {
-          for (int i = 0; i < outcomes.size(); i++) {
-            proposed.outcomes().get(i).complete(outcomes.get(i));
-          }
-          host.telemetry()
-              .committed(
-                  outcomes.size(),
-                  proposed.proposedNanos() - proposed.askedNanos(),
-                  began - proposed.proposedNanos(),
-                  host.clock().nanos() - began);
-        }
+        machine.apply(
+            entry.index(),
+            batch,
+            outcomes -> {
+              applied = entry.index();
+              if (proposed != null && ours) {
+                respond(proposed, outcomes, began);
+              }
+            });
+        replayed.addAndGet(machine.effort(batch.getCommandsCount()));
       }
     }
     applied = entry.index();
@@ -425,6 +430,18 @@ final class Applier {
       LostException lost = new LostException("the entry was overwritten by another leader");
       proposed.fail(lost);
     }
+  }
+
+  private void respond(Pending proposed, List<Outcome> outcomes, long beganNanos) {
+    for (int i = 0; i < outcomes.size(); i++) {
+      proposed.outcomes().get(i).complete(outcomes.get(i));
+    }
+    host.telemetry()
+        .committed(
+            outcomes.size(),
+            proposed.proposedNanos() - proposed.askedNanos(),
+            beganNanos - proposed.proposedNanos(),
+            host.clock().nanos() - beganNanos);
   }
 
   private static Batch parse(Entry entry) {

@@ -59,7 +59,7 @@ final class Leadership {
   }
 
   long wakeAt() {
-    return Math.min(heartbeatAt, majorityCheckAt);
+    return Math.min(Math.min(heartbeatAt, majorityCheckAt), replication.wakeAt());
   }
 
   /** False if no majority was heard of for an election time: somebody else may lead (6.2). */
@@ -76,6 +76,7 @@ final class Leadership {
     if (at - heartbeatAt >= 0 || rounds.isWanted()) {
       beginRound(at);
     }
+    replication.tick(at);
     return true;
   }
 
@@ -204,6 +205,7 @@ final class Leadership {
     if (!isTransferring() && membership.isVoter(id) && isFollowing(id, at)) {
       transferTo = id;
       transferUntil = at + timing.electionNanos();
+      replication.sendAppends();
       offerLeadership();
     }
   }

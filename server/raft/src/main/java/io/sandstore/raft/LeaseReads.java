@@ -62,7 +62,7 @@ final class LeaseReads {
 
   void enableFollowerReads() {
     followerReads = true;
-    core.expectFollowerReads();
+    core.expectFollowerReads(true);
   }
 
   boolean allowsFollowerReads() {

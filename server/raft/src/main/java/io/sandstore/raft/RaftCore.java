@@ -250,9 +250,9 @@ public final class RaftCore {
     behind = is;
   }
 
-  /** Storage members then get each entry at once, because their reads wait for it. */
-  void expectFollowerReads() {
-    followerReads = true;
+  /** If so, all members get each entry at once, because their reads wait for it. */
+  void expectFollowerReads(boolean expected) {
+    followerReads = expected;
   }
 
   /** Tells whether a snapshot waits for its turn here, or is being written. */

@@ -13,11 +13,6 @@ final class Replication {
 
   private static final int APPEND_BYTES_MAX = 1 << 20;
 
-  /** Well below the lag at which a member no longer counts as caught up. */
-  private static final int DEFERRED_ENTRIES_MAX = 16;
-
-  private static final int DEFERRED_BYTES_MAX = 256 << 10;
-
   private final long self;
   private final long term;
   private final RaftLog log;
@@ -25,17 +20,13 @@ final class Replication {
   private final LongSupplier commit;
   private final Rounds rounds;
   private final Outbox out;
+  private final AppendSchedule schedule;
 
   /** Members to which a snapshot is on its way; a stream of an earlier term counts too. */
   private final Set<Long> streams;
 
   private final Map<Long, Progress> peers = new TreeMap<>();
   private long nextSequence = 1;
-
-  /** Entries after this index do not cause an append to a storage member yet. */
-  private long due;
-
-  private long deferredBytes;
 
   Replication(
       long self,
@@ -54,6 +45,7 @@ final class Replication {
     this.rounds = rounds;
     this.out = out;
     this.streams = streams;
+    this.schedule = new AppendSchedule(self, log, membership);
   }
 
   /** Follows exactly the members of the newest configuration. */
@@ -64,6 +56,7 @@ final class Replication {
     for (long id : others) {
       peers.computeIfAbsent(id, i -> new Progress(log.lastIndex() + 1, nextSequence, at));
     }
+    schedule.membersChanged();
   }
 
   Optional<Progress> of(long id) {
@@ -137,6 +130,7 @@ final class Replication {
   private boolean accepted(Message.AppendReply m, Progress peer) {
     boolean waited = !peer.maySend();
     boolean news = peer.accepted(Math.min(m.index(), log.lastIndex()), m.sequence());
+    schedule.acknowledged(m.from(), this::match);
     if (peer.state == Progress.State.SNAPSHOT && peer.next >= log.firstIndex()) {
       peer.become(Progress.State.REPLICATE);
     }
@@ -170,7 +164,7 @@ final class Replication {
   // --- Sending ---
 
   void sendHeartbeats() {
-    endDeferral(); // The replies trigger the appends.
+    schedule.endBatch(); // The replies trigger the appends.
     for (var peer : peers.entrySet()) {
       long known = Math.min(commit.getAsLong(), peer.getValue().match);
       out.now(new Message.Heartbeat(self, peer.getKey(), term, known, rounds.current()));
@@ -178,29 +172,28 @@ final class Replication {
   }
 
   void sendAppends() {
-    endDeferral();
+    schedule.endBatch();
     peers.forEach(this::sendAppends);
   }
 
-  /**
-   * Sends new commands. No commit waits for a storage member, so those get them in one append and
-   * one fsync, after the next heartbeat or when enough have accumulated.
-   */
+  /** Sends new commands to the members for which the {@link AppendSchedule} has them due. */
   void sendCommands(long bytes) {
-    deferredBytes += bytes;
-    if (log.lastIndex() - due >= DEFERRED_ENTRIES_MAX || deferredBytes >= DEFERRED_BYTES_MAX) {
-      endDeferral();
-    }
+    schedule.appended(bytes);
     peers.forEach(this::sendAppends);
   }
 
-  private void endDeferral() {
-    due = log.lastIndex();
-    deferredBytes = 0;
+  long wakeAt() {
+    return schedule.wakeAt();
+  }
+
+  void tick(long at) {
+    if (schedule.hedge(commit.getAsLong(), at)) {
+      peers.forEach(this::sendAppends);
+    }
   }
 
   private void sendAppends(long id, Progress peer) {
-    long last = membership.isStorage(id) ? due : log.lastIndex();
+    long last = schedule.due(id);
     while (peer.next <= last && sendAppend(id, peer, false)) {
       // Until the pipeline is full.
     }

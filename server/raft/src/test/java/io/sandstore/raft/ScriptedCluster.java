@@ -35,7 +35,8 @@ import org.jspecify.annotations.Nullable;
  *   cut A B            messages between them wait           heal          they are on their way again
  *   propose ID TEXT    read ID NAME    transfer ID TO    lease ID
  *   ask ID NAME        a read wherever it is: who does not lead asks the leader
- *   follower-reads ID  it expects such reads
+ *   follower-reads ID  it expects such reads, as all members do when they start
+ *   batching ID        it does not, and so batches appends to members outside its quorum
  *   learner ID NEW     promote ID MEMBER    remove ID MEMBER    demote ID MEMBER
  *   stall ID           its disk does not finish             finish ID     it does
  *   compact ID INDEX   it has a snapshot of what it applied; its log goes up to there
@@ -97,6 +98,7 @@ final class ScriptedCluster {
         }
       }
       core = new RaftCore(id, TIMING, new Random(id), hardState, log, members, now);
+      core.expectFollowerReads(true);
       applied = snapshot.getIndex();
       unfinished = null;
       stalled = false;
@@ -357,7 +359,8 @@ final class ScriptedCluster {
               Long.parseLong(w.get(1)));
       case "remove" ->
           change(node(w), (c, id, n) -> Configurations.without(c, id), Long.parseLong(w.get(1)));
-      case "follower-reads" -> node(w).core().expectFollowerReads();
+      case "follower-reads" -> node(w).core().expectFollowerReads(true);
+      case "batching" -> node(w).core().expectFollowerReads(false);
       case "stall" -> node(w).stalled = true;
       case "finish" -> finish(node(w));
       case "compact" -> compact(node(w), Long.parseLong(w.get(1)));

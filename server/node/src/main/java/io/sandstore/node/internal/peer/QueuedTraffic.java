@@ -35,7 +35,6 @@ public final class QueuedTraffic implements Closeable {
 
   private static final Logger log = LoggerFactory.getLogger(QueuedTraffic.class);
   private static final int QUEUE_MAX = 256;
-  private static final int SMALL_BYTES = 4 << 10;
 
   /** Less than the smallest buffer that a kernel gives a socket, with room for its own overhead. */
   private static final int ROOM_BYTES = 16 << 10;
@@ -75,7 +74,7 @@ public final class QueuedTraffic implements Closeable {
 
     boolean takesAtOnce(int bytes) {
       int left = room.updateAndGet(r -> Math.max(r - bytes, -DEBT_BYTES_MAX));
-      return bytes <= SMALL_BYTES && left >= 0 && waiting.get() == 0;
+      return left >= 0 && waiting.get() == 0;
     }
   }
 
