@@ -59,10 +59,16 @@ public final class Mailbox<T> {
 
   /** Takes all items, waiting for the first at most this long; none if the time passed. */
   public List<T> take(Duration limit) throws InterruptedException {
+    await(limit);
+    return drain();
+  }
+
+  /** Waits at most this long for an item, and leaves it in the queue. */
+  public void await(Duration limit) throws InterruptedException {
     CompletableFuture<Boolean> arrival;
     synchronized (items) {
       if (!items.isEmpty()) {
-        return drain();
+        return;
       }
       arrival = new CompletableFuture<>();
       waiting = arrival;
@@ -76,13 +82,15 @@ public final class Mailbox<T> {
     }
     synchronized (items) {
       waiting = null;
-      return drain();
     }
   }
 
-  private List<T> drain() {
-    List<T> all = new ArrayList<>(items);
-    items.clear();
-    return all;
+  /** Takes all items without waiting. */
+  public List<T> drain() {
+    synchronized (items) {
+      List<T> all = new ArrayList<>(items);
+      items.clear();
+      return all;
+    }
   }
 }

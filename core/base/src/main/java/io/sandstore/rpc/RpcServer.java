@@ -94,7 +94,7 @@ public final class RpcServer implements Closeable {
     Reply handle(Header request, ByteBuffer payload, Deadline deadline)
         throws IOException, InterruptedException;
 
-    /** Takes a message that has no answer. Must not block. */
+    /** Takes a message that has no answer. The connection is not read until this returns. */
     void receive(Header message);
   }
 

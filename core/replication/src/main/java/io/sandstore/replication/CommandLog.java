@@ -110,6 +110,14 @@ public interface CommandLog extends Closeable {
   void receive(String from, ByteString message);
 
   /**
+   * Like {@link #receive}, but the log may process the message on the caller's thread, including an
+   * fsync. That thread serves only this peer's connection, and is never interrupted.
+   */
+  default void receiveInline(String from, ByteString message) {
+    receive(from, message);
+  }
+
+  /**
    * Answers a request of another node's log.
    *
    * @throws io.sandstore.rpc.PosixException EPROTO if it is malformed

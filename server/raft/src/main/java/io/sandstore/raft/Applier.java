@@ -27,6 +27,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -206,28 +207,26 @@ final class Applier {
   /** Applies committed entries, now or soon. Called by the log's thread. */
   void apply(List<Entry> committed) {
     long bytes = committed.stream().mapToLong(Entry::bytes).sum();
-    if (undone.get() == 0 && !machine.isOnDisk() && areQuick(committed, bytes)) {
-      applyAll(committed);
-    } else {
-      waitingBytes.addAndGet(bytes);
-      put(() -> applyQueued(committed, bytes));
+    if (undone.get() == 0 && !machine.isOnDisk() && bytes <= AT_ONCE_COMMAND_BYTES_MAX) {
+      List<Batch> batches = committed.stream().map(Applier::parse).toList();
+      if (areQuick(batches, bytes)) {
+        applyAll(committed, batches::get);
+        return;
+      }
     }
+    waitingBytes.addAndGet(bytes);
+    put(() -> applyQueued(committed, bytes));
   }
 
   /** The log's thread also sends the heartbeats, so a slow entry there would cause an election. */
-  private boolean areQuick(List<Entry> entries, long bytes) {
-    if (bytes > AT_ONCE_COMMAND_BYTES_MAX) {
-      return false;
-    }
+  private boolean areQuick(List<Batch> batches, long bytes) {
     int commands = 0;
-    for (Entry entry : entries) {
-      if (entry.kind() == Entry.Kind.COMMANDS) {
-        for (Command command : parse(entry).getCommandsList()) {
-          if (machine.isSlow(command)) {
-            return false;
-          }
-          commands++;
+    for (Batch batch : batches) {
+      for (Command command : batch.getCommandsList()) {
+        if (machine.isSlow(command)) {
+          return false;
         }
+        commands++;
       }
     }
     return bytes <= AT_ONCE_BYTES_MAX || commands == 1;
@@ -386,12 +385,18 @@ final class Applier {
   }
 
   private void applyAll(List<Entry> entries) {
-    entries.forEach(this::apply);
+    applyAll(entries, i -> parse(entries.get(i)));
+  }
+
+  private void applyAll(List<Entry> entries, IntFunction<Batch> batches) {
+    for (int i = 0; i < entries.size(); i++) {
+      apply(entries.get(i), batches.apply(i));
+    }
     wake();
     snapshotIfDue();
   }
 
-  private void apply(Entry entry) {
+  private void apply(Entry entry, Batch batch) {
     @Nullable Pending proposed = pending.remove(entry.index());
     if (entry.index() <= applied) { // a snapshot had it
       if (proposed != null) {
@@ -410,7 +415,6 @@ final class Applier {
       case COMMANDS -> {
         long began = host.clock().nanos();
         appliedBatchNanos = began;
-        Batch batch = parse(entry);
         machine.apply(
             entry.index(),
             batch,
@@ -444,7 +448,11 @@ final class Applier {
             host.clock().nanos() - beganNanos);
   }
 
+  /** Returns an entry's commands, which are none for the other kinds. */
   private static Batch parse(Entry entry) {
+    if (entry.kind() != Entry.Kind.COMMANDS) {
+      return Batch.getDefaultInstance();
+    }
     try {
       return Batch.parseFrom(entry.data());
     } catch (InvalidProtocolBufferException e) {

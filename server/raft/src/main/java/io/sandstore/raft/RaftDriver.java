@@ -378,6 +378,16 @@ public final class RaftDriver implements CommandLog {
     receive(MessageCodec.decode(message), from);
   }
 
+  @Override
+  public void receiveInline(String from, ByteString bytes) {
+    Message message = MessageCodec.decode(bytes);
+    if (message instanceof Message.ReadIndex) {
+      receive(message, from);
+    } else {
+      loop.receiveInline(message, from);
+    }
+  }
+
   /** Accepts a message from another member, or drops it if the queue is full. */
   public void receive(Message message, String fromName) {
     if (message instanceof Message.ReadIndex request && reads.tryReply(request, fromName)) {

@@ -1,5 +1,6 @@
 package io.sandstore.raft;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
 import io.sandstore.raft.RaftInbox.Event;
@@ -19,14 +20,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The Raft thread. Each round feeds all queued events to {@link RaftCore}, then writes, sends and
- * applies its output. One fsync covers all entries of a round.
+ * applies its output. One fsync covers all entries of a round. Rounds never overlap, but while this
+ * thread is idle, a connection's thread may run one in its place.
  *
- * <p>Any failure on this thread halts the process. The other members can continue without this one,
+ * <p>Any failure in a round halts the process. The other members can continue without this one,
  * whereas this one must not acknowledge entries that it may not have stored.
  */
 final class RaftEventLoop {
@@ -53,6 +56,16 @@ final class RaftEventLoop {
   private final SnapshotStreams streams;
   private final SnapshotInstaller installer;
   private final CompletableFuture<Boolean> exited = new CompletableFuture<>();
+
+  /** Held during a round. */
+  private final ReentrantLock lock = new ReentrantLock();
+
+  /** When the Raft thread wakes without an event. The minimum while it does not run. */
+  @GuardedBy("lock")
+  private long sleepsUntil = Long.MIN_VALUE;
+
+  @GuardedBy("lock")
+  private boolean failed;
 
   /** Names of senders by member id. A new member must reply before it has a configuration. */
   private final Map<Long, String> senders = new ConcurrentHashMap<>();
@@ -102,32 +115,103 @@ final class RaftEventLoop {
 
   /** Queues a message from another member, or drops it if the queue is full. Thread-safe. */
   void receive(Message message, String fromName) {
-    if (senders.size() < SENDERS_MAX) {
-      senders.put(message.from(), fromName);
-    }
+    noteSender(message, fromName);
     inbox.deliver(message);
   }
 
+  /**
+   * Like {@link #receive}, but may run the message's round on the caller's thread, which saves a
+   * wake-up. The caller must be able to wait for an fsync, and must never be interrupted.
+   */
+  void receiveInline(Message message, String fromName) {
+    noteSender(message, fromName);
+    if (!mayRunInline(message) || !tryRound(message)) {
+      inbox.deliver(message);
+    }
+  }
+
+  private void noteSender(Message message, String fromName) {
+    if (senders.size() < SENDERS_MAX) {
+      senders.put(message.from(), fromName);
+    }
+  }
+
+  /** Appends that follow uncommitted entries are queued, so that they can share an fsync. */
+  private static boolean mayRunInline(Message message) {
+    return switch (message) {
+      case Message.Append append -> append.previousIndex() <= append.commit();
+      case Message.AppendReply _, Message.Heartbeat _, Message.HeartbeatReply _ -> true;
+      default -> false;
+    };
+  }
+
+  /** Returns false if the Raft thread is busy, or has queued events that must come first. */
+  private boolean tryRound(Message message) {
+    if (lock.isHeldByCurrentThread() || !lock.tryLock()) {
+      return false;
+    }
+    try {
+      if (sleepsUntil == Long.MIN_VALUE || !inbox.isOpen() || inbox.size() > 0) {
+        return false;
+      }
+      round(List.of(new Received(message)));
+      if (core.wakeAt() < sleepsUntil) {
+        inbox.wakeUp();
+      }
+    } catch (IOException | RuntimeException | Error e) {
+      fail(e);
+    } finally {
+      lock.unlock();
+    }
+    return true;
+  }
+
   private void run() {
+    lock.lock();
     try {
       while (inbox.isOpen()) {
-        long wait = Math.max(0, core.wakeAt() - clock.nanos());
-        round(inbox.take(Duration.ofNanos(wait)));
+        sleepsUntil = core.wakeAt();
+        awaitEvent(sleepsUntil);
+        if (failed) {
+          return;
+        }
+        round(inbox.drain());
       }
       store.close();
     } catch (IOException | RuntimeException | Error e) {
-      if (inbox.isOpen()) {
-        host.halt().halt("the Raft log failed: " + e.getMessage(), e);
-      }
+      fail(e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
+      sleepsUntil = Long.MIN_VALUE;
       reads.dropLease();
+      lock.unlock();
       exited.complete(true);
     }
   }
 
+  @GuardedBy("lock")
+  @SuppressWarnings("LockNotBeforeTry") // The caller's try block releases it.
+  private void awaitEvent(long untilNanos) throws InterruptedException {
+    lock.unlock();
+    try {
+      inbox.awaitEvent(Duration.ofNanos(Math.max(0, untilNanos - clock.nanos())));
+    } finally {
+      lock.lock();
+    }
+  }
+
+  @GuardedBy("lock")
+  private void fail(Throwable cause) {
+    failed = true;
+    sleepsUntil = Long.MIN_VALUE;
+    if (inbox.isOpen()) {
+      host.halt().halt("the Raft log failed: " + cause.getMessage(), cause);
+    }
+  }
+
   private void round(List<Event> events) throws IOException {
+    assert lock.isHeldByCurrentThread();
     long at = clock.nanos();
     List<Proposal> proposed = new ArrayList<>();
     for (Event event : events) {

@@ -18,7 +18,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 
 /**
- * The queue through which other threads reach the Raft thread, the only one that may use {@link
+ * The queue through which other threads reach the {@link RaftEventLoop}, which alone may use {@link
  * RaftCore} and {@link LogStore}. Thread-safe.
  */
 final class RaftInbox {
@@ -99,9 +99,13 @@ final class RaftInbox {
     post(task);
   }
 
-  /** Takes all queued events, waiting at most {@code limit} for the first. Raft thread only. */
-  List<Event> take(Duration limit) throws InterruptedException {
-    return events.take(limit);
+  /** Waits at most {@code limit} for an event. Raft thread only. */
+  void awaitEvent(Duration limit) throws InterruptedException {
+    events.await(limit);
+  }
+
+  List<Event> drain() {
+    return events.drain();
   }
 
   int size() {

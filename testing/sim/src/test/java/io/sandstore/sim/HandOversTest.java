@@ -98,17 +98,19 @@ class HandOversTest {
   }
 
   @Test
-  void aNewNameTakesEightInThePrimaryAndTwoInEachOther() throws Exception {
+  void aNewNameTakesFiveInThePrimaryAndOneInAFollower() throws Exception {
     with(
         (host, client) ->
-            assertCounts(handOvers(host, time -> client.mkdir("/new" + time, 0755)), 2, 8, 4));
+            assertCounts(handOvers(host, time -> client.mkdir("/new" + time, 0755)), 2, 5, 1));
   }
 
   /** Where clients may keep answers, too: nobody keeps any of this. */
   @Test
   void leasesThatNobodyHasCostNobodyATurn() throws Exception {
     cluster = cluster("read");
-    aNewNameTakesEightInThePrimaryAndTwoInEachOther();
+    with( // With follower reads, both followers get each entry.
+        (host, client) ->
+            assertCounts(handOvers(host, time -> client.mkdir("/new" + time, 0755)), 2, 6, 2));
   }
 
   /** With the client's sums, to a node that keeps a copy itself. */

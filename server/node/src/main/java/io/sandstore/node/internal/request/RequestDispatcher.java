@@ -38,7 +38,7 @@ public record RequestDispatcher(
   /** Passes another node's message to the log, if this node has one yet. */
   void receive(String from, ByteString message) {
     traffic.heard(from);
-    node.parts().ifPresent(parts -> parts.log().receive(from, message));
+    node.parts().ifPresent(parts -> parts.log().receiveInline(from, message));
   }
 
   /** Executes a request that {@code Permissions} has allowed for this principal. */
