@@ -97,7 +97,7 @@ final class OpenFileKeeper {
         long cutoffNanos = host.clock().nanos() - COMMIT_INTERVAL.toNanos();
         for (SandFile file : files) {
           if (file.hasPendingBlocks()) {
-            host.threads().start("settle", () -> file.commitBlocksSentBefore(cutoffNanos));
+            host.threads().start("settle", () -> file.buffers.commitBlocksSentBefore(cutoffNanos));
           }
         }
         if (round % 2 == 0) {

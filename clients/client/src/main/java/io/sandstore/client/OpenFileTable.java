@@ -177,7 +177,7 @@ final class OpenFileTable implements BufferReclaimer {
     for (SandFile file : List.copyOf(files)) {
       try (file) {
         if (timeout != null) {
-          file.abandon(timeout);
+          file.buffers.abandon(timeout);
         }
       } catch (IOException e) {
         failure = e;
@@ -196,13 +196,13 @@ final class OpenFileTable implements BufferReclaimer {
     }
     List<IdleBuffer> buffers =
         files.stream()
-            .map(file -> new IdleBuffer(file, file.idleBytes()))
+            .map(file -> new IdleBuffer(file, file.buffers.idleBytes()))
             .filter(buffer -> buffer.bytes > 0)
             .sorted(Comparator.comparingInt(IdleBuffer::bytes).reversed())
             .toList();
 
     for (IdleBuffer buffer : buffers) {
-      if (buffer.file.tryUploadEarly()) {
+      if (buffer.file.buffers.tryUploadEarly()) {
         return;
       }
     }
@@ -217,7 +217,7 @@ final class OpenFileTable implements BufferReclaimer {
         files.stream().filter(file -> file.id() != handleId && file.readAheadHeld() > 0).toList();
     int share = Math.max(1, readAheadLimit / (readers.size() + 1));
     for (SandFile reader : readers) {
-      reader.trimReadAhead(share);
+      reader.buffers.trimReadAhead(share);
       if (readAheadPermits.tryAcquire()) {
         return true;
       }

@@ -1,5 +1,9 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.io.HandleGuard.Required;
+import io.sandstore.client.internal.io.HandleGuard;
+import io.sandstore.client.internal.io.HandleCommands;
+import io.sandstore.client.internal.io.HandleBuffers;
 import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.io.HandleLocks;
 import io.sandstore.client.internal.io.HandleReader;
@@ -54,20 +58,6 @@ public final class SandFile implements Closeable {
   private static final int COPY_BUFFER_BYTES = 1 << 20;
   private static final int ARRAY_BYTES_MAX = Integer.MAX_VALUE - 8;
 
-  /** The access mode that an operation requires of the handle. */
-  private enum Required {
-    ANY("any access mode"),
-    READ("O_RDONLY or O_RDWR"),
-    WRITE("O_WRONLY or O_RDWR"),
-    WRITE_AT_OFFSET("O_WRONLY or O_RDWR without O_APPEND");
-
-    private final String flags;
-
-    Required(String flags) {
-      this.flags = flags;
-    }
-  }
-
   /** The objects that do the work of one handle. */
   record Parts(
       HandleLocks locks,
@@ -76,7 +66,6 @@ public final class SandFile implements Closeable {
       HandleWriter writer,
       UnflushedView view) {}
 
-  private final Session session;
   private final MetadataClient metadata;
   private final OpenFileTable table;
   private final long id;
@@ -92,19 +81,17 @@ public final class SandFile implements Closeable {
   final HandleWriter writer;
   private final UnflushedView view;
   private final HandleLocks locks;
-  private final AtomicBoolean committingInBackground = new AtomicBoolean();
+  private final HandleGuard guard;
+  private final HandleCommands commands;
+  final HandleBuffers buffers;
 
   /** The state that a successor process needs, or null if there will be no successor. */
   private final HandoverState.@Nullable Open handoverRecord;
-
-  /** Whether a predecessor opened the file and the outcome of its writes is still unknown. */
-  private volatile boolean inheritedWritesUnknown;
 
   /** Null unless write-back was enabled when the file was opened. */
   private final WriteBackCache.@Nullable Descriptor descriptor;
 
   private long position;
-  private volatile boolean closed;
 
   SandFile(
       Session session,
@@ -115,7 +102,6 @@ public final class SandFile implements Closeable {
       AccessMode mode,
       HandoverState.@Nullable Open handoverRecord,
       Parts parts) {
-    this.session = session;
     this.metadata = metadata;
     this.table = table;
     this.id = id;
@@ -128,6 +114,9 @@ public final class SandFile implements Closeable {
     this.reader = parts.reader;
     this.writer = parts.writer;
     this.view = parts.view;
+    this.guard = new HandleGuard(session, locks, inode, mode, handoverRecord);
+    this.commands = new HandleCommands(metadata, locks, layouts, writer, inode);
+    this.buffers = new HandleBuffers(lock, reader, writer);
     WriteBackCache writeBack = metadata.writeBack();
     this.descriptor = writeBack == null ? null : writeBack.open(metadata, stat, mode.readable());
   }
@@ -205,7 +194,7 @@ public final class SandFile implements Closeable {
   /** Writes at the handle's position, or at the end of the file with O_APPEND. */
   public int write(ByteBuffer from) throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("write", Required.WRITE);
+      guard.check("write", Required.WRITE);
       int count = writer.write(from, position);
       position += mode.append() ? 0 : count;
       writer.markAppendPosition();
@@ -221,7 +210,7 @@ public final class SandFile implements Closeable {
    */
   public int write(ByteBuffer from, long offset) throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("write", Required.WRITE);
+      guard.check("write", Required.WRITE);
       return writer.write(from, offset);
     } finally {
       writer.yieldBufferIfContended();
@@ -242,7 +231,7 @@ public final class SandFile implements Closeable {
   /** As {@link #fsync}, except that with {@link WriteBack} the data may become durable later. */
   public void flush() throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("fsync", Required.ANY);
+      guard.check("fsync", Required.ANY);
       writer.flush();
     }
   }
@@ -257,7 +246,7 @@ public final class SandFile implements Closeable {
   /** Reads at the handle's position. Returns the number of bytes, or -1 at the end of the file. */
   public int read(ByteBuffer into) throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("read", Required.READ);
+      guard.check("read", Required.READ);
       int count = read(into, position());
       position += Math.max(0, count);
       return count;
@@ -267,11 +256,11 @@ public final class SandFile implements Closeable {
   /** Reads at an offset. Returns the number of bytes, or -1 at or after the end of the file. */
   public int read(ByteBuffer into, long offset) throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("read", Required.READ);
+      guard.check("read", Required.READ);
       if (statWhenOpened.isDirectory()) {
-        throw error(Errno.EISDIR, "read", "it is a directory; use readdir");
+        throw guard.error(Errno.EISDIR, "read", "it is a directory; use readdir");
       }
-      checkOffset("read", offset);
+      guard.checkOffset("read", offset);
       return view.read(into, offset);
     }
   }
@@ -280,7 +269,7 @@ public final class SandFile implements Closeable {
   byte[] readAll() throws IOException {
     long size = stat().size();
     if (size > ARRAY_BYTES_MAX) {
-      throw error(
+      throw guard.error(
           Errno.EFBIG,
           "read all of",
           "it has " + size + " bytes, but an array holds at most " + ARRAY_BYTES_MAX);
@@ -310,7 +299,7 @@ public final class SandFile implements Closeable {
    * @throws PosixException EINVAL if it is negative
    */
   public void seek(long newPosition) throws IOException {
-    checkOffset("seek in", newPosition);
+    guard.checkOffset("seek in", newPosition);
     try (var _ = lock.hold()) {
       if (mode.append()) {
         flushAndUpdatePosition();
@@ -348,7 +337,7 @@ public final class SandFile implements Closeable {
 
   private long seekInLayout(long offset, boolean toData) throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("seek in", Required.ANY);
+      guard.check("seek in", Required.ANY);
       writer.flushIfDirty();
       return layouts.seek(offset, toData);
     }
@@ -363,7 +352,7 @@ public final class SandFile implements Closeable {
    */
   public FileStat stat() throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("stat", Required.ANY);
+      guard.check("stat", Required.ANY);
       return view.stat();
     }
   }
@@ -371,15 +360,8 @@ public final class SandFile implements Closeable {
   /** Flushes, changes attributes and returns the new ones. */
   public FileStat setattr(AttributeChange change) throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("set attributes of", Required.ANY);
-      SetAttributes.Builder op = SetAttributes.newBuilder().setInode(inode);
-      Optional<FileStat> combined =
-          writer.flushAndSet(metadata.withChange(op.clone(), change).build());
-      if (combined.isPresent()) {
-        return combined.get();
-      }
-      writer.flush();
-      return metadata.setattr(op, change, locks.session());
+      guard.check("set attributes of", Required.ANY);
+      return commands.setAttributes(change);
     }
   }
 
@@ -391,12 +373,8 @@ public final class SandFile implements Closeable {
   /** Flushes and sets the file's size in bytes. */
   public void truncate(long size) throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("truncate", Required.WRITE);
-      writer.flush();
-      metadata.setattr(
-          SetAttributes.newBuilder().setInode(inode).setSize(size),
-          AttributeChange.NONE,
-          locks.session());
+      guard.check("truncate", Required.WRITE);
+      commands.truncate(size);
     }
   }
 
@@ -423,31 +401,13 @@ public final class SandFile implements Closeable {
   long copyFrom(SandFile source, long sourceOffset, long offset, long length, boolean prepaid)
       throws IOException {
     if (source.table != table) {
-      throw error(
+      throw guard.error(
           Errno.EXDEV, "copy to", "source inode " + source.inode + " was opened by another client");
     }
     source.flushAsCopySource();
     try (var _ = lock.hold()) {
-      checkOpen("copy to", Required.WRITE_AT_OFFSET);
-      writer.flush();
-      long wanted = Math.min(length, HandleWriter.FILE_BYTES_MAX - Math.max(sourceOffset, offset));
-      long copied = 0;
-      while (copied < wanted) {
-        CopyRange.Builder range =
-            CopyRange.newBuilder()
-                .setSource(source.inode)
-                .setSourceOffset(sourceOffset + copied)
-                .setTarget(inode)
-                .setTargetOffset(offset + copied)
-                .setLength(wanted - copied)
-                .setPrepaid(prepaid);
-        long more = changeLayout(Command.newBuilder().setCopyRange(range)).getValue();
-        if (more == 0) {
-          break;
-        }
-        copied += more;
-      }
-      return copied;
+      guard.check("copy to", Required.WRITE_AT_OFFSET);
+      return commands.copyFrom(source.inode, sourceOffset, offset, length, prepaid);
     }
   }
 
@@ -471,7 +431,7 @@ public final class SandFile implements Closeable {
 
   private void flushAsCopySource() throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("copy from", Required.READ);
+      guard.check("copy from", Required.READ);
       writer.flushIfDirty();
     }
   }
@@ -501,23 +461,9 @@ public final class SandFile implements Closeable {
   private void allocate(long offset, long length, Allocate.How how, boolean keepSize)
       throws IOException {
     try (var _ = lock.hold()) {
-      checkOpen("fallocate", Required.WRITE);
-      writer.flush();
-      Allocate.Builder op =
-          Allocate.newBuilder()
-              .setInode(inode)
-              .setOffset(offset)
-              .setLength(length)
-              .setHow(how)
-              .setKeepSize(keepSize);
-      changeLayout(Command.newBuilder().setAllocate(op));
+      guard.check("fallocate", Required.WRITE);
+      commands.allocate(offset, length, how, keepSize);
     }
-  }
-
-  /** Applies a command, which fails if the session that holds this handle's locks has expired. */
-  private Outcome changeLayout(Command.Builder command) throws IOException {
-    layouts.recordLocalChange();
-    return metadata.mutate(command, locks.session());
   }
 
   // --- Locks ---
@@ -546,7 +492,7 @@ public final class SandFile implements Closeable {
    */
   public boolean lock(long start, long length, boolean shared, Duration timeout)
       throws IOException {
-    checkOpen("lock", shared ? Required.READ : Required.WRITE);
+    guard.check("lock", shared ? Required.READ : Required.WRITE);
     return locks.acquire(
         LockFile.newBuilder().setShared(shared).setStart(start).setLength(length), timeout);
   }
@@ -578,7 +524,7 @@ public final class SandFile implements Closeable {
    * lock of the other type is released first and stays released if the request fails.
    */
   public boolean flock(boolean shared, Duration timeout) throws IOException {
-    checkOpen("lock", Required.ANY);
+    guard.check("lock", Required.ANY);
     return locks.acquire(LockFile.newBuilder().setWhole(true).setShared(shared), timeout);
   }
 
@@ -588,7 +534,7 @@ public final class SandFile implements Closeable {
   }
 
   private void unlock(LockFile.Builder op) throws IOException {
-    checkOpen("unlock", Required.ANY);
+    guard.check("unlock", Required.ANY);
     try (var _ = lock.hold()) {
       writer.flushIfDirty();
     } finally {
@@ -602,12 +548,12 @@ public final class SandFile implements Closeable {
    * @throws PosixException ESTALE if it lost them; EBADF if it is closed
    */
   public void checkLocks() throws IOException {
-    checkOpen("check the locks of", Required.ANY);
+    guard.check("check the locks of", Required.ANY);
   }
 
   /** Returns up to 1,000 holders of, and waiters for, locks in a range, across all clients. */
   public List<LockHolder> locks(long start, long length) throws IOException {
-    checkOpen("list the locks of", Required.ANY);
+    guard.check("list the locks of", Required.ANY);
     return locks.holders(start, length);
   }
 
@@ -615,7 +561,7 @@ public final class SandFile implements Closeable {
 
   /** Continues a handle that a predecessor process opened. */
   void inherit() {
-    inheritedWritesUnknown = true;
+    guard.inherit();
     locks.inherit();
     if (descriptor != null) {
       descriptor.inherit();
@@ -654,11 +600,7 @@ public final class SandFile implements Closeable {
    * @throws PosixException ETIMEDOUT if the cluster does not report in time what it has committed
    */
   public boolean takeLoss() throws IOException {
-    if (handoverRecord == null) {
-      return false;
-    }
-    resolveInheritedWrites();
-    return handoverRecord.takeLoss(session.numbers().asking());
+    return guard.takeLoss();
   }
 
   /**
@@ -667,132 +609,34 @@ public final class SandFile implements Closeable {
    * @throws PosixException ETIMEDOUT as for {@link #takeLoss}
    */
   public boolean hasLoss() throws IOException {
-    if (handoverRecord == null) {
-      return false;
-    }
-    resolveInheritedWrites();
-    return handoverRecord.hasLoss();
+    return guard.hasLoss();
   }
 
-  private void resolveInheritedWrites() throws IOException {
-    if (inheritedWritesUnknown) {
-      session.id();
-      inheritedWritesUnknown = false;
-    }
-  }
-
-  // --- Called from other threads by OpenFileTable and OpenFileKeeper ---
-
-  /** Returns the bytes in a block buffer that another file could use, or 0 if this file is busy. */
-  int idleBytes() {
-    return lock.isLocked() ? 0 : writer.blockBufferBytes();
-  }
-
-  /** Uploads a partly filled block buffer unless the file is busy. Returns whether it did. */
-  boolean tryUploadEarly() {
-    if (!lock.tryLock()) {
-      return false; // A write in progress yields the buffer when it returns.
-    }
-    try {
-      return writer.uploadEarly();
-    } finally {
-      lock.unlock();
-    }
-  }
+  // --- State and close ---
 
   boolean hasPendingBlocks() {
     return writer.hasPendingBlocks();
-  }
-
-  /** Commits old uploads, so that a slow writer's data does not wait for the next full buffer. */
-  void commitBlocksSentBefore(long nanos) {
-    if (!committingInBackground.compareAndSet(false, true)) {
-      return;
-    }
-    try (var _ = lock.hold()) {
-      writer.commitBlocksSentBefore(nanos);
-    } catch (IOException e) {
-      // The writer recorded the failure. The next write, fsync or close reports it.
-    } finally {
-      committingInBackground.set(false);
-    }
   }
 
   int readAheadHeld() {
     return reader.permitsHeld();
   }
 
-  /** Releases idle read-ahead, or the part above {@code share}, unless the file is busy. */
-  void trimReadAhead(int share) {
-    if (lock.tryLock()) {
-      try {
-        reader.trimPermits(share);
-      } finally {
-        lock.unlock();
-      }
-    }
-  }
-
-  /** Discards unflushed data. If there was any, {@link #close} reports the cause. */
-  void abandon(IOException cause) {
-    try (var _ = lock.hold()) {
-      writer.abandon(cause);
-    }
-  }
-
-  // --- Checks and close ---
-
-  private void checkOpen(String operation, Required required) throws IOException {
-    if (closed) {
-      throw error(Errno.EBADF, operation, "the file is closed");
-    }
-    boolean allowed =
-        switch (required) {
-          case ANY -> true;
-          case READ -> mode.readable();
-          case WRITE -> mode.writable();
-          case WRITE_AT_OFFSET -> mode.writable() && !mode.append();
-        };
-    if (!allowed) {
-      String actual = !mode.writable() ? "O_RDONLY" : mode.readable() ? "O_RDWR" : "O_WRONLY";
-      throw error(
-          Errno.EBADF,
-          operation,
-          "it was opened with "
-              + actual
-              + (mode.append() ? " and O_APPEND" : "")
-              + ", but this requires "
-              + required.flags);
-    }
-    resolveInheritedWrites();
-    locks.check();
-  }
-
-  private void checkOffset(String operation, long offset) throws PosixException {
-    if (offset < 0) {
-      throw error(Errno.EINVAL, operation, "the offset is " + offset + ", but must be at least 0");
-    }
-  }
-
-  private PosixException error(Errno errno, String operation, String reason) {
-    return new PosixException(errno, "cannot " + operation + " inode " + inode + ": " + reason);
-  }
-
   public boolean isOpen() {
-    return !closed;
+    return guard.isOpen();
   }
 
   /** Flushes and closes the file. A second call does nothing. */
   @Override
   public void close() throws IOException {
     try (var _ = lock.hold()) {
-      if (closed) {
+      if (!guard.isOpen()) {
         return;
       }
       try {
         writer.close();
       } finally {
-        closed = true;
+        guard.close();
         reader.close();
         locks.close();
         table.remove(this, handoverRecord);

@@ -143,10 +143,10 @@ class PlantedBugsTest {
             "inbox.await(reached, deadline);")),
     A_LOST_LOCK_IS_NOT_NOTICED(
         Guests.LOCKING,
-        edit("client", "client/SandFile", "    locks.check();\n", ""),
+        edit("client", "client/internal/io/HandleGuard", "    locks.check();\n", ""),
         edit(
             "client",
-            "client/SandFile",
+            "client/internal/io/HandleCommands",
             "return metadata.mutate(command, locks.session());",
             "return metadata.mutate(command, Session.ANY);"),
         edit(

@@ -1,0 +1,86 @@
+package io.sandstore.client.internal.io;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.wire.Allocate;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.CopyRange;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.SetAttributes;
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * Sends the commands of an open file other than writes. Each follows the handle's buffered writes,
+ * and fails if the session that holds the handle's locks has expired. {@code SandFile} documents
+ * them. The caller must hold the file's lock.
+ */
+public record HandleCommands(
+    MetadataClient metadata,
+    HandleLocks locks,
+    LayoutSource layouts,
+    HandleWriter writer,
+    long inode) {
+
+  public FileStat setAttributes(AttributeChange change) throws IOException {
+    SetAttributes.Builder op = SetAttributes.newBuilder().setInode(inode);
+    Optional<FileStat> combined =
+        writer.flushAndSet(metadata.withChange(op.clone(), change).build());
+    if (combined.isPresent()) {
+      return combined.get();
+    }
+    writer.flush();
+    return metadata.setattr(op, change, locks.session());
+  }
+
+  public void truncate(long size) throws IOException {
+    writer.flush();
+    metadata.setattr(
+        SetAttributes.newBuilder().setInode(inode).setSize(size),
+        AttributeChange.NONE,
+        locks.session());
+  }
+
+  /** Returns the number of bytes copied. One command copies a limited number of extents. */
+  public long copyFrom(long source, long sourceOffset, long offset, long length, boolean prepaid)
+      throws IOException {
+    writer.flush();
+    long wanted = Math.min(length, HandleWriter.FILE_BYTES_MAX - Math.max(sourceOffset, offset));
+    long copied = 0;
+    while (copied < wanted) {
+      CopyRange.Builder range =
+          CopyRange.newBuilder()
+              .setSource(source)
+              .setSourceOffset(sourceOffset + copied)
+              .setTarget(inode)
+              .setTargetOffset(offset + copied)
+              .setLength(wanted - copied)
+              .setPrepaid(prepaid);
+      long more = changeLayout(Command.newBuilder().setCopyRange(range)).getValue();
+      if (more == 0) {
+        break;
+      }
+      copied += more;
+    }
+    return copied;
+  }
+
+  public void allocate(long offset, long length, Allocate.How how, boolean keepSize)
+      throws IOException {
+    writer.flush();
+    Allocate.Builder op =
+        Allocate.newBuilder()
+            .setInode(inode)
+            .setOffset(offset)
+            .setLength(length)
+            .setHow(how)
+            .setKeepSize(keepSize);
+    changeLayout(Command.newBuilder().setAllocate(op));
+  }
+
+  private Outcome changeLayout(Command.Builder command) throws IOException {
+    layouts.recordLocalChange();
+    return metadata.mutate(command, locks.session());
+  }
+}
