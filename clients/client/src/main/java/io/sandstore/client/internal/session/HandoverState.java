@@ -64,6 +64,7 @@ public final class HandoverState {
   private static final int APPENDS = 4;
   private static final int LOCKED = 8;
   private static final int LOST = 16;
+  private static final int BORROWS = 32;
 
   /** Above the flags: the request whose answer tells of a loss. No kernel ever makes so many. */
   private static final int TOLD_SHIFT = 8;
@@ -305,9 +306,16 @@ public final class HandoverState {
       store(at + STORED, end);
     }
 
+    /** Records whether writes of this file are unflushed in the buffer of another one. */
+    public synchronized void setBorrows(boolean borrows) {
+      if (!closed) {
+        set(BORROWS, borrows);
+      }
+    }
+
     /** What is taken and not stored is lost, and whoever wrote it is to hear of that. */
     synchronized void judge(long unanswered) {
-      if (!closed && taken() - stored() > unanswered) {
+      if (!closed && (is(BORROWS) || taken() - stored() > unanswered)) {
         set(LOST, true);
       }
     }
@@ -318,6 +326,7 @@ public final class HandoverState {
         long from = Math.max(taken(), stored());
         store(at + STORED, from);
         store(at + TAKEN, from);
+        set(BORROWS, false);
       }
     }
 
