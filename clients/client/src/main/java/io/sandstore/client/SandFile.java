@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.io.BufferSharing;
 import io.sandstore.client.internal.io.HandleGuard.Required;
 import io.sandstore.client.internal.io.HandleGuard;
 import io.sandstore.client.internal.io.HandleCommands;
@@ -83,6 +84,7 @@ public final class SandFile implements Closeable {
   private final HandleLocks locks;
   private final HandleGuard guard;
   private final HandleCommands commands;
+  private final BufferSharing sharing;
   final HandleBuffers buffers;
 
   /** The state that a successor process needs, or null if there will be no successor. */
@@ -116,6 +118,7 @@ public final class SandFile implements Closeable {
     this.view = parts.view;
     this.guard = new HandleGuard(session, locks, inode, mode, handoverRecord);
     this.commands = new HandleCommands(metadata, locks, layouts, writer, inode);
+    this.sharing = new BufferSharing(lock, metadata, locks, writer, view, handoverRecord);
     this.buffers = new HandleBuffers(lock, reader, writer);
     WriteBackCache writeBack = metadata.writeBack();
     this.descriptor = writeBack == null ? null : writeBack.open(metadata, stat, mode.readable());
@@ -217,6 +220,29 @@ public final class SandFile implements Closeable {
     }
   }
 
+  /**
+   * Writes at an offset into the buffer of another handle, after its unflushed writes. Only reads
+   * and stats through that handle show the bytes before they are flushed. A flush of either handle
+   * commits them, and both report a loss. The caller must have flushed this handle's own buffer.
+   *
+   * @param lender another handle of the same file and client
+   * @return false, without writing, unless the lender has unflushed writes, both handles have the
+   *     same identity and O_APPEND flag, neither has taken a lock, and write-back is off
+   */
+  public boolean tryWriteThrough(SandFile lender, ByteBuffer from, long offset) throws IOException {
+    guard.check("write", Required.WRITE);
+    requireSameFile("write", lender);
+    return lender != this
+        && lender.appends() == appends()
+        && sharing.tryWrite(lender.sharing, from, offset);
+  }
+
+  private void requireSameFile(String operation, SandFile lender) throws PosixException {
+    if (lender.table != table || lender.inode != inode) {
+      throw guard.error(Errno.EINVAL, operation, "the other handle is of another file or client");
+    }
+  }
+
   /** Makes everything written so far durable and visible. */
   public void fsync() throws IOException {
     flush();
@@ -230,6 +256,7 @@ public final class SandFile implements Closeable {
 
   /** As {@link #fsync}, except that with {@link WriteBack} the data may become durable later. */
   public void flush() throws IOException {
+    sharing.flushLender();
     try (var _ = lock.hold()) {
       guard.check("fsync", Required.ANY);
       writer.flush();
@@ -263,6 +290,24 @@ public final class SandFile implements Closeable {
       guard.checkOffset("read", offset);
       return view.read(into, offset);
     }
+  }
+
+  /**
+   * Reads at an offset, and sees the unflushed writes of another handle, which need not be readable.
+   * The caller must have flushed this handle's own buffer.
+   *
+   * @param lender a handle of the same file and client
+   * @throws PosixException EBADF or ESTALE also if the lender is closed or has lost its locks
+   */
+  public int readThrough(SandFile lender, ByteBuffer into, long offset) throws IOException {
+    if (lender == this) {
+      return read(into, offset);
+    }
+    guard.check("read", Required.READ);
+    guard.checkOffset("read", offset);
+    requireSameFile("read", lender);
+    lender.guard.check("read through", Required.ANY);
+    return lender.sharing.read(into, offset, () -> read(into, offset));
   }
 
   /** Reads the file from offset 0 to its end. */
@@ -535,6 +580,7 @@ public final class SandFile implements Closeable {
 
   private void unlock(LockFile.Builder op) throws IOException {
     guard.check("unlock", Required.ANY);
+    sharing.flushLender();
     try (var _ = lock.hold()) {
       writer.flushIfDirty();
     } finally {
@@ -629,6 +675,7 @@ public final class SandFile implements Closeable {
   /** Flushes and closes the file. A second call does nothing. */
   @Override
   public void close() throws IOException {
+    sharing.flushLender();
     try (var _ = lock.hold()) {
       if (!guard.isOpen()) {
         return;

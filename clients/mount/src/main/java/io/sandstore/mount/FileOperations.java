@@ -31,7 +31,7 @@ final class FileOperations {
   private final Durability durability;
   private final OpenFiles files;
   private final RangeLocks ranges;
-  private final RedundantChanges redundant;
+  private final UnflushedWrites unflushed;
 
   FileOperations(
       SandstoreClient client,
@@ -47,7 +47,7 @@ final class FileOperations {
     this.durability = durability;
     this.files = new OpenFiles(kernel.pages(), cachesWriters);
     this.ranges = new RangeLocks(client);
-    this.redundant = new RedundantChanges(kernel.inodes());
+    this.unflushed = new UnflushedWrites(files, kernel.inodes(), durability.writesBack());
   }
 
   void start() {
@@ -85,98 +85,8 @@ final class FileOperations {
     files.closeAll();
   }
 
-  /** True if programs here had written something that the cluster did not have. */
-  boolean settle(long inode) {
-    return files.settle(inode, null);
-  }
-
-  /** Flushes the file that is about to be renamed, so that its new name never lacks its data. */
-  void settleEntry(SandstoreClient caller, long directory, String name) throws IOException {
-    if (!files.hasUnflushed()) {
-      return;
-    }
-    try {
-      settle(kernel.inodes().lookup(caller, directory, name).stat().inode());
-    } catch (PosixException e) {
-      // A rename that the kernel sends again may have removed the name already.
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
-    }
-  }
-
-  /** Returns an inode's attributes after the writes that programs here have not flushed. */
-  InodeCache.Inode withLocalWrites(InodeCache.Inode found) throws IOException {
-    long inode = found.stat().inode();
-    Optional<InodeCache.Inode> unflushed = statUnflushed(inode);
-    if (unflushed.isPresent()) {
-      return unflushed.get();
-    }
-    return settle(inode) ? kernel.inodes().stat(inode) : found;
-  }
-
-  /**
-   * Returns an inode's attributes including unflushed writes, without a flush. Returns empty unless
-   * one handle has all of them, and the kernel has no pages or size that may need an update.
-   */
-  Optional<InodeCache.Inode> statUnflushed(long inode) throws IOException {
-    Optional<OpenFile> writer = files.onlyWriter(inode).filter(OpenFile::hasOneHandle);
-    if (writer.isEmpty() || durability.writesBack() || kernel.pages().usesPages(inode)) {
-      return Optional.empty();
-    }
-    long unflushed = writer.get().unflushedBytes();
-    InodeCache.Inode committed = kernel.inodes().stat(inode);
-    FileStat stat;
-    try {
-      stat = writer.get().file().stat();
-    } catch (PosixException e) {
-      requireFaultOf(writer.get(), e);
-      return Optional.empty();
-    }
-    // At most the true value, because programs skip what they take for a hole.
-    long holes = committed.holeBytes() + stat.size() - committed.stat().size() - unflushed;
-    return kernel.pages().hasSize(inode, stat.size())
-        ? Optional.of(new InodeCache.Inode(stat, Math.max(0, holes), 0))
-        : Optional.empty();
-  }
-
-  /**
-   * Changes attributes after the writes that programs here have not flushed, as tar and cp -p do.
-   */
-  FileStat setAttributes(SandstoreClient caller, long inode, AttributeChange change)
-      throws IOException {
-    Optional<OpenFile> writer = files.onlyWriter(inode).filter(file -> file.flushesAs(caller));
-    Optional<FileStat> combined =
-        writer.isPresent() ? flushAndSet(writer.get(), change) : Optional.empty();
-    if (combined.isEmpty()) {
-      settle(inode);
-      Optional<FileStat> unchanged = redundant.unchangedBy(caller, inode, change);
-      if (unchanged.isPresent()) {
-        return unchanged.get();
-      }
-    }
-    FileStat stat = combined.isPresent() ? combined.get() : caller.inode(inode).setattr(change);
-    redundant.applied(caller, change, stat);
-    return stat;
-  }
-
-  /** Returns empty if the handle is at fault. That is for its own program to hear. */
-  private static Optional<FileStat> flushAndSet(OpenFile writer, AttributeChange change)
-      throws IOException {
-    try {
-      return Optional.of(writer.flushAndSet(change));
-    } catch (PosixException e) {
-      requireFaultOf(writer, e);
-      return Optional.empty();
-    }
-  }
-
-  /** Rethrows an error unless it concerns only this handle. */
-  private static void requireFaultOf(OpenFile writer, PosixException e) throws PosixException {
-    boolean ofHandle = writer.hasFailed() || e.errno() == Errno.EBADF || e.errno() == Errno.ESTALE;
-    if (!ofHandle || e.errno() == Errno.ETIMEDOUT) {
-      throw e;
-    }
+  UnflushedWrites unflushed() {
+    return unflushed;
   }
 
   void flushAll() throws IOException {
@@ -242,7 +152,9 @@ final class FileOperations {
     SandstoreClient caller = callers.of(request);
     Set<OpenFlag> how = access(flags);
     boolean truncates = (flags & Fuse.O_TRUNC) != 0;
-    files.settle(request.node(), null);
+    if (truncates) {
+      files.settle(request.node(), null);
+    }
     if (truncates && how.contains(OpenFlag.O_RDONLY)) {
       caller.inode(request.node()).access(SandstoreClient.WRITE);
     }
@@ -267,7 +179,8 @@ final class FileOperations {
       return Replies.opened(handle, flagsOf(file));
     }
     try {
-      kernel.pages().validate(file.inode(), file.statWhenOpened().size(), () -> release(request));
+      long size = file.statWhenOpened().size();
+      kernel.pages().validate(file.inode(), size, unflushed, () -> release(request));
     } catch (IOException e) {
       files.close(handle);
       throw e;
@@ -327,7 +240,7 @@ final class FileOperations {
   private ByteBuffer created(SandFile file, FuseRequest request) throws IOException {
     long handle = opened(file, request);
     if (file.statWhenOpened().uid() == request.uid()) {
-      redundant.created(callers.of(request), file.statWhenOpened());
+      unflushed.created(callers.of(request), file.statWhenOpened());
     }
     Replies.Attributes attributes = kernel.attributes(file.statWhenOpened(), 0);
     ByteBuffer entry = Replies.entry(ids.node(file.inode()), attributes, Duration.ZERO);
@@ -346,15 +259,13 @@ final class FileOperations {
     if (!direct) {
       kernel.pages().filled(file.inode());
     }
-    // Only a commit changes the version by which a direct read finds outdated pages.
-    files.settle(file.inode(), direct && kernel.pages().usesPages(file.inode()) ? null : file);
     ByteBuffer room = request.room(size);
-    file.read(room, offset);
+    long fileSize = unflushed.read(file, room, offset);
     int count = room.position();
     if (direct) { // Afterwards, so that a mapping is at least as new as what was read.
       kernel
           .pages()
-          .validate(file.inode(), file.file().sizeWhenRead(), () -> request.moveResponse(count));
+          .validate(file.inode(), fileSize, unflushed, () -> request.moveResponse(count));
     }
     return request.room(count);
   }
@@ -375,18 +286,20 @@ final class FileOperations {
     if (!direct) {
       kernel.pages().filled(file.inode());
     }
-    files.settle(file.inode(), file);
+    boolean flushes = (flags & Fuse.O_DSYNC) != 0;
     boolean completed = request.isResent() && file.file().markedValue() == request.name();
-    int count = completed ? size : file.write(data, offset, append);
-    kernel.pages().extended(file.inode(), offset + count);
-    if ((flags & Fuse.O_DSYNC) != 0) {
+    if (!completed) {
+      unflushed.write(file, data, offset, append, flushes, request.name());
+    }
+    kernel.pages().extended(file.inode(), offset + size);
+    if (flushes) {
       file.flush();
       durability.sync(file);
     }
     if (direct) {
       kernel.pages().writtenDirectly(file.inode(), () -> releaseWrite(request, file, append));
     }
-    return Replies.count(count);
+    return Replies.count(size);
   }
 
   /**
@@ -415,7 +328,7 @@ final class FileOperations {
     OpenFile file = files.get(request.nextLong());
     long process = request.skip(8).nextLong();
     try {
-      if (file.isDirty() || file.hasFailed()) {
+      if (file.needsFlush()) {
         file.flush();
       }
       file.tellLoss(false);

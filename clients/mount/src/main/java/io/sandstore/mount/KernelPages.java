@@ -22,6 +22,16 @@ import java.util.function.Consumer;
  */
 final class KernelPages {
 
+  /** Fetches an inode without the unflushed writes of this mount. */
+  interface Committed {
+    InodeCache.Inode fetch() throws IOException;
+  }
+
+  /** Returns an inode with the unflushed writes of this mount. */
+  interface Overlay {
+    InodeCache.Inode over(long inode, Committed source) throws IOException;
+  }
+
   /** Inodes are numbered consecutively, so this many files do not displace each other. 8 MiB. */
   private static final int VERSIONS = 1 << 20;
 
@@ -87,18 +97,6 @@ final class KernelPages {
     }
   }
 
-  /** Returns true if the kernel may have pages of an open file. */
-  boolean usesPages(long inode) {
-    KernelFile file = open.get(inode);
-    return file != null && file.usesPages();
-  }
-
-  /** Returns true if the kernel has this size for an open file. */
-  boolean hasSize(long inode, long size) {
-    KernelFile file = open.get(inode);
-    return file != null && file.size().bytes() == size;
-  }
-
   /** Returns false if the kernel must request the attributes again before it reads. */
   boolean attributesSent(FileStat stat, long version) {
     KernelFile file = open.get(stat.inode());
@@ -121,21 +119,15 @@ final class KernelPages {
 
   // --- Updating. These methods wait as KernelNotifier.dropPages does. ---
 
-  /**
-   * Returns an inode's attributes for a response, after updating the kernel's pages and size.
-   *
-   * @param flush makes local writes visible
-   */
-  InodeCache.Inode stat(long inode, Runnable flush) throws IOException {
+  /** Returns an inode's attributes for a response, after updating the kernel's pages and size. */
+  InodeCache.Inode stat(long inode, Overlay local) throws IOException {
     KernelFile file = open.get(inode);
     if (file == null) {
-      flush.run();
-      return inodes.stat(inode);
+      return local.over(inode, () -> inodes.stat(inode));
     }
     for (int attempt = 1; ; attempt++) {
       KernelFile.Size before = file.size();
-      flush.run();
-      InodeCache.Inode found = fetch(inode, file);
+      InodeCache.Inode found = local.over(inode, () -> fetch(inode, file));
       // The kernel drops the pages by itself when a response lowers the size.
       if (file.shrinksTo(found, before)
           || isCurrent(found, before)
@@ -152,13 +144,13 @@ final class KernelPages {
    * @param size the size that the request has found
    * @param beforeWait releases everything that the request holds
    */
-  void validate(long inode, long size, Runnable beforeWait) throws IOException {
+  void validate(long inode, long size, Overlay local, Runnable beforeWait) throws IOException {
     KernelFile file = open.get(inode);
     if (file == null || (!file.usesPages() && size <= file.size().bytes())) {
       return;
     }
     KernelFile.Size before = file.size();
-    InodeCache.Inode found = fetch(inode, file);
+    InodeCache.Inode found = local.over(inode, () -> fetch(inode, file));
     if (!isCurrent(found, before)) {
       beforeWait.run();
       update(file, found, before);

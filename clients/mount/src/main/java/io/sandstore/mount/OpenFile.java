@@ -37,6 +37,9 @@ final class OpenFile {
   private final AtomicLong taken = new AtomicLong();
   private final AtomicLong durable = new AtomicLong();
 
+  /** Whether it has ever written into the buffer of another open file. */
+  private volatile boolean borrowed;
+
   /** The others that have the file open know of its loss, or will. */
   private final AtomicBoolean spread = new AtomicBoolean();
 
@@ -64,6 +67,16 @@ final class OpenFile {
 
   boolean isDirty() {
     return taken.get() != durable.get();
+  }
+
+  /** Returns true if closing a descriptor has something to commit or to report. */
+  boolean needsFlush() {
+    return isDirty() || borrowed || hasFailed();
+  }
+
+  /** Returns the bytes that its buffer has ever accepted. */
+  long writtenBytes() {
+    return taken.get();
   }
 
   /** Returns the bytes written since the last {@link #flush}, an upper bound of those buffered. */
@@ -141,14 +154,36 @@ final class OpenFile {
     return owed.getAndSet(false);
   }
 
-  int write(ByteBuffer from, long offset, boolean append) throws IOException {
+  void write(ByteBuffer from, long offset, boolean append) throws IOException {
     SandFile to = append == appends ? file : other(append);
     int bytes = from.remaining();
     try {
-      return to.write(from, offset);
+      to.write(from, offset);
     } finally {
       taken.addAndGet(bytes); // afterwards, since a flush at the same time may have missed it
     }
+  }
+
+  /**
+   * Takes a write of another open file into this one's buffer, or returns false. An append is
+   * marked as completed before this file can be closed, because the record by which a successor
+   * would recognize it ends with that.
+   */
+  synchronized boolean tryWriteFor(
+      OpenFile borrower, ByteBuffer from, long offset, boolean append, long request)
+      throws IOException {
+    int bytes = from.remaining();
+    if (append != borrower.appends
+        || !borrower.hasOneHandle()
+        || !borrower.file.tryWriteThrough(file, from, offset)) {
+      return false;
+    }
+    borrower.borrowed = true;
+    taken.addAndGet(bytes);
+    if (append) {
+      borrower.file.mark(OPENED, request);
+    }
+    return true;
   }
 
   private synchronized SandFile other(boolean append) throws IOException {
@@ -163,12 +198,16 @@ final class OpenFile {
     return opened;
   }
 
-  /** Reads as much as there is, up to the buffer's end. */
-  void read(ByteBuffer into, long offset) throws IOException {
+  /**
+   * Reads as much as there is, up to the buffer's end.
+   *
+   * @param writer the open file whose unflushed writes are included; may be this one
+   */
+  void read(ByteBuffer into, long offset, OpenFile writer) throws IOException {
     flushOther();
     long at = offset;
     while (into.hasRemaining()) {
-      int count = file.read(into, at);
+      int count = file.readThrough(writer.file, into, at);
       if (count <= 0) {
         return;
       }
@@ -176,7 +215,7 @@ final class OpenFile {
     }
   }
 
-  private synchronized void flushOther() throws IOException {
+  private void flushOther() throws IOException {
     SandFile opened = other;
     if (opened != null) {
       opened.flush();
@@ -191,9 +230,8 @@ final class OpenFile {
     durable.accumulateAndGet(before, Math::max);
   }
 
-  /** Returns true if this caller may use {@link #flushAndSet}. */
-  boolean flushesAs(SandstoreClient caller) {
-    return opener == caller && hasOneHandle();
+  boolean isOpenedBy(SandstoreClient caller) {
+    return opener == caller;
   }
 
   /** Flushes and then changes the attributes, with one commit if possible. */
@@ -210,11 +248,8 @@ final class OpenFile {
     return file.flock(shared, wait ? SandFile.FOREVER : Duration.ZERO);
   }
 
-  void close() throws IOException {
-    SandFile opened;
-    synchronized (this) {
-      opened = other;
-    }
+  synchronized void close() throws IOException {
+    SandFile opened = other;
     try {
       file.close();
     } finally {

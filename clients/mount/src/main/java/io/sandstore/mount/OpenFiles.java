@@ -15,9 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All files that are open through a mount. What one program wrote is seen by the others of this
- * machine at once: whoever looks at a file first has the others' writes flushed. Other machines see
- * it after a second at the latest.
+ * All files that are open through a mount. Flushes them periodically, so that other machines see a
+ * write after a second at the latest, and tells each open file of lost writes. Thread-safe.
  */
 final class OpenFiles {
 
@@ -127,13 +126,10 @@ final class OpenFiles {
    * the program that wrote.
    *
    * @param except whoever asks, who sees its own writes as they are
-   * @return true if there was something
    */
-  boolean settle(long inode, @Nullable OpenFile except) {
-    boolean some = false;
+  void settle(long inode, @Nullable OpenFile except) {
     for (OpenFile file : byInode.getOrDefault(inode, Set.of())) {
       if (file != except && file.isUnseen()) {
-        some = true;
         try {
           file.flush();
         } catch (IOException e) {
@@ -141,18 +137,29 @@ final class OpenFiles {
         }
       }
     }
-    return some;
   }
 
   boolean hasUnflushed() {
     return byHandle.values().stream().anyMatch(OpenFile::isUnseen);
   }
 
-  /** Returns the handle that has unflushed writes to an inode, if there is exactly one. */
-  Optional<OpenFile> onlyWriter(long inode) {
-    List<OpenFile> writers =
-        byInode.getOrDefault(inode, Set.of()).stream().filter(OpenFile::isUnseen).toList();
-    return writers.size() == 1 ? Optional.of(writers.getFirst()) : Optional.empty();
+  boolean hasUnflushed(long inode) {
+    Set<OpenFile> open = byInode.get(inode);
+    return open != null && open.stream().anyMatch(OpenFile::isUnseen);
+  }
+
+  /** Returns the open file whose one handle has all unflushed writes to an inode, or null. */
+  @Nullable OpenFile onlyWriter(long inode) {
+    OpenFile writer = null;
+    for (OpenFile file : byInode.getOrDefault(inode, Set.of())) {
+      if (file.isUnseen()) {
+        if (writer != null || !file.hasOneHandle()) {
+          return null;
+        }
+        writer = file;
+      }
+    }
+    return writer;
   }
 
   /** Flushes all files, and then throws the last failure, if there was one. */

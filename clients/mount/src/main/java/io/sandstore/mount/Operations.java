@@ -65,6 +65,7 @@ final class Operations implements FuseSession.Handler {
   private final DirectoryEntries entries;
   private final Durability durability;
   private final FileOperations files;
+  private final UnflushedWrites unflushed;
   private final Map<Long, OpenDirectory> directories = new ConcurrentHashMap<>();
   private final ShownPlaces places;
 
@@ -92,6 +93,7 @@ final class Operations implements FuseSession.Handler {
     this.entries = new DirectoryEntries(ids, notifier, inodes.clock());
     this.durability = new Durability(client, writeBackMemory);
     this.files = new FileOperations(client, callers, ids, kernel, durability, cachesWriters);
+    this.unflushed = files.unflushed();
   }
 
   void start() {
@@ -201,8 +203,7 @@ final class Operations implements FuseSession.Handler {
       } else {
         entries.remove(entry);
       }
-      // Includes what programs here have written and not flushed.
-      found = files.withLocalWrites(found);
+      found = unflushed.overLookup(found);
       found = kernel.pages().lookupExtends(found.stat()) ? stat(inode) : found;
       return Replies.entry(
           ids.node(inode),
@@ -255,7 +256,7 @@ final class Operations implements FuseSession.Handler {
 
   private FileStat link(FuseRequest request, SandDirectory directory) throws IOException {
     long existing = request.nextNode();
-    files.settle(existing);
+    unflushed.flush(existing);
     return callers.of(request).inode(existing).link(directory, request.nextName());
   }
 
@@ -287,9 +288,9 @@ final class Operations implements FuseSession.Handler {
     String name = request.nextName();
     String newName = request.nextName();
     try {
-      files.settleEntry(caller, request.node(), name);
+      unflushed.flushEntry(caller, request.node(), name);
       if (flags == Fuse.RENAME_EXCHANGE) {
-        files.settleEntry(caller, toDirectory, newName);
+        unflushed.flushEntry(caller, toDirectory, newName);
       }
       switch (flags) {
         case 0, Fuse.RENAME_NOREPLACE -> from.rename(name, to, newName, flags != 0);
@@ -328,10 +329,7 @@ final class Operations implements FuseSession.Handler {
   }
 
   private InodeCache.Inode stat(long inode) throws IOException {
-    Optional<InodeCache.Inode> unflushed = files.statUnflushed(inode);
-    return unflushed.isPresent()
-        ? unflushed.get()
-        : kernel.pages().stat(inode, () -> files.settle(inode));
+    return kernel.pages().stat(inode, unflushed);
   }
 
   /** Checks the caller's permissions. A removed directory has nothing left to protect. */
@@ -384,13 +382,13 @@ final class Operations implements FuseSession.Handler {
     }
     SandstoreClient caller = callers.of(request);
     if (!sized) {
-      FileStat stat = files.setAttributes(caller, request.node(), change);
+      FileStat stat = unflushed.setAttributes(caller, request.node(), change);
       if (change.mode().isPresent() || change.uid().isPresent() || change.gid().isPresent()) {
         enforceSearchPermission(stat, request);
       }
       return Replies.attributes(attributes(stat, 0));
     }
-    files.settle(request.node());
+    unflushed.flush(request.node());
     if (size < 0) {
       throw new KernelException(KernelException.EINVAL, "invalid file size " + size);
     }

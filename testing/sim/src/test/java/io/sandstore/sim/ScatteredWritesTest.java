@@ -238,9 +238,8 @@ class ScatteredWritesTest {
             assertThat(file.statSize()).isEqualTo(10 * i + 1);
             assertThat(file.read(10 * i, 9)).isEqualTo(data);
           }
-          assertThat(commits()).isZero();
           assertThat(file.again().read(200, 9)).containsExactly(20);
-          assertThat(commits()).isOne();
+          assertThat(commits()).isZero();
         });
   }
 

@@ -33,7 +33,9 @@ final class SimulatedKernel {
   private static final long RESENT = 1L << 63;
   private static final long ROOT = 1;
   private static final int EIO = 5;
-  private static final int O_RDWR = 2;
+  static final int O_RDONLY = 0;
+  static final int O_RDWR = 2;
+  static final int O_APPEND = 02000;
 
   /** Marks a direct read, which is what a file that is open for writing gets. */
   private static final int READ_LOCKOWNER = 2;
@@ -199,23 +201,34 @@ final class SimulatedKernel {
             ROOT,
             17 + bytes.length,
             to -> to.putInt(O_RDWR).putInt(0600).putLong(0).put(bytes));
-    return new File(made.getLong(0), made.getLong(128));
+    return new File(made.getLong(0), O_RDWR, made.getLong(128));
   }
 
   /** A file that a program has open. */
   final class File implements FileExerciser.Exercised {
 
     private final long node;
+    private final int flags;
     private long handle;
 
-    private File(long node, long handle) {
+    private File(long node, int flags, long handle) {
       this.node = node;
+      this.flags = flags;
       this.handle = handle;
     }
 
     /** The same file, open once more. */
     File again() throws IOException {
-      return new File(node, open());
+      return again(O_RDWR);
+    }
+
+    File again(int how) throws IOException {
+      return new File(node, how, open(how));
+    }
+
+    /** Closes one copy of the descriptor. Returns false if that reports a loss. */
+    boolean flush() throws IOException {
+      return ask(25, node, 24, to -> to.putLong(handle)).error == 0;
     }
 
     /** As when a program ends: nobody listens to an error. */
@@ -224,7 +237,11 @@ final class SimulatedKernel {
     }
 
     private long open() throws IOException {
-      return done(14, node, 8, to -> to.putInt(O_RDWR)).getLong(0);
+      return open(flags);
+    }
+
+    private long open(int how) throws IOException {
+      return done(14, node, 8, to -> to.putInt(how)).getLong(0);
     }
 
     /** False if it says that something is lost. */
@@ -240,7 +257,7 @@ final class SimulatedKernel {
           16,
           node,
           40 + data.length,
-          to -> to.putLong(handle).putLong(at).putInt(data.length).position(40).put(data));
+          to -> to.putLong(handle).putLong(at).putInt(data.length).putInt(32, flags).position(40).put(data));
     }
 
     @Override
@@ -297,7 +314,7 @@ final class SimulatedKernel {
 
     @Override
     public long size() throws IOException {
-      ask(25, node, 24, to -> to.putLong(handle)); // what the program starts closes its copy
+      flush(); // what the program starts closes its copy
       return statSize();
     }
 

@@ -4,6 +4,7 @@ import static io.sandstore.integration.mount.SystemCalls.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.util.Arrays;
 import io.sandstore.integration.TestCluster;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -439,6 +440,35 @@ class MountCacheTest {
         assertThat(there.resolve("final")).hasContent("version " + i);
       }
     }
+  }
+
+  /** The reader uses the page cache, and the writer does so only with --cache. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void descriptorsOfOneMountSeeEachOthersWritesWithoutCommits(boolean cache) throws Exception {
+    Path path = (cache ? cached.resolve(here.getFileName()) : here).resolve("file");
+    byte[] expected = new byte[300_000];
+    int size = 100_000;
+    Files.write(path, new byte[size]);
+    Random random = new Random(1);
+    long before = mounted.requests(COMMANDS);
+    try (FileChannel reader = FileChannel.open(path);
+        FileChannel first = FileChannel.open(path, StandardOpenOption.WRITE);
+        FileChannel second = FileChannel.open(path, StandardOpenOption.WRITE)) {
+      for (int i = 0; i < 200; i++) {
+        byte[] data = new byte[1 + random.nextInt(500)];
+        random.nextBytes(data);
+        int offset = random.nextBoolean() ? size + random.nextInt(500) : random.nextInt(size);
+        (i % 2 == 0 ? first : second).write(ByteBuffer.wrap(data), offset);
+        System.arraycopy(data, 0, expected, offset, data.length);
+        size = Math.max(size, offset + data.length);
+        ByteBuffer read = ByteBuffer.allocate(expected.length);
+        assertThat(reader.read(read, 0)).isEqualTo(size);
+        assertThat(Arrays.mismatch(read.array(), expected)).isNegative();
+      }
+    }
+    assertThat(mounted.requests(COMMANDS) - before).isBetween(1L, 100L);
+    assertThat(there.resolve("file")).hasBinaryContent(Arrays.copyOf(expected, size));
   }
 
   // --- Commits ---

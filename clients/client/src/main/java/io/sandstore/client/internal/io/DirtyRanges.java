@@ -201,6 +201,12 @@ final class DirtyRanges {
     return true;
   }
 
+  /** Returns true if any byte of a range of the file is buffered. */
+  boolean overlaps(long offset, int length) {
+    Range last = floor(offset + length - 1);
+    return last != null && last.end() > offset;
+  }
+
   /** Returns true if every byte of a range of the file is buffered. */
   boolean covers(long offset, int length) {
     long covered = offset;

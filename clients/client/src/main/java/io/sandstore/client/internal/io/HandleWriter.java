@@ -1,5 +1,7 @@
 package io.sandstore.client.internal.io;
 
+import java.util.function.Consumer;
+import java.util.ArrayList;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.ClientConfig;
@@ -59,6 +61,9 @@ public final class HandleWriter {
 
   private volatile @Nullable IOException failure;
   private boolean uninterruptible;
+
+  /** See {@link #whenSettled}. At most one for each other handle of the file. */
+  private final List<Consumer<@Nullable IOException>> borrowers = new ArrayList<>();
 
   /** Caches a positive result of {@link #supportsRanges}. */
   private boolean supportsRanges;
@@ -229,7 +234,31 @@ public final class HandleWriter {
     uploads.yieldBufferIfContended();
   }
 
-  // --- For UnflushedView ---
+  // --- For UnflushedView and BufferSharing ---
+
+  /** Returns false if no unflushed write changes a byte in this range. */
+  boolean mayHaveUnflushed(long offset, int length) {
+    DirtyRanges current = buffer;
+    return append
+        ? isDirty()
+        : (current != null && current.overlaps(offset, length))
+            || uploads.countThrough(offset, offset + length) > 0;
+  }
+
+  /** Calls a borrower once: with null after the next flush, or with the cause of a loss. */
+  void whenSettled(Consumer<@Nullable IOException> borrower) {
+    borrowers.add(borrower);
+  }
+
+  private void settle(@Nullable IOException loss) {
+    borrowers.forEach(borrower -> borrower.accept(loss));
+    borrowers.clear();
+  }
+
+  /** Records that another handle has lost writes of this one. Needs no lock. */
+  void recordLoss(IOException cause) {
+    failure = cause;
+  }
 
   /**
    * Returns the buffer, after committing the uploaded blocks that overlap a range. The file then
@@ -292,6 +321,11 @@ public final class HandleWriter {
   /** Makes all accepted bytes visible, and durable unless they are written back. */
   public void flush() throws IOException {
     checkNotFailed("flush");
+    flushData();
+    settle(null);
+  }
+
+  private void flushData() throws IOException {
     DirtyRanges rest = uploads.count() == 0 ? buffer : null;
     if (rest == null) {
       flushBlocks();
@@ -385,12 +419,12 @@ public final class HandleWriter {
             .addSteps(Compound.Step.newBuilder().setSetAttributes(change));
     releaseBuffer();
     Outcome outcome = send(Command.newBuilder().setCompound(both), rest.writtenBytes());
+    if (outcome.hasStepFault() && outcome.getValue() == 0) {
+      fail(PosixException.of(outcome.getStepFault()));
+    }
+    settle(null);
     if (outcome.hasStepFault()) {
-      PosixException refused = PosixException.of(outcome.getStepFault());
-      if (outcome.getValue() == 0) {
-        fail(refused);
-      }
-      throw refused;
+      throw PosixException.of(outcome.getStepFault());
     }
     return Optional.of(FromWire.stat(outcome.getAttributes()));
   }
@@ -492,7 +526,7 @@ public final class HandleWriter {
   /** Flushes, or reports an earlier failure, and releases the buffer in either case. */
   public void close() throws IOException {
     try {
-      if (hasFailed() || isDirty()) {
+      if (hasFailed() || isDirty() || !borrowers.isEmpty()) {
         flush();
       }
     } finally {
@@ -504,6 +538,7 @@ public final class HandleWriter {
     failure = cause;
     uploads.discard();
     releaseBuffer();
+    settle(cause);
   }
 
   private void releaseBuffer() {

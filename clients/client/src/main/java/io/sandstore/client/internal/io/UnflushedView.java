@@ -34,7 +34,7 @@ public final class UnflushedView {
 
   /** Reads from an offset. Returns the number of bytes, or -1 at or after the end of the file. */
   public int read(ByteBuffer into, long offset) throws IOException {
-    int wanted = (int) Math.min(into.remaining(), Long.MAX_VALUE - offset);
+    int wanted = wanted(into, offset);
     if (wanted == 0 || !writer.isDirty()) {
       return reader.read(into, offset);
     }
@@ -54,6 +54,11 @@ public final class UnflushedView {
       buffer.copyTo(into.slice(start, count), offset);
     }
     return count == 0 ? -1 : count;
+  }
+
+  /** Returns the length of a read, which must not overflow its offset. */
+  static int wanted(ByteBuffer into, long offset) {
+    return (int) Math.min(into.remaining(), Long.MAX_VALUE - offset);
   }
 
   /**
