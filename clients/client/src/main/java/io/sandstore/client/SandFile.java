@@ -1,11 +1,11 @@
 package io.sandstore.client;
 
-import io.sandstore.client.internal.io.BufferSharing;
-import io.sandstore.client.internal.io.HandleGuard.Required;
-import io.sandstore.client.internal.io.HandleGuard;
-import io.sandstore.client.internal.io.HandleCommands;
-import io.sandstore.client.internal.io.HandleBuffers;
 import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.client.internal.io.BufferSharing;
+import io.sandstore.client.internal.io.HandleBuffers;
+import io.sandstore.client.internal.io.HandleCommands;
+import io.sandstore.client.internal.io.HandleGuard;
+import io.sandstore.client.internal.io.HandleGuard.Required;
 import io.sandstore.client.internal.io.HandleLocks;
 import io.sandstore.client.internal.io.HandleReader;
 import io.sandstore.client.internal.io.HandleWriter;
@@ -19,20 +19,14 @@ import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Allocate;
-import io.sandstore.wire.Command;
-import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.LockFile;
-import io.sandstore.wire.Outcome;
-import io.sandstore.wire.SetAttributes;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -293,8 +287,8 @@ public final class SandFile implements Closeable {
   }
 
   /**
-   * Reads at an offset, and sees the unflushed writes of another handle, which need not be readable.
-   * The caller must have flushed this handle's own buffer.
+   * Reads at an offset, and sees the unflushed writes of another handle, which need not be
+   * readable. The caller must have flushed this handle's own buffer.
    *
    * @param lender a handle of the same file and client
    * @throws PosixException EBADF or ESTALE also if the lender is closed or has lost its locks

@@ -85,6 +85,7 @@ public final class SandstoreClient implements Closeable {
   final ClusterLevel level;
   final CacheSession cache;
   final CompoundPacker batchPacker;
+  private final CompoundPacker flushPacker;
   final GroupCommit groupCommit;
   final ShardIndexes shardIndexes;
   final WriteBuffers writeBuffers;
@@ -139,7 +140,8 @@ public final class SandstoreClient implements Closeable {
     cache = new CacheSession(host, cluster);
     session = new Session(host, cluster, cache, handover);
     batchPacker = new CompoundPacker(cluster, config.inlineBytes());
-    groupCommit = new GroupCommit(host, level, new CompoundPacker(cluster, config.inlineBytes()));
+    flushPacker = new CompoundPacker(cluster, config.inlineBytes());
+    groupCommit = new GroupCommit(host, level, flushPacker);
     writeBack = new AtomicReference<>();
     metadata =
         new MetadataClient(
@@ -176,6 +178,7 @@ public final class SandstoreClient implements Closeable {
     this.level = base.level;
     this.cache = base.cache;
     this.batchPacker = base.batchPacker;
+    this.flushPacker = base.flushPacker;
     this.groupCommit = base.groupCommit;
     this.shardIndexes = base.shardIndexes;
     this.writeBuffers = base.writeBuffers;
@@ -731,7 +734,8 @@ public final class SandstoreClient implements Closeable {
               session.numbers(),
               writeBuffers,
               new BlockUploads(host, cluster, writeBuffers, openFiles, inode),
-              new WriteCommitter(cluster, groupCommit, caller, locks, layouts, inode, record),
+              new WriteCommitter(
+                  cluster, groupCommit, flushPacker, caller, locks, layouts, inode, record),
               inode,
               mode.append(),
               record);

@@ -1,15 +1,12 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.AttributeChange;
-import io.sandstore.client.FileStat;
-import io.sandstore.client.InodeCache;
 import io.sandstore.client.LockHolder;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -263,9 +260,7 @@ final class FileOperations {
     long fileSize = unflushed.read(file, room, offset);
     int count = room.position();
     if (direct) { // Afterwards, so that a mapping is at least as new as what was read.
-      kernel
-          .pages()
-          .validate(file.inode(), fileSize, unflushed, () -> request.moveResponse(count));
+      kernel.pages().validate(file.inode(), fileSize, unflushed, () -> request.moveResponse(count));
     }
     return request.room(count);
   }

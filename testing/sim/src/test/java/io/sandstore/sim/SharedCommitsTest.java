@@ -25,6 +25,8 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Which durable operations of a caching client share a block, a commit or a request. */
 class SharedCommitsTest {
@@ -133,15 +135,17 @@ class SharedCommitsTest {
         });
   }
 
-  @Test
-  void smallWriteSharesACommitWithTheAttributeChangeAfterIt() throws Exception {
+  @ParameterizedTest
+  @ValueSource(ints = {100, 60_000})
+  void writeWithinOneBufferSharesACommitWithTheAttributeChangeAfterIt(int bytes) throws Exception {
     run(
         () -> {
-          try (SandFile file = written(client, 0, 100)) {
+          try (SandFile file = written(client, 0, bytes)) {
+            assertThat(file.stat().size()).isEqualTo(bytes);
             commands = 0;
             FileStat stat = file.setattr(AttributeChange.NONE.withMtime(Instant.ofEpochSecond(7)));
             assertThat(other.stat("/d/0")).isEqualTo(stat);
-            assertThat(stat.size()).isEqualTo(100);
+            assertThat(other.readAll("/d/0")).isEqualTo(content(0, bytes));
             assertThat(stat.mtimeMs()).isEqualTo(7000);
           }
           assertThat(commands).isEqualTo(1);

@@ -257,7 +257,13 @@ final class SimulatedKernel {
           16,
           node,
           40 + data.length,
-          to -> to.putLong(handle).putLong(at).putInt(data.length).putInt(32, flags).position(40).put(data));
+          to ->
+              to.putLong(handle)
+                  .putLong(at)
+                  .putInt(data.length)
+                  .putInt(32, flags)
+                  .position(40)
+                  .put(data));
     }
 
     @Override

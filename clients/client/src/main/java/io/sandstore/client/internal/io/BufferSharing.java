@@ -75,7 +75,9 @@ public final class BufferSharing {
     return committed.run();
   }
 
-  /** Writes into another handle's buffer. Returns false, and does nothing, if that is not possible. */
+  /**
+   * Writes into another handle's buffer. Returns false, and does nothing, if that is not possible.
+   */
   public boolean tryWrite(BufferSharing target, ByteBuffer from, long offset) throws IOException {
     assert !lock.isHeldByCurrentThread() : "the locks of two handles could deadlock";
     try (var _ = target.lock.hold()) {

@@ -1,12 +1,11 @@
 package io.sandstore.client.internal.io;
 
-import java.util.function.Consumer;
-import java.util.ArrayList;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Numbers;
 import io.sandstore.client.internal.transport.ClusterLevel;
@@ -14,7 +13,6 @@ import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
-import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileRange;
 import io.sandstore.wire.Outcome;
@@ -22,9 +20,11 @@ import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -399,7 +399,7 @@ public final class HandleWriter {
   }
 
   /**
-   * Flushes a small buffer and changes the file's attributes with one command.
+   * Flushes a buffer of up to 1 MiB and changes the file's attributes with one command.
    *
    * @return empty if that is not possible; nothing was done then
    */
@@ -407,18 +407,16 @@ public final class HandleWriter {
     checkNotFailed("flush");
     DirtyRanges rest = uploads.count() == 0 ? buffer : null;
     if (rest == null
-        || rest.bytes() > config.inlineBytes()
-        || !fitsInStep(rest)
+        || rest.bytes() > CompoundPacker.WRITE_BYTES_MAX
+        || !(change.hasMtimeMs() ? rest.isContiguous() : fitsInStep(rest))
         || append
         || !committer.combinesCommands()) {
       return Optional.empty();
     }
-    Compound.Builder both =
-        Compound.newBuilder()
-            .addSteps(Compound.Step.newBuilder().setWrite(inline(rest, true)))
-            .addSteps(Compound.Step.newBuilder().setSetAttributes(change));
+    Write write = inline(rest, rest.bytes() <= config.inlineBytes()).clearTimeMs().build();
+    Command.Builder both = runOrFail(() -> committer.combine(write, change));
     releaseBuffer();
-    Outcome outcome = send(Command.newBuilder().setCompound(both), rest.writtenBytes());
+    Outcome outcome = send(both, rest.writtenBytes());
     if (outcome.hasStepFault() && outcome.getValue() == 0) {
       fail(PosixException.of(outcome.getStepFault()));
     }

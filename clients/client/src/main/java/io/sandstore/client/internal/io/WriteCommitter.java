@@ -8,10 +8,14 @@ import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +29,7 @@ public final class WriteCommitter {
 
   private final ClusterClient cluster;
   private final GroupCommit groupCommit;
+  private final CompoundPacker packer;
   private final MetadataClient metadata;
   private final HandleLocks locks;
   private final LayoutSource layouts;
@@ -45,6 +50,7 @@ public final class WriteCommitter {
   public WriteCommitter(
       ClusterClient cluster,
       GroupCommit groupCommit,
+      CompoundPacker packer,
       MetadataClient metadata,
       HandleLocks locks,
       LayoutSource layouts,
@@ -52,6 +58,7 @@ public final class WriteCommitter {
       HandoverState.@Nullable Open handoverRecord) {
     this.cluster = cluster;
     this.groupCommit = groupCommit;
+    this.packer = packer;
     this.metadata = metadata;
     this.locks = locks;
     this.layouts = layouts;
@@ -75,6 +82,20 @@ public final class WriteCommitter {
   /** Returns true if a write may be a step of a durable compound command. */
   boolean combinesCommands() {
     return metadata.combinesCommands();
+  }
+
+  /**
+   * Returns a command that writes and then changes attributes. Uploads the write's inline data if
+   * it is too long for the log.
+   */
+  Command.Builder combine(Write write, SetAttributes change) throws IOException {
+    List<CompoundPacker.Item> steps =
+        Stream.of(
+                Compound.Step.newBuilder().setWrite(write),
+                Compound.Step.newBuilder().setSetAttributes(change))
+            .map(step -> new CompoundPacker.Item(metadata, step.build()))
+            .toList();
+    return Command.newBuilder().setCompound(packer.upload(steps));
   }
 
   /** A write under a lock must run in that lock's session, which a shared command may not. */
