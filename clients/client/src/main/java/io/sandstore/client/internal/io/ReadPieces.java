@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.io;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.wire.Extent;
@@ -24,6 +25,9 @@ public final class ReadPieces {
   static final int PIECE_BYTES = ChunkSums.CHUNK_BYTES;
 
   private static final int TOUCHED_MAX = 16_384;
+
+  /** A short piece counts as this long, so that the limit also bounds the index. */
+  private static final int PIECE_BYTES_MIN = 512;
 
   /** Some bytes of a block. */
   private record Piece(long block, int from, int to) {}
@@ -82,6 +86,24 @@ public final class ReadPieces {
     }
   }
 
+  /** Caches an extent whose bytes the caller has written. */
+  void put(Extent extent, ByteString content) {
+    assert content.size() == extent.getLength() : "the content is that of the whole extent";
+    int first = extent.getBlockOffset();
+    int end = first + extent.getLength();
+    for (int at = first; at < end; ) {
+      int to = Math.min(at / PIECE_BYTES * PIECE_BYTES + PIECE_BYTES, end);
+      keep(
+          new Piece(extent.getBlock(), at, to),
+          content.substring(at - first, to - first).toByteArray());
+      at = to;
+    }
+  }
+
+  private static int weight(byte[] content) {
+    return Math.max(content.length, PIECE_BYTES_MIN);
+  }
+
   private void fetch(ByteBuffer into, Extent extent, int offset, int length) throws IOException {
     // A node checks small parts itself: a whole chunk around them would be more to send.
     cluster.read(into, extent, offset, length, length == PIECE_BYTES);
@@ -103,9 +125,9 @@ public final class ReadPieces {
 
   private synchronized void keep(Piece piece, byte[] content) {
     byte[] before = pieces.put(piece, content);
-    bytes += content.length - (before == null ? 0 : before.length);
+    bytes += weight(content) - (before == null ? 0 : weight(before));
     while (bytes > bytesMax) {
-      bytes -= pieces.pollFirstEntry().getValue().length;
+      bytes -= weight(pieces.pollFirstEntry().getValue());
     }
   }
 
