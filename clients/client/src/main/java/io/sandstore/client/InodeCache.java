@@ -149,8 +149,8 @@ public final class InodeCache {
 
   /**
    * Serves a file's repeated reads of less than 64 KiB from memory, without a request while its
-   * layout is leased. All files share a sixteenth of the heap, between 8 and 64 MiB. Call this
-   * before the first read.
+   * layout is leased. All files share a sixteenth of the heap, between 8 and 64 MiB. A small file
+   * that is written through this handle enters it too. Call this before the first read or write.
    */
   public void cacheSmallReads(SandFile file) {
     file.useSmallReadCache(smallReads);

@@ -155,6 +155,7 @@ public final class SandFile implements Closeable {
   /** See {@link HandleReader#useSmallReadCache}. */
   void useSmallReadCache(ReadPieces cache) {
     reader.useSmallReadCache(cache);
+    writer.useSmallReadCache(cache);
   }
 
   /** Returns an ID that is unique among the handles of this client and of its successors. */

@@ -112,11 +112,10 @@ class LockDelegationTest {
   // --- Requests ---
 
   @Test
-  void hundredLookupsTakeThreeCommandsAndTwoReads() {
+  void hundredLookupsTakeThreeCommandsAndNoRead() {
     lookUp(100, database(mount));
     pass(Duration.ofSeconds(2));
-    assertThat(requests)
-        .containsExactly("lock_file", "delegate_locks", "read_block", "read_block", "return_locks");
+    assertThat(requests).containsExactly("lock_file", "delegate_locks", "return_locks");
   }
 
   @Test

@@ -36,6 +36,7 @@ class SharedCommitsTest {
   private Host host;
   private SandstoreClient other;
   private SandstoreClient client;
+  private InodeCache cache;
   private int commands;
   private int blocks;
   private int reads;
@@ -53,7 +54,7 @@ class SharedCommitsTest {
           other = CalmCluster.client(host);
           other.mkdir("/d", 0777);
           client = CalmCluster.client(cluster.begin("mount"));
-          InodeCache.enable(client, InodeCache.Listener.NONE);
+          cache = InodeCache.enable(client, InodeCache.Listener.NONE);
           host.clock().sleep(Duration.ofSeconds(1));
           cluster.observe(
               sent -> {
@@ -149,6 +150,42 @@ class SharedCommitsTest {
             assertThat(stat.mtimeMs()).isEqualTo(7000);
           }
           assertThat(commands).isEqualTo(1);
+        });
+  }
+
+  private SandFile cached(OpenFlag... flags) throws IOException {
+    SandFile file = client.open("/d/0", EnumSet.of(OpenFlag.O_CREAT, flags), 0644);
+    cache.cacheSmallReads(file);
+    return file;
+  }
+
+  private void assertReadsAsOthersDo(SandFile file) throws IOException {
+    byte[] expected = other.readAll("/d/0");
+    ByteBuffer read = ByteBuffer.allocate(expected.length);
+    file.read(read, 0);
+    assertThat(read.array()).isEqualTo(expected);
+  }
+
+  @Test
+  void smallFileIsReadWithoutARequestAfterItsWritesUntilAnotherClientOverwritesIt()
+      throws Exception {
+    run(
+        () -> {
+          try (SandFile file = cached(OpenFlag.O_RDWR);
+              SandFile log = cached(OpenFlag.O_WRONLY, OpenFlag.O_APPEND)) {
+            file.write(ByteBuffer.wrap(content(1, 100)), 500);
+            file.write(ByteBuffer.wrap(content(2, 100)), 0);
+            file.flush();
+            file.write(ByteBuffer.wrap(content(3, 100)), 600);
+            file.setattr(AttributeChange.NONE.withMode(0600));
+            log.write(ByteBuffer.wrap(content(4, 100)));
+            log.flush();
+            assertReadsAsOthersDo(file);
+            assertThat(reads).isZero();
+            written(other, 0, 100).close();
+            assertReadsAsOthersDo(file);
+            assertThat(reads).isOne();
+          }
         });
   }
 

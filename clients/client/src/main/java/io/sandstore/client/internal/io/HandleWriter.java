@@ -108,6 +108,11 @@ public final class HandleWriter {
     uninterruptible = true;
   }
 
+  /** Keeps small committed writes for later reads. Call this before the first write. */
+  public void useSmallReadCache(ReadPieces cache) {
+    committer.useSmallReadCache(cache);
+  }
+
   /** Assumes that a predecessor process has written back through this handle. */
   public void inherit() {
     committer.inherit();
@@ -413,7 +418,8 @@ public final class HandleWriter {
         || !committer.combinesCommands()) {
       return Optional.empty();
     }
-    Write write = inline(rest, rest.bytes() <= config.inlineBytes()).clearTimeMs().build();
+    boolean small = rest.bytes() <= config.inlineBytes();
+    Write write = inline(rest, small).clearTimeMs().build();
     Command.Builder both = runOrFail(() -> committer.combine(write, change));
     releaseBuffer();
     Outcome outcome = send(both, rest.writtenBytes());
@@ -423,6 +429,9 @@ public final class HandleWriter {
     settle(null);
     if (outcome.hasStepFault()) {
       throw PosixException.of(outcome.getStepFault());
+    }
+    if (small) {
+      committer.cache(write, outcome);
     }
     return Optional.of(FromWire.stat(outcome.getAttributes()));
   }
@@ -460,7 +469,10 @@ public final class HandleWriter {
 
   private void commit(Write.Builder write, long bytes) throws IOException {
     try {
-      committed(send(Command.newBuilder().setWrite(write), bytes), bytes);
+      Write built = write.build();
+      Outcome outcome = send(Command.newBuilder().setWrite(built), bytes);
+      committed(outcome, bytes);
+      committer.cache(built, outcome);
     } finally {
       uploads.forget(write);
     }

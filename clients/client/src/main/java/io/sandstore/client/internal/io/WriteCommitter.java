@@ -36,6 +36,9 @@ public final class WriteCommitter {
   private final long inode;
   private final HandoverState.@Nullable Open handoverRecord;
 
+  /** Null if small reads are not cached. */
+  private @Nullable WrittenExtents written;
+
   /** Whether the file had no name at its creation or its last commit. */
   private volatile boolean nameless;
 
@@ -75,6 +78,17 @@ public final class WriteCommitter {
       nameless = outcome.getAttributes().getLinks() == 0;
     }
     return outcome;
+  }
+
+  void useSmallReadCache(ReadPieces cache) {
+    written = new WrittenExtents(metadata, cache);
+  }
+
+  /** Offers the inline data of a committed write to the small-read cache. */
+  void cache(Write write, Outcome outcome) throws IOException {
+    if (written != null && !write.getInlineData().isEmpty()) {
+      written.committed(write, outcome);
+    }
   }
 
   // --- Shared commands ---
