@@ -26,14 +26,16 @@ import org.junit.jupiter.params.provider.FieldSource;
 class ProgramCostsTest {
 
   private static final String COMMANDS =
-      "(create|mkdir|write|set_attributes|compound|allocate|link|unlink|rename|lock_file|[a-z]+_locks)\"";
+      "(create|mkdir|rmdir|symlink|write|set_attributes|compound|allocate|link|unlink|rename|lock_file|[a-z]+_locks)\"";
 
   private static final String INPUTS =
       """
       mkdir tree objects
       echo 'int main(void) { return 0; }' >main.c; gcc -c main.c
       for i in $(seq 50); do head -c 20000 /dev/urandom >tree/$i; cp main.o objects/$i.o; done
-      zip -qr tree.zip tree
+      zip -qr tree.zip tree; tar cf tree.tar tree
+      head -c 4000000 /dev/urandom >old
+      perl -0777 -pe 'for $i (0..99) { substr($_, 40000 * $i, 1) ^= "x" }' old >new
       perl -e 'srand 1; print rand, "\\n" for 1..100000' >numbers
       perl -e 'print "x" x 4096, "\\0" x 28672 for 1..300' >holes
       """;
@@ -53,7 +55,7 @@ class ProgramCostsTest {
   static final List<Program> PROGRAMS =
       List.of(
           new Program("zip seeks back to each header", 20, 30, "zip -qr a.zip $IN/tree"),
-          new Program("unzip creates 50 files", 210, 230, "unzip -q $IN/tree.zip"),
+          new Program("unzip creates 50 files", 180, 200, "unzip -q $IN/tree.zip"),
           new Program("ld reads its own output", 60, 1200, "gcc -static $IN/main.o"),
           new Program("ar copies members", 20, 60, "ar rcs lib.a $IN/objects/*.o"),
           new Program(
@@ -110,7 +112,39 @@ class ProgramCostsTest {
               15,
               30,
               "perl -e 'open F, q(>l); for (1..200) { flock F, 2 or die; flock F, 8 }'"),
-          new Program("cp skips 300 holes", 15, 30, "cp --sparse=always $IN/holes ."));
+          new Program("cp skips 300 holes", 15, 30, "cp --sparse=always $IN/holes ."),
+          new Program("tar extracts 50 files", 180, 200, "tar xf $IN/tree.tar"),
+          new Program("cp -a copies 50 files", 180, 200, "cp -a $IN/tree ."),
+          new Program("touch creates 50 files", 110, 120, "touch $(seq 50)"),
+          new Program(
+              "grep reads 50 files that cp has written",
+              115,
+              130,
+              "cp -r $IN/tree .; grep -r needle . || true"),
+          new Program("sed edits 50 files", 330, 350, "cp $IN/tree/* .; sed -i s/a/b/ *"),
+          new Program(
+              "ln, mv, chmod and rm take one commit per name",
+              330,
+              350,
+              "mkdir a b c; cd a; touch $(seq 40); ln * ../b; mv * ../c; chmod -R o+w ../c; rm -r ../b ../c"),
+          new Program(
+              "rsync changes 100 blocks in place",
+              30,
+              600,
+              "cp $IN/old file; rsync --inplace --no-whole-file -I $IN/new file; cmp $IN/new file"),
+          new Program(
+              "two descriptors append to one log",
+              15,
+              30,
+              """
+              perl -e 'open F, q(>>log); open G, q(>>log);
+                for (1..300) { syswrite F, q(x); syswrite G, q(y) }'
+              """),
+          new Program(
+              "a file grows by ftruncate before each write",
+              105,
+              120,
+              "perl -e 'open F, q(>f); for (1..50) { truncate F, 4096 * $_; syswrite F, q(x) x 4096 }'"));
 
   @TempDir static Path directory;
   private static MountedCluster cluster;
