@@ -26,6 +26,7 @@ final class AotCaches {
 
   private static final String SERVERS = "servers";
   private static final String COMMANDS = "commands";
+  private static final String NO_PROFILES = "jvm_training_without_profiles";
 
   /** For the whole run, also under emulation. */
   private static final Duration TIME_LIMIT = Duration.ofMinutes(10);
@@ -82,7 +83,7 @@ final class AotCaches {
   }
 
   private void create(int rounds, boolean withCommands) throws Exception {
-    String compiler = rounds > 0 ? "jvm_long_lived" : "jvm_short_lived";
+    String compiler = rounds > 0 ? "jvm_long_lived" : NO_PROFILES;
     Process servers = record(SERVERS, JvmOptions.of("jvm_training_heap", compiler));
     while (!Files.exists(cluster.ready())) {
       if (servers.waitFor(Duration.ofMillis(50))) {
@@ -92,11 +93,11 @@ final class AotCaches {
     Future<Boolean> load = inBackground(() -> applyLoad(rounds));
     List<Future<Boolean>> others = new ArrayList<>();
     if (withCommands) {
-      Process commands = record(COMMANDS, JvmOptions.of("jvm_client_heap", "jvm_short_lived"));
+      Process commands = record(COMMANDS, JvmOptions.of("jvm_client_heap", NO_PROFILES));
       while (!Files.exists(TrainingCommands.done(cluster)) && commands.isAlive()) {
         Thread.sleep(Duration.ofMillis(50));
       }
-      others.add(inBackground(() -> assemble(COMMANDS, commands, "jvm_short_lived")));
+      others.add(inBackground(() -> assemble(COMMANDS, commands, NO_PROFILES)));
     }
     load.get();
     servers.getOutputStream().close();
