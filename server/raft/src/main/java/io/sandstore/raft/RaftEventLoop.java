@@ -169,6 +169,16 @@ final class RaftEventLoop {
   private void run() {
     lock.lock();
     try {
+      runRounds();
+    } finally {
+      lock.unlock();
+      exited.complete(true);
+    }
+  }
+
+  @GuardedBy("lock")
+  private void runRounds() {
+    try {
       while (inbox.isOpen()) {
         sleepsUntil = core.wakeAt();
         awaitEvent(sleepsUntil);
@@ -185,8 +195,6 @@ final class RaftEventLoop {
     } finally {
       sleepsUntil = Long.MIN_VALUE;
       reads.dropLease();
-      lock.unlock();
-      exited.complete(true);
     }
   }
 
