@@ -98,53 +98,87 @@ public final class ExtentRewriter extends PeriodicJob {
 
   /** Copies, stores and commits one block. Gives up when this node stops being the primary. */
   Rewrite.Result rewrite(Rewrite plan) throws IOException, InterruptedException {
-    boolean merge = plan.kind() == Rewrite.Kind.MERGE;
+    return switch (plan.kind()) {
+      case MERGE -> merge(plan);
+      case COMPACT -> compact(plan);
+    };
+  }
+
+  /** Reads nearby extents of a block together. Fails if any of them is unreadable. */
+  private Rewrite.Result merge(Rewrite plan) throws IOException, InterruptedException {
+    List<JoinedRange.Part> parts = new ArrayList<>();
+    List<Compact.Move> moves = new ArrayList<>();
+    int position = 0;
+    for (int i = 0; i < plan.sources().size(); i++) {
+      SparseBlock source = plan.sources().get(i);
+      assert source.liveBytes() == source.end() - source.start() : "a source is one extent";
+      position += plan.holeBefore(i);
+      parts.add(new JoinedRange.Part(i, source.id(), source.start(), source.liveBytes(), position));
+      moves.addAll(source.movesTo(position));
+      position += source.liveBytes();
+    }
+    ByteBuffer data = ByteBuffer.allocate(position);
+    for (JoinedRange range : JoinedRange.of(parts)) {
+      if (!active.getAsBoolean()) {
+        return new Rewrite.Result(0, 0);
+      }
+      for (JoinedRange.Part part : range.parts()) {
+        pace(plan, plan.holeBefore(part.index()) + part.length());
+      }
+      try (Reply bytes = read(range.request())) {
+        range.scatter(bytes.payload(), data);
+      }
+    }
+    commit(plan, data, moves);
+    merged.addAndGet(parts.size());
+    return new Rewrite.Result(parts.size(), 0);
+  }
+
+  /** Leaves out the blocks that are unreadable or no longer referenced. */
+  private Rewrite.Result compact(Rewrite plan) throws IOException, InterruptedException {
     ByteBuffer data = ByteBuffer.allocate(plan.bytesMax());
     List<Compact.Move> moves = new ArrayList<>();
     int copied = 0;
     int unreadable = 0;
-    for (int i = 0; i < plan.sources().size(); i++) {
+    for (SparseBlock source : plan.sources()) {
       if (!active.getAsBoolean()) {
         return new Rewrite.Result(0, unreadable);
       }
-      try {
-        if (merge || extents.isReferenced(plan.sources().get(i).id())) {
-          moves.addAll(copy(plan, i, data));
-          copied++;
-        }
+      if (!extents.isReferenced(source.id())) {
+        continue;
+      }
+      int length = source.end() - source.start();
+      pace(plan, length);
+      ReadBlock.Builder request =
+          ReadBlock.newBuilder().setBlock(source.id()).setOffset(source.start()).setLength(length);
+      try (Reply bytes = read(request)) {
+        moves.addAll(source.movesTo(data.position()));
+        source.appendTo(data, bytes.payload());
+        copied++;
       } catch (IOException e) {
-        if (merge) {
-          throw e;
-        }
         logFailure(e);
         unreadable++;
       }
     }
     if (copied > 0) {
       commit(plan, data.flip(), moves);
-      (merge ? merged : compacted).addAndGet(copied);
+      compacted.addAndGet(copied);
     }
     return new Rewrite.Result(copied, unreadable);
   }
 
-  /**
-   * Reads a source at the plan's rate, which verifies its checksums, and appends its live bytes.
-   */
-  private List<Compact.Move> copy(Rewrite plan, int index, ByteBuffer data)
-      throws IOException, InterruptedException {
-    SparseBlock source = plan.sources().get(index);
-    int hole = plan.holeBefore(index);
-    int length = source.end() - source.start();
-    delay = delay.plusNanos(1_000_000_000L * (hole + length) / plan.kind().bytesPerSecond);
+  /** Waits for as long as these bytes take at the plan's rate. */
+  private void pace(Rewrite plan, int bytes) throws InterruptedException {
+    delay = delay.plusNanos(1_000_000_000L * bytes / plan.kind().bytesPerSecond);
     if (delay.compareTo(DELAY_MIN) >= 0) {
       clock.sleep(delay);
       delay = Duration.ZERO;
     }
-    ReadBlock.Builder request =
-        ReadBlock.newBuilder().setBlock(source.id()).setOffset(source.start()).setLength(length);
-    try (Reply bytes = blocks.read(request.build(), clock.deadline(CALL_LIMIT))) {
-      return source.appendTo(data.position(data.position() + hole), bytes.payload());
-    }
+  }
+
+  /** Reads a range and verifies its checksums. */
+  private Reply read(ReadBlock.Builder range) throws IOException, InterruptedException {
+    return blocks.read(range.build(), clock.deadline(CALL_LIMIT));
   }
 
   private void commit(Rewrite plan, ByteBuffer data, List<Compact.Move> moves)

@@ -82,10 +82,17 @@ final class SparseBlock {
    * Appends the live bytes to a new block. Bytes that several files share are appended once.
    *
    * @param bytes of this block, from {@link #start} to {@link #end}
-   * @return the moves that point the extents at the new block
    */
-  List<Compact.Move> appendTo(ByteBuffer newBlock, ByteBuffer bytes) {
+  void appendTo(ByteBuffer newBlock, ByteBuffer bytes) {
+    for (Range range : ranges) {
+      newBlock.put(bytes.slice(bytes.position() + range.start - start(), range.end - range.start));
+    }
+  }
+
+  /** Returns the moves that point the extents at live bytes that start here in a new block. */
+  List<Compact.Move> movesTo(int newOffset) {
     List<Compact.Move> moves = new ArrayList<>();
+    int at = newOffset;
     for (Range range : ranges) {
       for (Piece piece : range.pieces) {
         moves.add(
@@ -95,10 +102,10 @@ final class SparseBlock {
                 .setLength(piece.length())
                 .setOldBlock(id)
                 .setOldOffset(piece.blockOffset())
-                .setNewOffset(newBlock.position() + piece.blockOffset() - range.start)
+                .setNewOffset(at + piece.blockOffset() - range.start)
                 .build());
       }
-      newBlock.put(bytes.slice(bytes.position() + range.start - start(), range.end - range.start));
+      at += range.end - range.start;
     }
     return moves;
   }

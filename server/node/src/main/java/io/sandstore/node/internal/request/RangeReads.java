@@ -4,6 +4,8 @@ import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.node.internal.auth.Capabilities;
+import io.sandstore.node.internal.extent.JoinedRange;
+import io.sandstore.node.internal.extent.JoinedRange.Part;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
@@ -13,7 +15,11 @@ import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadRanges;
 import io.sandstore.wire.ReadRangesReply;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
 import java.util.Optional;
 
 /** Returns many small ranges of this node's replicas in one response. Thread-safe. */
@@ -44,35 +50,64 @@ final class RangeReads {
     checkLimits(request);
     BufferPool.Lease response = awaitBuffer();
     try {
-      ReadRangesReply.Builder reply = ReadRangesReply.newBuilder();
-      for (int i = 0; i < request.getRangesCount(); i++) {
-        ReadBlock range =
-            request.getRanges(i).toBuilder()
-                .clearUnchecked()
-                .clearChecksumOnly()
-                .setLocal(true)
-                .build();
+      ByteBuffer payload = response.buffer();
+      List<Part> parts = permitted(request, capabilities);
+      BitSet missing = new BitSet();
+      missing.set(0, request.getRangesCount());
+      for (JoinedRange range : JoinedRange.of(parts)) {
         if (deadline.passed()) {
-          reply.addMissing(i);
-          continue;
+          break;
         }
-        try (Reply data =
-            blocks.read(
-                capabilities.isPresent() ? capabilities.get().check(range) : range, deadline)) {
-          response.buffer().put(data.payload());
-        } catch (IOException e) {
-          reply.addMissing(i); // The client reads that file alone, which recovers or reports why.
+        try (Reply data = blocks.read(range.request().setLocal(true).build(), deadline)) {
+          range.scatter(data.payload(), payload);
+          range.parts().forEach(part -> missing.clear(part.index()));
+        } catch (IOException _) {
+          // The client reads these parts alone, which recovers or reports why.
         }
       }
+      ReadRangesReply.Builder reply = ReadRangesReply.newBuilder();
+      missing.stream().forEach(reply::addMissing);
       return new Reply(
           Header.newBuilder().setReadRangesReply(reply),
-          response.buffer().flip(),
+          without(missing, parts, payload),
           null,
           response.release());
     } catch (InterruptedException | RuntimeException | Error e) {
       response.close();
       throw e;
     }
+  }
+
+  /** Returns the ranges that the caller may read, with consecutive positions. */
+  private static List<Part> permitted(ReadRanges request, Optional<Capabilities> capabilities) {
+    List<Part> parts = new ArrayList<>(request.getRangesCount());
+    int position = 0;
+    for (int i = 0; i < request.getRangesCount(); i++) {
+      ReadBlock range = request.getRanges(i);
+      try {
+        ReadBlock allowed = capabilities.isPresent() ? capabilities.get().check(range) : range;
+        parts.add(
+            new Part(i, allowed.getBlock(), allowed.getOffset(), allowed.getLength(), position));
+        position += allowed.getLength();
+      } catch (PosixException _) {
+        // It is reported as missing.
+      }
+    }
+    return parts;
+  }
+
+  /** Closes the gaps of the missing parts, which still hold bytes of earlier responses. */
+  private static ByteBuffer without(BitSet missing, List<Part> parts, ByteBuffer payload) {
+    int end = 0;
+    for (Part part : parts) {
+      if (!missing.get(part.index())) {
+        if (part.position() != end) {
+          payload.put(end, payload, part.position(), part.length());
+        }
+        end += part.length();
+      }
+    }
+    return payload.limit(end);
   }
 
   /** Stalled clients may hold all buffers. EAGAIN then sends the caller to another node. */

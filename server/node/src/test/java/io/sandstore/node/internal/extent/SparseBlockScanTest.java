@@ -79,9 +79,9 @@ class SparseBlockScanTest {
     List<Piece> pieces =
         List.of(new Piece(2, 0, 2, 1, 9), new Piece(3, 0, 4, 1, 2), new Piece(4, 0, 2, 1, 3));
     ByteBuffer packed = ByteBuffer.allocate(7).put((byte) '.');
-    List<Compact.Move> moves =
-        new SparseBlock(LENGTH, pieces)
-            .appendTo(packed, StandardCharsets.UTF_8.encode("23456789a"));
+    SparseBlock block = new SparseBlock(LENGTH, pieces);
+    List<Compact.Move> moves = block.movesTo(packed.position());
+    block.appendTo(packed, StandardCharsets.UTF_8.encode("23456789a"));
     assertThat(new String(packed.array(), StandardCharsets.UTF_8)).isEqualTo(".23459a");
     assertThat(moves).extracting(Compact.Move::getNewOffset).containsExactly(1, 2, 5);
   }

@@ -3,6 +3,7 @@ package io.sandstore.node.internal.request;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.rpc.PosixException;
@@ -20,37 +21,59 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** The bound on a node's response buffers for batch reads, in simulated time. */
+/** The responses to ReadRanges, and the bound on their buffers in simulated time. */
 class RangeReadsTest {
 
   private static final int BUFFERS = 6;
   private static final int BROKEN_BLOCK = 99;
 
-  /** Each block has one byte, which is its ID. */
-  private static final BlockPlane BLOCKS =
+  private static final int ABSENT_BLOCK = 98;
+  private static final int CHUNK = ChunkSums.CHUNK_BYTES;
+
+  private final List<ReadBlock> storeReads = new ArrayList<>();
+
+  /** Each byte of a block is the sum of the block's ID and its offset. */
+  private final BlockPlane blocks =
       (BlockPlane)
           Proxy.newProxyInstance(
               BlockPlane.class.getClassLoader(),
               new Class<?>[] {BlockPlane.class},
               (_, _, arguments) -> {
-                long block = ((ReadBlock) arguments[0]).getBlock();
-                if (block == BROKEN_BLOCK) {
+                ReadBlock range = (ReadBlock) arguments[0];
+                storeReads.add(range);
+                if (range.getBlock() == BROKEN_BLOCK) {
                   throw new IllegalStateException("broken block");
                 }
-                return new Reply(Header.newBuilder(), byteOf(block), null, () -> {});
+                if (range.getBlock() == ABSENT_BLOCK) {
+                  throw new PosixException(Errno.ENOENT, "absent block");
+                }
+                ByteBuffer bytes = ByteBuffer.allocate(range.getLength());
+                for (int i = 0; i < range.getLength(); i++) {
+                  bytes.put(i, (byte) (range.getBlock() + range.getOffset() + i));
+                }
+                return new Reply(Header.newBuilder(), bytes, null, () -> {});
               });
 
-  private record Reader(Clock clock, RangeReads reads) {
+  private static ReadBlock range(long block, int offset, int length) {
+    return ReadBlock.newBuilder().setBlock(block).setOffset(offset).setLength(length).build();
+  }
+
+  private final class Reader {
+    private final Clock clock;
+    private final RangeReads reads;
+
     Reader(Clock clock) {
-      this(clock, new RangeReads(clock));
+      this.clock = clock;
+      this.reads = new RangeReads(clock);
     }
 
     Reply read(long block) throws Exception {
-      ReadRanges request =
-          ReadRanges.newBuilder()
-              .addRanges(ReadBlock.newBuilder().setBlock(block).setLength(1))
-              .build();
-      return reads.read(request, Optional.empty(), BLOCKS, clock.deadline(Duration.ofSeconds(10)));
+      return read(range(block, 0, 1));
+    }
+
+    Reply read(ReadBlock... ranges) throws Exception {
+      ReadRanges request = ReadRanges.newBuilder().addAllRanges(List.of(ranges)).build();
+      return reads.read(request, Optional.empty(), blocks, clock.deadline(Duration.ofSeconds(10)));
     }
 
     List<Reply> holdAllBuffers() throws Exception {
@@ -64,6 +87,42 @@ class RangeReadsTest {
 
   private static ByteBuffer byteOf(long block) {
     return ByteBuffer.wrap(new byte[] {(byte) block});
+  }
+
+  @Test
+  void rangesLessThanAChunkApartShareAReadAndKeepTheirOrder() throws Exception {
+    Simulated.run(
+        host -> {
+          Reply reply =
+              new Reader(host.clock())
+                  .read(
+                      range(10, CHUNK + 2, 1),
+                      range(20, 0, 1),
+                      range(10, 0, 3),
+                      range(10, 1, 1),
+                      range(10, 2 * CHUNK + 3, 1));
+          assertThat(reply.payload())
+              .isEqualTo(ByteBuffer.wrap(new byte[] {12, 20, 10, 11, 12, 11, 13}));
+          assertThat(storeReads).extracting(ReadBlock::getLength).containsExactly(CHUNK + 3, 1, 1);
+        });
+  }
+
+  @Test
+  void missingRangesExposeNoBytesOfAnEarlierResponse() throws Exception {
+    Simulated.run(
+        host -> {
+          Reader reader = new Reader(host.clock());
+          reader.read(range(50, 0, 20)).close();
+          Reply reply =
+              reader.read(
+                  range(ABSENT_BLOCK, 0, 1),
+                  range(10, 0, 3),
+                  range(ABSENT_BLOCK, 5, 2),
+                  range(20, 0, 1),
+                  range(ABSENT_BLOCK, 9, 2));
+          assertThat(reply.header().getReadRangesReply().getMissingList()).containsExactly(0, 2, 4);
+          assertThat(reply.payload()).isEqualTo(ByteBuffer.wrap(new byte[] {10, 11, 12, 20}));
+        });
   }
 
   @Test
