@@ -55,6 +55,7 @@ final class BatchWindow {
     return Optional.of(
         new RangeReader.Part(
             RangeReader.range(extent, start, end),
+            extent.getHoldersList(),
             cluster.preferredReplicas(extent.getBlock(), extent.getHoldersList()),
             bytes -> slot.data.ifPresent(data -> bytes.get(data, position, bytes.remaining())),
             () -> slot.data = Optional.empty()));

@@ -7,12 +7,15 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.BufferPool;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
@@ -81,6 +84,45 @@ class AnnouncedReadTest {
           }
           assertThat(queries).isEqualTo(1);
           assertThat(requestedBytes).isEqualTo(END - START);
+        });
+  }
+
+  @Test
+  void rangeCanBeBorrowedWithoutACopy() throws Exception {
+    cluster.run(
+        host -> {
+          SandFile file = announce(host);
+          for (int offset = START; offset < END; ) {
+            try (BufferPool.Lease loan = file.borrow(offset).orElseThrow()) {
+              int length = loan.buffer().remaining();
+              assertThat(length).isBetween(1, END - offset);
+              assertThat(loan.buffer().mismatch(ByteBuffer.wrap(content, offset, length)))
+                  .isEqualTo(-1);
+              offset += length;
+            }
+          }
+          assertThat(file.borrow(END)).isEmpty();
+        });
+  }
+
+  @Test
+  void loansAreLimitedToAQuarterOfTheBuffersAndReadsContinueWithout() throws Exception {
+    cluster.run(
+        host -> {
+          SandFile file = announce(host);
+          List<BufferPool.Lease> loans = new ArrayList<>();
+          int offset = START;
+          for (int i = 0; i < host.buffers().size() / 4; i++) {
+            loans.add(file.borrow(offset).orElseThrow());
+            offset += loans.getLast().buffer().remaining();
+          }
+          assertThat(file.borrow(offset)).isEmpty();
+          assertReads(file, offset);
+          loans.getFirst().close();
+          loans.getFirst().close();
+          offset += PIECE;
+          offset += file.borrow(offset).orElseThrow().buffer().remaining();
+          assertThat(file.borrow(offset)).isEmpty();
         });
   }
 

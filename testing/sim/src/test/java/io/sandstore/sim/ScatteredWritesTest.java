@@ -136,7 +136,7 @@ class ScatteredWritesTest {
           assertThat(commits()).isOne();
           assertThat(count(Header::hasWriteBlock)).isOne();
           assertReads(file, 0, MIB);
-          assertThat(reads()).isBetween(1L, 2L);
+          assertThat(reads()).isOne();
           assertThat(other.readAll("/d/f")).isEqualTo(expected);
         });
   }
@@ -320,7 +320,7 @@ class ScatteredWritesTest {
           for (int i = 0; i < 8; i++) {
             assertReads(file, i * MIB, MIB);
           }
-          assertThat(reads()).isLessThanOrEqualTo(3 * 8);
+          assertThat(reads()).isEqualTo(8);
           host.clock().sleep(Duration.ofSeconds(10));
           assertThat(extents()).isLessThanOrEqualTo(16);
           assertReads(file, 0, 8 * MIB);

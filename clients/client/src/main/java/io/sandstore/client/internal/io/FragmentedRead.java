@@ -6,7 +6,6 @@ import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 
 /**
@@ -20,15 +19,8 @@ final class FragmentedRead {
 
   private static final int AVERAGE_BYTES_MAX = 128 << 10;
 
-  /** A node reads ranges of one block as one if they are this close, which costs it less. */
-  private static final int GAP_BYTES_MAX = 16 << 10;
-
   /** A range of a block, and its index in the result. */
-  private record Piece(Extent extent, ReadBlock range, int index) {
-    int end() {
-      return range.getOffset() + range.getLength();
-    }
-  }
+  private record Piece(Extent extent, ReadBlock range, int index) {}
 
   private final List<Piece> pieces = new ArrayList<>();
   private final int length;
@@ -64,15 +56,25 @@ final class FragmentedRead {
     List<Piece> alone = new ArrayList<>();
     List<RangeReader.Part> request = new ArrayList<>();
     int requestBytes = 0;
-    for (List<Piece> span : spans(alone)) {
-      RangeReader.Part part = part(span, result, alone);
-      if (requestBytes + part.range().getLength() > RangeReader.BYTES_MAX) {
+    for (Piece piece : pieces) {
+      int bytes = piece.range.getLength();
+      if (bytes >= HandleReader.CLIENT_VERIFIED_BYTES) {
+        alone.add(piece);
+        continue;
+      }
+      if (requestBytes + bytes > RangeReader.BYTES_MAX) {
         RangeReader.fetch(cluster, request);
         request.clear();
         requestBytes = 0;
       }
-      request.add(part);
-      requestBytes += part.range().getLength();
+      request.add(
+          new RangeReader.Part(
+              piece.range,
+              piece.extent.getHoldersList(),
+              piece.extent.getHoldersList(),
+              data -> result.put(piece.index, data, 0, bytes),
+              () -> alone.add(piece)));
+      requestBytes += bytes;
     }
     RangeReader.fetch(cluster, request);
     for (Piece piece : alone) { // An ordinary read tries the other replicas, or reports the cause.
@@ -86,49 +88,5 @@ final class FragmentedRead {
           verifyHere);
     }
     into.position(into.position() + length);
-  }
-
-  /** Groups the pieces that are fetched as one range, and adds the large ones to {@code alone}. */
-  private List<List<Piece>> spans(List<Piece> alone) {
-    List<Piece> sorted = new ArrayList<>(pieces);
-    sorted.sort(
-        Comparator.comparingLong((Piece piece) -> piece.range.getBlock())
-            .thenComparingInt(piece -> piece.range.getOffset()));
-    List<List<Piece>> spans = new ArrayList<>();
-    for (Piece piece : sorted) {
-      if (piece.range.getLength() >= HandleReader.CLIENT_VERIFIED_BYTES) {
-        alone.add(piece);
-      } else if (!spans.isEmpty() && continues(spans.getLast(), piece)) {
-        spans.getLast().add(piece);
-      } else {
-        spans.add(new ArrayList<>(List.of(piece)));
-      }
-    }
-    return spans;
-  }
-
-  /** A user's capability covers one extent, so its pieces are never joined. */
-  private static boolean continues(List<Piece> span, Piece next) {
-    int gap = next.range.getOffset() - span.getLast().end();
-    return next.range.getBlock() == span.getFirst().range.getBlock()
-        && next.range.getCapability().isEmpty()
-        && gap >= 0
-        && gap <= GAP_BYTES_MAX
-        && next.end() - span.getFirst().range.getOffset() <= RangeReader.BYTES_MAX;
-  }
-
-  private static RangeReader.Part part(List<Piece> span, ByteBuffer result, List<Piece> missing) {
-    Piece first = span.getFirst();
-    int start = first.range.getOffset();
-    return new RangeReader.Part(
-        first.range.toBuilder().setLength(span.getLast().end() - start).build(),
-        first.extent.getHoldersList(),
-        bytes -> {
-          for (Piece piece : span) {
-            result.put(
-                piece.index, bytes, piece.range.getOffset() - start, piece.range.getLength());
-          }
-        },
-        () -> missing.addAll(span));
   }
 }

@@ -2,6 +2,7 @@ package io.sandstore.client.internal.io;
 
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
@@ -13,6 +14,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +51,9 @@ public final class HandleReader {
 
   /** Whether the last read was a {@link FragmentedRead}, which needs no layout for read-ahead. */
   private boolean fragmented;
+
+  /** How far beyond a sequential read its layout should reach, for read-ahead. */
+  private long layoutAheadBytes = ReadAhead.STREAMING_BYTES;
 
   /** The size in the layout of the last read. */
   private volatile long lastSize;
@@ -121,22 +126,27 @@ public final class HandleReader {
     Deadline deadline = cluster.deadline();
     List<Extent> failedExtents = List.of();
     while (true) {
-      long window = sequential && !fragmented ? ReadAhead.STREAMING_BYTES : 0;
+      long window = sequential && !fragmented ? layoutAheadBytes : 0;
       Answer layout =
           announced
               ? layouts.getShared(offset, into.remaining(), window)
-              : layouts.get(offset, into.remaining() + window);
+              : layouts.get(offset, into.remaining() + window, sequential);
       long size = layout.getAttributes().getSize();
       lastSize = size;
+      layoutAheadBytes = ReadAhead.reach(layout.getExtentsList());
       if (offset >= size) {
         return -1;
       }
-      int length = (int) Math.min(into.remaining(), coveredEnd(layout, size) - offset);
+      long covered = layout.getMore() ? LayoutSource.endOfExtents(layout) : size;
+      int length = (int) Math.min(into.remaining(), covered - offset);
       int mark = into.position();
       try {
+        // The kernel splits a few bytes off a large read whose buffer is not page-aligned. What
+        // they would read ahead, the next fragmented read would discard.
+        boolean remainder = fragmented && length < ReadPieces.PIECE_BYTES;
         fragmented = failedExtents.isEmpty() && fillFragmented(into, offset, length, layout);
         if (!fragmented) {
-          fill(into, offset, length, layout, sequential);
+          fill(into, offset, length, layout, sequential && !remainder);
         }
         nextOffset = offset + length;
         sequentialBytes += length;
@@ -163,18 +173,34 @@ public final class HandleReader {
     }
   }
 
+  /** See {@code SandFile.borrow}. Leaves holes, small extents and retries to {@link #read}. */
+  public Optional<BufferPool.Lease> borrow(long offset) throws IOException {
+    if (contents != null || fragmented || !readAhead.staysInRange(offset, 1)) {
+      return Optional.empty();
+    }
+    List<Extent> extents = layouts.getShared(offset, 1, layoutAheadBytes).getExtentsList();
+    for (int i = 0; i < extents.size() && extents.get(i).getOffset() <= offset; i++) {
+      Extent extent = extents.get(i);
+      long skipped = offset - extent.getOffset();
+      if (skipped < extent.getLength() && extent.getLength() >= CLIENT_VERIFIED_BYTES) {
+        int from = extent.getBlockOffset() + (int) skipped;
+        try {
+          return readAhead.lend(extent, from, extents.subList(i + 1, extents.size()));
+        } catch (PosixException e) {
+          if (e.errno() != Errno.ENOENT) {
+            throw e;
+          }
+          readAhead.clear();
+          layouts.invalidate();
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
   /** See {@code SandFile.sizeWhenRead}. Needs no lock. */
   public long lastSize() {
     return lastSize;
-  }
-
-  /** Returns the offset up to which a possibly truncated layout describes the file. */
-  private static long coveredEnd(Answer layout, long size) {
-    if (!layout.getMore()) {
-      return size;
-    }
-    Extent last = layout.getExtents(layout.getExtentsCount() - 1);
-    return last.getOffset() + last.getLength();
   }
 
   /** Copies a range of the file if it has many small extents. Otherwise returns false. */

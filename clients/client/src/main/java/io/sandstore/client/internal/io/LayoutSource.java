@@ -19,6 +19,7 @@ import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,23 +41,34 @@ public final class LayoutSource {
 
   private static final Duration SHARED_FOR = Duration.ofSeconds(1);
 
-  /** A layout of the pinned version, for reads from {@code start} to before {@code end}. */
-  private record Shared(Answer layout, long start, long end, Deadline expiry) {}
+  /** How long to query only ranges after a layout was too long. Merging may shorten it. */
+  private static final Duration UNCACHEABLE_FOR = Duration.ofSeconds(10);
+
+  /** A layout that describes the file from {@code start} to before {@code end}. */
+  private record Partial(Answer layout, long start, long end, BooleanSupplier isValid) {
+    boolean serves(long offset, long length) {
+      return offset >= start && length <= end - offset && isValid.getAsBoolean();
+    }
+  }
 
   private final Clock clock;
   private final CacheSession cache;
   private final MetadataClient metadata;
   private final long inode;
 
-  /** Whether the full layout proved uncacheable, so that only ranges are queried. */
-  private boolean uncacheable;
+  /** Until then only ranges are queried, because the full layout proved uncacheable. */
+  private @Nullable Deadline uncacheable;
 
   /** If set, only layouts that still have the bytes of this version are returned. */
   private @Nullable FileStat pinned;
 
   private long pinnedOverwrites;
 
-  private @Nullable Shared shared;
+  /** Of the pinned version. */
+  private @Nullable Partial shared;
+
+  /** The last result of a query for a range, valid while the file's lease lasts. */
+  private @Nullable Partial leased;
 
   private int lastExtents;
   private int recentQueries;
@@ -75,9 +87,13 @@ public final class LayoutSource {
     pinnedOverwrites = overwrites;
   }
 
-  /** Returns a layout that covers the range, or its start if the response has {@code more} set. */
-  Answer get(long offset, long length) throws IOException {
-    Answer layout = current(offset, length);
+  /**
+   * Returns a layout that covers the range, or its start if the response has {@code more} set.
+   *
+   * @param sequential whether the caller will probably want what follows
+   */
+  Answer get(long offset, long length, boolean sequential) throws IOException {
+    Answer layout = current(offset, length, sequential);
     FileStat version = pinned;
     if (version != null && !hasBytesOf(version, layout.getAttributes())) {
       throw new PosixException(
@@ -95,21 +111,18 @@ public final class LayoutSource {
   Answer getShared(long offset, int length, long ahead) throws IOException {
     FileStat version = pinned;
     if (version == null || length > version.size() - offset) {
-      return get(offset, length + ahead);
+      return get(offset, length + ahead, true);
     }
-    Shared last = shared;
-    if (last != null
-        && offset >= last.start
-        && length <= last.end - offset
-        && !last.expiry.passed()) {
+    Partial last = shared;
+    if (last != null && last.serves(offset, length)) {
       return last.layout;
     }
     Deadline expiry = clock.deadline(SHARED_FOR);
-    Answer layout = get(offset, length + SHARED_BYTES + ahead);
+    Answer layout = get(offset, length + SHARED_BYTES + ahead, false);
     shared =
         layout.getMore()
             ? null
-            : new Shared(layout, offset, offset + length + SHARED_BYTES, expiry);
+            : new Partial(layout, offset, offset + length + SHARED_BYTES, () -> !expiry.passed());
     return layout;
   }
 
@@ -121,21 +134,46 @@ public final class LayoutSource {
         && (now.getSize() > version.size() || (now.getSize() == version.size() && sameTime));
   }
 
-  private Answer current(long offset, long length) throws IOException {
+  private Answer current(long offset, long length, boolean sequential) throws IOException {
     Optional<Answer> full = whole();
     if (full.isPresent() && !full.get().getMore()) {
       return full.get();
     }
-    return metadata.query(
-        Query.newBuilder()
-            .setLayout(Layout.newBuilder().setInode(inode).setOffset(offset).setLength(length)));
+    Partial last = leased;
+    if (last != null && last.serves(offset, length)) {
+      return last.layout;
+    }
+    // A change replaces the cache's entry. While this one stays, the file is as the query finds it.
+    Optional<CachedInode> entry = cacheEntry();
+    boolean unchanged = last != null && last.isValid.getAsBoolean();
+    long wanted =
+        Math.min(length + (sequential && unchanged ? SHARED_BYTES : 0), Long.MAX_VALUE - offset);
+    Answer layout =
+        metadata.query(
+            Query.newBuilder()
+                .setLayout(
+                    Layout.newBuilder().setInode(inode).setOffset(offset).setLength(wanted)));
+    long end = layout.getMore() ? endOfExtents(layout) : offset + wanted;
+    leased =
+        entry.isEmpty() ? null : new Partial(layout, offset, end, () -> cacheEntry().equals(entry));
+    return layout;
+  }
+
+  private Optional<CachedInode> cacheEntry() {
+    return metadata.readCache(Duration.ZERO, view -> view.inode(inode));
+  }
+
+  /** Returns the offset up to which a layout that has {@code more} set describes the file. */
+  static long endOfExtents(Answer layout) {
+    Extent last = layout.getExtents(layout.getExtentsCount() - 1);
+    return last.getOffset() + last.getLength();
   }
 
   /** Returns the whole layout, if it is cached or worth a lease. */
   private Optional<Answer> whole() throws IOException {
     cache.reportRead(inode);
     Optional<Answer> full = metadata.cached(MetadataClient.wholeLayoutQuery(inode).build());
-    if (full.isPresent() || uncacheable) {
+    if (full.isPresent() || (uncacheable != null && !uncacheable.passed())) {
       return full;
     }
     // A long layout of a file that keeps changing is not worth sending for every read.
@@ -148,7 +186,8 @@ public final class LayoutSource {
     recentQueries = narrow ? recentQueries : 0;
     Answer layout = metadata.queryAndLease(MetadataClient.wholeLayoutQuery(inode));
     lastExtents = layout.getExtentsCount();
-    uncacheable = narrow ? !LeasePolicy.isLeasableFile(layout) : layout.getMore();
+    boolean cacheable = narrow ? LeasePolicy.isLeasableFile(layout) : !layout.getMore();
+    uncacheable = cacheable ? null : clock.deadline(UNCACHEABLE_FOR);
     return Optional.of(layout);
   }
 
@@ -187,6 +226,7 @@ public final class LayoutSource {
   /** Drops the cached layout. */
   void invalidate() {
     shared = null;
+    leased = null;
     cache.drop(inode);
   }
 
@@ -201,7 +241,7 @@ public final class LayoutSource {
       if (at < 0) {
         throw seekFailed(offset, toData, "the offset must be at least 0");
       }
-      Answer layout = get(at, Long.MAX_VALUE - at);
+      Answer layout = get(at, Long.MAX_VALUE - at, false);
       long size = layout.getAttributes().getSize();
       if (at >= size) {
         if (toData || at == offset) {

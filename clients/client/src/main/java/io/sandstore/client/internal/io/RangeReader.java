@@ -2,8 +2,8 @@ package io.sandstore.client.internal.io;
 
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.Readers;
+import io.sandstore.client.internal.transport.ReplicaSelector.Route;
 import io.sandstore.host.Frame;
-import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.ReadBlock;
@@ -28,11 +28,17 @@ public final class RangeReader {
   /**
    * A range to fetch.
    *
+   * @param holders the nodes that have the block
+   * @param preferred those of them that should get the request first
    * @param target receives the bytes, which are valid only during that call
    * @param missing runs instead if the node did not return them
    */
   public record Part(
-      ReadBlock range, List<String> holders, Consumer<ByteBuffer> target, Runnable missing) {}
+      ReadBlock range,
+      List<String> holders,
+      List<String> preferred,
+      Consumer<ByteBuffer> target,
+      Runnable missing) {}
 
   private RangeReader() {}
 
@@ -50,20 +56,22 @@ public final class RangeReader {
   public static void fetch(ClusterClient cluster, List<Part> parts) throws IOException {
     List<Part> remaining = new ArrayList<>(parts);
     while (!remaining.isEmpty()) {
-      List<String> holders = remaining.getFirst().holders;
-      RpcClient node = cluster.replica(holders);
-      String name = Readers.name(node);
-      Predicate<Part> there = part -> part.holders.contains(name) || part.holders.equals(holders);
-      fetch(cluster, node, remaining.stream().filter(there).toList());
+      List<String> preferred = remaining.getFirst().preferred;
+      Route route = cluster.route(preferred);
+      String name = Readers.name(route.peer());
+      Predicate<Part> there =
+          part -> part.preferred.contains(name) || part.preferred.equals(preferred);
+      fetch(cluster, route, remaining.stream().filter(there).toList());
       remaining.removeIf(there);
     }
   }
 
-  private static void fetch(ClusterClient cluster, RpcClient node, List<Part> parts)
+  private static void fetch(ClusterClient cluster, Route route, List<Part> parts)
       throws IOException {
     ReadRanges.Builder request = ReadRanges.newBuilder();
     parts.forEach(part -> request.addRanges(part.range));
-    try (Frame reply = cluster.fetch(request.build(), node, cluster.deadline())) {
+    try (Frame reply =
+        cluster.fetch(request.build(), route, parts.getFirst().holders, cluster.deadline())) {
       Set<Integer> missing = Set.copyOf(reply.header().getReadRangesReply().getMissingList());
       int offset = 0;
       for (int i = 0; i < parts.size(); i++) {

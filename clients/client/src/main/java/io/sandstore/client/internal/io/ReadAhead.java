@@ -3,6 +3,7 @@ package io.sandstore.client.internal.io;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.HedgedRead;
+import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
@@ -15,7 +16,9 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +71,7 @@ public final class ReadAhead {
   private final ClusterClient cluster;
   private final Semaphore readAheadPermits;
   private final Semaphore readCopyPermits;
+  private final Semaphore loanPermits;
   private final BufferReclaimer reclaimer;
   private final long handleId;
   private final LinkedHashMap<Chunk, Part> parts = new LinkedHashMap<>();
@@ -91,14 +95,30 @@ public final class ReadAhead {
       ClusterClient cluster,
       Semaphore readAheadPermits,
       Semaphore readCopyPermits,
+      Semaphore loanPermits,
       BufferReclaimer reclaimer,
       long handleId) {
     this.clock = clock;
     this.cluster = cluster;
     this.readAheadPermits = readAheadPermits;
     this.readCopyPermits = readCopyPermits;
+    this.loanPermits = loanPermits;
     this.reclaimer = reclaimer;
     this.handleId = handleId;
+  }
+
+  /**
+   * Returns how far ahead a layout must reach if the file continues with extents like these. Small
+   * ones shorten the window, and a layout of all that follow would cost more than the read.
+   */
+  static long reach(List<Extent> extents) {
+    if (extents.isEmpty()) {
+      return STREAMING_BYTES;
+    }
+    Extent last = extents.getLast();
+    long covered = last.getOffset() + last.getLength() - extents.getFirst().getOffset();
+    return Math.min(
+        STREAMING_BYTES, Math.min(STREAMING_BYTES, covered / extents.size()) * 2 * CHUNKS_MAX);
   }
 
   int held() {
@@ -171,6 +191,42 @@ public final class ReadAhead {
         drop(chunk);
       }
     }
+  }
+
+  /**
+   * Hands over the rest of a chunk of the announced range, and asks for what follows. The loan
+   * keeps the chunk's read-ahead permit, which no other reader can reclaim meanwhile.
+   *
+   * @return empty if the chunk is not in a receive buffer, or no loan permit is free
+   */
+  Optional<BufferPool.Lease> lend(Extent extent, int from, List<Extent> following)
+      throws IOException {
+    assert isRestricted() : "the caller wants all of the chunk";
+    usedNanos = clock.nanos();
+    lookAhead(extent, from, following);
+    Chunk chunk = chunk(extent, from);
+    Part part = parts.get(chunk);
+    if (part == null) {
+      return Optional.empty();
+    }
+    ByteBuffer bytes = part.bytes(extent.getHoldersList());
+    Frame frame = part.answer;
+    if (frame == null || !loanPermits.tryAcquire()) {
+      return Optional.empty();
+    }
+    parts.remove(chunk);
+    held.decrementAndGet();
+    AtomicBoolean returned = new AtomicBoolean();
+    return Optional.of(
+        new BufferPool.Lease(
+            bytes.slice(from - chunk.from, chunk.to - from),
+            () -> {
+              if (returned.compareAndSet(false, true)) {
+                frame.close();
+                readAheadPermits.release();
+                loanPermits.release();
+              }
+            }));
   }
 
   /** Forgets everything: the reader went elsewhere. */

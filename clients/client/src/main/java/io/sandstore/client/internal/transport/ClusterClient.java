@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.transport;
 
 import io.sandstore.client.ClientConfig;
+import io.sandstore.client.internal.transport.ReplicaSelector.Route;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Crc32c;
@@ -20,6 +21,7 @@ import io.sandstore.wire.Ask;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.HeaderOrBuilder;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.NewExtent;
@@ -38,7 +40,6 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
@@ -63,6 +64,8 @@ public final class ClusterClient implements Closeable {
   private final AtomicInteger level = new AtomicInteger();
   private final Routes routes;
   private final HedgeDelay hedges = new HedgeDelay();
+  private final ReplicaSelector replicas;
+  private final AtomicInteger readsInFlight = new AtomicInteger();
   private final AtomicLong turn = new AtomicLong();
   private final Readers readers;
   private final Transfers uploads;
@@ -84,6 +87,7 @@ public final class ClusterClient implements Closeable {
     this.clock = host.clock();
     this.timeout = config.timeout();
     this.routes = new Routes(host, config, this::hello);
+    this.replicas = new ReplicaSelector(routes, host.random(), turn);
     this.readers = new Readers(host);
     this.uploads = new Transfers(clock, config.timeout());
     this.downloads = new Transfers(clock, config.timeout());
@@ -322,7 +326,7 @@ public final class ClusterClient implements Closeable {
    */
   public Frame fetch(ReadBlock part, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
-    Frame answer = fetched(part, holders, deadline);
+    Frame answer = fetched(request(part), route(holders), holders, deadline);
     if (asked(answer, part).remaining() != part.getLength()) {
       answer.close();
       throw new PosixException(Errno.EIO, "short read of block " + part.getBlock());
@@ -357,23 +361,26 @@ public final class ClusterClient implements Closeable {
     return Readers.preferredReplicas(routes.peers(), block, holders);
   }
 
-  /** Returns the replica whose turn it is, which is a healthy one if there is any. */
-  public RpcClient replica(List<String> holders) {
-    routes.seek();
-    return holder(holders, Optional.empty());
+  /** Returns the connection on which a read that the caller waits for should start. */
+  public Route route(List<String> holders) {
+    return readsInFlight.get() == 0 ? replicas.inSeries(holders) : replicas.inTurn(holders);
   }
 
-  /** Reads ranges from a node, or from another if that one fails. The caller closes the reply. */
-  public Frame fetch(ReadRanges ranges, RpcClient node, Deadline deadline)
+  /**
+   * Reads ranges from a node, and from another of {@code holders} if that one is slow or fails. The
+   * caller closes the reply.
+   */
+  public Frame fetch(ReadRanges ranges, Route first, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
-    Header.Builder request = Header.newBuilder().setReadRanges(ranges);
-    return downloads.run(
-        requestedBytes(request),
-        deadline,
-        limit -> call(request, Frame.NO_PAYLOAD, limit, node, true));
+    Header request = Header.newBuilder().setReadRanges(ranges).build();
+    return fetched(request, first, holders, deadline);
   }
 
-  private static int requestedBytes(Header.Builder request) {
+  private static Header request(ReadBlock part) {
+    return Header.newBuilder().setReadBlock(part).build();
+  }
+
+  private static int requestedBytes(HeaderOrBuilder request) {
     return request.hasReadRanges()
         ? request.getReadRanges().getRangesList().stream().mapToInt(ReadBlock::getLength).sum()
         : request.getReadBlock().getLength();
@@ -383,7 +390,7 @@ public final class ClusterClient implements Closeable {
   public int checksum(ReadBlock range, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
     try (Frame answer =
-        fromAny(range.toBuilder().setChecksumOnly(true).build(), holders, deadline)) {
+        fromAny(request(range.toBuilder().setChecksumOnly(true).build()), holders, deadline)) {
       ReadBlockReply reply = answer.header().getReadBlockReply();
       return reply.hasRangeCrc()
           ? reply.getRangeCrc()
@@ -391,63 +398,76 @@ public final class ClusterClient implements Closeable {
     }
   }
 
-  private Frame fetched(ReadBlock part, List<String> holders, Deadline deadline)
+  private Frame fetched(Header read, Route first, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
     long since = clock.nanos();
     Duration limit = deadline.left();
+    readsInFlight.incrementAndGet();
     try {
-      return downloads.run(part.getLength(), deadline, putOff -> hedged(part, holders, putOff));
+      return downloads.run(
+          requestedBytes(read), deadline, putOff -> hedged(read, first, holders, putOff));
     } catch (PosixException e) {
       if (e.errno() != Errno.EAGAIN && e.errno() != Errno.MISMATCH) {
         throw e;
       }
       // Who waits for a holder to come back takes no room on the link.
-      return fromAny(part, holders, downloads.withoutProgress(since, limit));
+      return fromAny(read, holders, downloads.withoutProgress(since, limit));
+    } finally {
+      readsInFlight.decrementAndGet();
     }
   }
 
-  private Frame hedged(ReadBlock part, List<String> holders, Deadline deadline)
+  private Frame hedged(Header read, Route first, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
     long begin = clock.nanos();
     try {
-      return await(begin(part, holders, deadline), holders);
+      return await(begin(read, first, deadline), holders);
     } catch (PosixException e) {
-      throw e;
+      throw isTransient(e.errno())
+          ? new PosixException(Errno.EAGAIN, String.valueOf(e.getMessage()))
+          : e;
     } catch (DamagedException e) {
-      return fromAny(part.toBuilder().clearUnchecked().build(), holders, deadline);
+      return fromAny(verifiedByNode(read), holders, deadline);
     } catch (IOException e) {
       if (clock.nanos() - begin < ATTEMPT_LIMIT.toNanos() && !deadline.passed()) {
         throw new PosixException(Errno.EAGAIN, String.valueOf(e.getMessage())); // gone, not slow
       }
-      return fromAny(part, holders, deadline);
+      return fromAny(read, holders, deadline);
     }
   }
 
+  private static Header verifiedByNode(Header read) {
+    return read.hasReadBlock()
+        ? request(read.getReadBlock().toBuilder().clearUnchecked().build())
+        : read;
+  }
+
   /** Of one node after the other. */
-  private Frame fromAny(ReadBlock part, List<String> holders, Deadline deadline)
+  private Frame fromAny(Header read, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
-    Header.Builder again = Header.newBuilder().setReadBlock(part);
     try {
-      return call(again, Frame.NO_PAYLOAD, deadline, holder(holders, Optional.empty()), true);
+      return call(
+          read.toBuilder(), Frame.NO_PAYLOAD, deadline, replicas.inTurn(holders).peer(), true);
     } catch (DamagedException e) {
-      again.getReadBlockBuilder().clearUnchecked();
-      return call(again, Frame.NO_PAYLOAD, deadline, holder(holders, Optional.empty()), true);
+      Header.Builder again = verifiedByNode(read).toBuilder();
+      return call(again, Frame.NO_PAYLOAD, deadline, replicas.inTurn(holders).peer(), true);
     }
   }
 
   /** Asks for a part of a block, to be waited for later; if it fails: {@link #fetch}. */
   public HedgedRead begin(ReadBlock part, List<String> holders, Deadline deadline) {
-    routes.seek();
-    RpcClient first = holder(holders, Optional.empty());
-    Deadline limit = clock.deadline(deadline.leftAtMost(downloads.patience(part.getLength())));
-    return new HedgedRead(host, hedges, downloads, part, first, limit);
+    return begin(request(part), replicas.inTurn(holders), deadline);
+  }
+
+  private HedgedRead begin(Header read, Route first, Deadline deadline) {
+    Deadline limit = clock.deadline(deadline.leftAtMost(downloads.patience(requestedBytes(read))));
+    return new HedgedRead(host, hedges, downloads, read, first, limit);
   }
 
   /** Waits for a part that was asked for; if it is late, asks another holder, too. */
   public Frame await(HedgedRead begun, List<String> holders)
       throws IOException, InterruptedException {
-    return begun.await(
-        first -> Optional.of(holder(holders, Optional.of(first))).filter(other -> other != first));
+    return begun.await(first -> replicas.other(holders, first));
   }
 
   /** The bytes of an answer that were asked for: it may hold whole chunks around them. */
@@ -457,31 +477,6 @@ public final class ClusterClient implements Closeable {
     int before = chunkBytes == 0 ? 0 : part.getOffset() % chunkBytes;
     int from = Math.min(before, payload.remaining());
     return payload.slice(from, Math.min(part.getLength(), payload.remaining() - from));
-  }
-
-  /** The node to ask for a block, in turns among those that are equally good. */
-  private RpcClient holder(List<String> holders, Optional<RpcClient> not) {
-    routes.expect(holders);
-    List<RpcClient> peers = routes.peers();
-    int start = (int) Math.floorMod(turn.getAndIncrement(), (long) peers.size());
-    RpcClient best = peers.get(start);
-    int bestRank = Integer.MAX_VALUE;
-    for (int i = 0; i < peers.size(); i++) {
-      RpcClient candidate = peers.get((start + i) % peers.size());
-      int rank = rank(candidate, holders) + (not.isPresent() && not.get() == candidate ? 8 : 0);
-      if (rank < bestRank) {
-        best = candidate;
-        bestRank = rank;
-      }
-    }
-    return best;
-  }
-
-  /** Holders first, then those that fetch it, then strangers; the suspect behind all of them. */
-  private static int rank(RpcClient peer, List<String> holders) {
-    HelloReply greeting = peer.greeting();
-    int rank = greeting == null ? 2 : holders.contains(greeting.getName()) ? 0 : 1;
-    return rank + (peer.isSuspect() ? 4 : 0);
   }
 
   /**

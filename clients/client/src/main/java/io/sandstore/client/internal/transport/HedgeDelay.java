@@ -27,11 +27,17 @@ final class HedgeDelay {
 
   private final long[] latencies = new long[REMEMBERED];
   private long answers;
+
+  /** The number of {@link #latencies} above {@link #SHORTEST}. */
+  private int slow;
+
   private int credit = BURST * REQUESTS_PER_HEDGE;
 
   /** A request was answered, this long after it was sent. */
   synchronized void answered(long nanos) {
-    latencies[(int) (answers++ % REMEMBERED)] = nanos;
+    int slot = (int) (answers++ % REMEMBERED);
+    slow += (nanos > SHORTEST.toNanos() ? 1 : 0) - (latencies[slot] > SHORTEST.toNanos() ? 1 : 0);
+    latencies[slot] = nanos;
     credit = Math.min(credit + 1, BURST * REQUESTS_PER_HEDGE);
   }
 
@@ -39,6 +45,9 @@ final class HedgeDelay {
     int known = (int) Math.min(answers, REMEMBERED);
     if (known < ENOUGH) {
       return UNTIL_KNOWN;
+    }
+    if (slow == 0) {
+      return SHORTEST; // Every read gets here, so the usual case does not sort.
     }
     long[] sorted = Arrays.copyOf(latencies, known);
     Arrays.sort(sorted);

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.transport;
 
+import io.sandstore.client.internal.transport.ReplicaSelector.Route;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
@@ -10,7 +11,6 @@ import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Header;
-import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,7 +23,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A part of a block that was asked of one holder. If that takes longer than usual, or fails, a
+ * A ReadBlock or ReadRanges request to one holder. If that takes longer than usual, or fails, a
  * second one is asked as well, and whoever answers first wins; a holder that was overtaken is
  * suspect from then on. One caller waits for it, once, or gives it up.
  */
@@ -32,7 +32,7 @@ public final class HedgedRead {
   private final Host host;
   private final HedgeDelay hedges;
   private final Transfers downloads;
-  private final ReadBlock part;
+  private final Header request;
   private final Deadline limit;
   private final Attempt first;
 
@@ -40,15 +40,15 @@ public final class HedgedRead {
       Host host,
       HedgeDelay hedges,
       Transfers downloads,
-      ReadBlock part,
-      RpcClient holder,
+      Header request,
+      Route route,
       Deadline limit) {
     this.host = host;
     this.hedges = hedges;
     this.downloads = downloads;
-    this.part = part;
+    this.request = request;
     this.limit = limit;
-    this.first = new Attempt(holder);
+    this.first = new Attempt(route);
   }
 
   /**
@@ -68,7 +68,7 @@ public final class HedgedRead {
         winner = first;
       } else {
         if (hedges.mayHedge()) {
-          other.apply(first.peer).ifPresent(second -> attempts.add(new Attempt(second)));
+          other.apply(first.peer).ifPresent(second -> attempts.add(new Attempt(Route.to(second))));
         }
         winner = firstToArrive(attempts);
         for (Attempt attempt : attempts) {
@@ -122,7 +122,9 @@ public final class HedgedRead {
     } catch (TimeoutException e) {
       downloads.attempted(first.begunNanos);
       attempts.forEach(attempt -> attempt.peer.failed());
-      throw new LostException("reading block " + part.getBlock() + " timed out on all replicas", e);
+      String what =
+          request.hasReadBlock() ? "block " + request.getReadBlock().getBlock() : "block ranges";
+      throw new LostException("reading " + what + " timed out on all replicas", e);
     }
   }
 
@@ -137,9 +139,9 @@ public final class HedgedRead {
     private RpcClient.@Nullable Call call;
     private boolean givenUp;
 
-    Attempt(RpcClient peer) {
-      this.peer = peer;
-      int lane = peer.bulkLane();
+    Attempt(Route route) {
+      this.peer = route.peer();
+      int lane = route.lane();
       if (peer.isOpen(lane)) {
         begin(lane);
       } else {
@@ -149,8 +151,7 @@ public final class HedgedRead {
 
     private void begin(int lane) {
       try {
-        Header.Builder request = Header.newBuilder().setReadBlock(part);
-        RpcClient.Call begun = peer.begin(lane, request, Frame.NO_PAYLOAD, limit);
+        RpcClient.Call begun = peer.begin(lane, request.toBuilder(), Frame.NO_PAYLOAD, limit);
         synchronized (this) {
           call = begun;
           if (givenUp) {

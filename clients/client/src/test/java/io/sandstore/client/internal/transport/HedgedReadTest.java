@@ -11,6 +11,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
+import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.ReadBlock;
 import java.nio.ByteBuffer;
@@ -64,9 +65,16 @@ class HedgedReadTest {
             (node.equals(winner) ? hedged : finished).await();
           }
         });
-    ReadBlock part = ReadBlock.newBuilder().setBlock(1).setLength(100).build();
+    Header read =
+        Header.newBuilder().setReadBlock(ReadBlock.newBuilder().setBlock(1).setLength(100)).build();
     Transfers downloads = new Transfers(host.clock(), LIMIT);
-    new HedgedRead(host, new HedgeDelay(), downloads, part, first, host.clock().deadline(LIMIT))
+    new HedgedRead(
+            host,
+            new HedgeDelay(),
+            downloads,
+            read,
+            ReplicaSelector.Route.to(first),
+            host.clock().deadline(LIMIT))
         .await(_ -> Optional.of(second))
         .close();
   }
