@@ -17,6 +17,7 @@ import io.sandstore.client.internal.session.AccessMode;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.writeback.WriteBackCache;
+import io.sandstore.host.BufferPool;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Errno;
@@ -27,6 +28,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -303,6 +305,20 @@ public final class SandFile implements Closeable {
     requireSameFile("read", lender);
     lender.guard.check("read through", Required.ANY);
     return lender.sharing.read(into, offset, () -> read(into, offset));
+  }
+
+  /**
+   * Reads from an offset in the range of {@link #willRead} without a copy. The caller must close
+   * the result soon: it is one of the client's receive buffers, of which a quarter may be on loan.
+   *
+   * @return at least one byte, and none beyond the range; empty if the caller must use {@link
+   *     #read(ByteBuffer, long)} for the next bytes
+   */
+  public Optional<BufferPool.Lease> borrow(long offset) throws IOException {
+    try (var _ = lock.hold()) {
+      guard.check("read", Required.READ);
+      return mode.writable() ? Optional.empty() : reader.borrow(offset);
+    }
   }
 
   /** Reads the file from offset 0 to its end. */

@@ -720,11 +720,13 @@ public final class SandstoreClient implements Closeable {
 
   private OpenFileTable.Factory fileFactory(LockKeeper lockKeeper, Semaphore readAheadPermits) {
     Clock clock = host.clock();
+    Semaphore loans = new Semaphore(readAheadPermits.availablePermits() / 2);
     return (caller, id, stat, mode, record) -> {
       long inode = stat.inode();
       var locks = new HandleLocks(host, cluster, session, caller, lockKeeper, inode, id, record);
       var layouts = new LayoutSource(clock, cache, caller, inode);
-      var ahead = new ReadAhead(clock, cluster, readAheadPermits, readCopyPermits, openFiles, id);
+      var ahead =
+          new ReadAhead(clock, cluster, readAheadPermits, readCopyPermits, loans, openFiles, id);
       var reader = new HandleReader(clock, cluster, level, layouts, ahead);
       var writer =
           new HandleWriter(
