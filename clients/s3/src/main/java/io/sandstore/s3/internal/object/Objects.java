@@ -271,14 +271,27 @@ public record Objects(
         file.willRead(range.start(), range.end());
       }
       while (left > 0) { // The client library reads ahead while a piece is being sent.
-        piece.clear().limit((int) Math.min(piece.capacity(), left));
-        if (file.read(piece, range.end() - left) <= 0) {
-          throw new IOException("the file was truncated during the read");
+        long offset = range.end() - left;
+        Optional<BufferPool.Lease> borrowed = file.borrow(offset);
+        try {
+          ByteBuffer bytes =
+              borrowed.isPresent() ? borrowed.get().buffer() : read(file, offset, left, piece);
+          left -= bytes.remaining();
+          pace.write(exchange.response(), left == 0, bytes);
+        } finally {
+          borrowed.ifPresent(BufferPool.Lease::close);
         }
-        left -= piece.flip().remaining();
-        pace.write(exchange.response(), left == 0, piece);
       }
     }
+  }
+
+  private static ByteBuffer read(SandFile file, long offset, long left, ByteBuffer piece)
+      throws IOException {
+    piece.clear().limit((int) Math.min(piece.capacity(), left));
+    if (file.read(piece, offset) <= 0) {
+      throw new IOException("the file was truncated during the read");
+    }
+    return piece.flip();
   }
 
   // --- Writing ---
