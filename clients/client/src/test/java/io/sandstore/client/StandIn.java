@@ -25,6 +25,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadBlockReply;
+import io.sandstore.wire.ReadRangesReply;
 import io.sandstore.wire.Write;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.Closeable;
@@ -72,6 +73,7 @@ public final class StandIn implements Closeable {
   private volatile int level;
   private volatile boolean onlyLengths;
   private volatile int extentsPerAnswer = 1000;
+  private volatile String withoutRanges = "";
   private volatile Before before = (node, request) -> {};
 
   public StandIn(int nodes) throws IOException {
@@ -99,6 +101,11 @@ public final class StandIn implements Closeable {
 
   public void before(Before todo) {
     before = todo;
+  }
+
+  /** Makes a node report the first range as missing. Responses to ReadRanges carry no data. */
+  public void lackRanges(String node) {
+    withoutRanges = node;
   }
 
   /** Forgets the bytes of blocks: for tests that write much and read nothing. */
@@ -313,6 +320,13 @@ public final class StandIn implements Closeable {
                         .setReadBlockReply(ReadBlockReply.getDefaultInstance())
                         .build(),
                     ByteBuffer.wrap(read(request.getReadBlock()))));
+        case READ_RANGES -> {
+          ReadRangesReply.Builder reply = ReadRangesReply.newBuilder();
+          if (name.equals(withoutRanges)) {
+            reply.addMissing(0);
+          }
+          yield Reply.of(Header.newBuilder().setReadRangesReply(reply));
+        }
         default -> Reply.of(Header.newBuilder().setDone(Done.getDefaultInstance()));
       };
     }

@@ -10,6 +10,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.time.Duration;
@@ -71,10 +72,18 @@ public final class HedgedRead {
           other.apply(first.peer).ifPresent(second -> attempts.add(new Attempt(Route.to(second))));
         }
         winner = firstToArrive(attempts);
+        if (winner != first && !first.arrival.isCompletedExceptionally()) {
+          Optional<Frame> complete = winner.completeAnswer();
+          if (complete.isPresent()) {
+            first.peer.failed();
+            return complete.get();
+          }
+          attempts.remove(winner);
+          winner = firstToArrive(attempts);
+        }
         for (Attempt attempt : attempts) {
           // The second replica started late, so losing the race says nothing about it.
-          if (attempt != winner
-              && (attempt == first || attempt.arrival.isCompletedExceptionally())) {
+          if (attempt.arrival.isCompletedExceptionally()) {
             attempt.peer.failed();
           }
         }
@@ -179,6 +188,22 @@ public final class HedgedRead {
 
     Frame answer() throws IOException, InterruptedException {
       return arrival.resultNow().await();
+    }
+
+    /** Returns empty if the node was busy, or lacks some of the ranges. */
+    Optional<Frame> completeAnswer() throws IOException, InterruptedException {
+      try {
+        Frame frame = answer();
+        if (frame.header().getReadRangesReply().getMissingCount() == 0) {
+          return Optional.of(frame);
+        }
+        frame.close();
+      } catch (PosixException e) {
+        if (e.errno() != Errno.EAGAIN) {
+          throw e;
+        }
+      }
+      return Optional.empty();
     }
 
     synchronized void giveUp() {

@@ -7,13 +7,17 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.StandIn;
+import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.ReadRanges;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -22,6 +26,8 @@ import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class HedgedReadTest {
 
@@ -67,16 +73,42 @@ class HedgedReadTest {
         });
     Header read =
         Header.newBuilder().setReadBlock(ReadBlock.newBuilder().setBlock(1).setLength(100)).build();
+    hedge(read).close();
+  }
+
+  private Frame hedge(Header read) throws Exception {
     Transfers downloads = new Transfers(host.clock(), LIMIT);
-    new HedgedRead(
+    return new HedgedRead(
             host,
             new HedgeDelay(),
             downloads,
             read,
             ReplicaSelector.Route.to(first),
             host.clock().deadline(LIMIT))
-        .await(_ -> Optional.of(second))
-        .close();
+        .await(_ -> Optional.of(second));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void hedgeToABusyNodeOrOneWithoutTheBlocksDoesNotWin(boolean busy) throws Exception {
+    cluster.lackRanges("node-1");
+    cluster.before(
+        (node, request) -> {
+          if (request.hasReadRanges() && node.equals("node-0")) {
+            hedged.await();
+            Thread.sleep(300); // Lets the hedge's response arrive first.
+          } else if (request.hasReadRanges()) {
+            hedged.countDown();
+            if (busy) {
+              throw new PosixException(Errno.EAGAIN, "no buffer is free");
+            }
+          }
+        });
+    try (Frame response =
+        hedge(Header.newBuilder().setReadRanges(ReadRanges.getDefaultInstance()).build())) {
+      assertThat(response.header().getReadRangesReply().getMissingList()).isEmpty();
+    }
+    assertThat(first.isSuspect()).isFalse();
   }
 
   @Test
