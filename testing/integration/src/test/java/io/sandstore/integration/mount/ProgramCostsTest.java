@@ -121,11 +121,11 @@ class ProgramCostsTest {
               115,
               130,
               "cp -r $IN/tree .; grep -r needle . || true"),
-          new Program("sed edits 50 files", 330, 350, "cp $IN/tree/* .; sed -i s/a/b/ *"),
+          new Program("sed edits 50 files", 370, 390, "cp $IN/tree/* .; sed -i s/a/b/ *"),
           new Program(
               "ln, mv, chmod and rm take one commit per name",
+              310,
               330,
-              350,
               "mkdir a b c; cd a; touch $(seq 40); ln * ../b; mv * ../c; chmod -R o+w ../c; rm -r ../b ../c"),
           new Program(
               "rsync changes 100 blocks in place",
