@@ -387,7 +387,6 @@ final class Operations implements FuseSession.Handler {
       }
       return Replies.attributes(attributes(stat, 0));
     }
-    unflushed.flush(request.node());
     if (size < 0) {
       throw new KernelException(KernelException.EINVAL, "invalid file size " + size);
     }
@@ -396,7 +395,7 @@ final class Operations implements FuseSession.Handler {
     } else {
       caller.inode(request.node()).access(SandstoreClient.WRITE);
     }
-    FileStat stat = caller.inode(request.node()).setattr(change, size);
+    FileStat stat = unflushed.resize(caller, request.node(), change, size);
     kernel.pages().truncated(stat.inode(), stat.size());
     return Replies.attributes(attributes(stat, 0));
   }

@@ -143,6 +143,29 @@ final class UnflushedWrites implements KernelPages.Overlay {
     return stat;
   }
 
+  /**
+   * Sets a file's size. Growth leaves unflushed writes in their buffer if they lie inside the file,
+   * because it neither affects nor exposes them.
+   */
+  FileStat resize(SandstoreClient caller, long inode, AttributeChange change, long size)
+      throws IOException {
+    if (!change.equals(AttributeChange.NONE) || !growsBeyondUnflushed(inode, size)) {
+      files.settle(inode, null);
+      return caller.inode(inode).setattr(change, size);
+    }
+    caller.inode(inode).setattr(change, size);
+    return over(inode, () -> inodes.stat(inode)).stat();
+  }
+
+  private boolean growsBeyondUnflushed(long inode, long size) throws IOException {
+    if (writesBack || !files.hasUnflushed(inode)) {
+      return false;
+    }
+    InodeCache.Inode committed = inodes.stat(inode);
+    long committedSize = committed.stat().size();
+    return size > committedSize && over(inode, () -> committed).stat().size() == committedSize;
+  }
+
   /** Rethrows an error unless it concerns only this handle. That is for its own program to hear. */
   private static void requireFaultOf(OpenFile writer, IOException e) throws IOException {
     Errno errno = e instanceof PosixException posix ? posix.errno() : Errno.EIO;

@@ -1,6 +1,7 @@
 package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
@@ -111,6 +112,92 @@ class SharedBufferTest {
           first.write(bytes(4), 0);
           assertThat(first.force()).isTrue();
           assertThat(other.readAll("/f")).containsExactly(4, 2, 3);
+        });
+  }
+
+  @Test
+  void readBeforeUnflushedAppendsDoesNotCommitThem() throws Exception {
+    run(
+        () -> {
+          SimulatedKernel.File log = first.again(APPEND);
+          log.write(bytes(1, 2), 0);
+          assertThat(log.force()).isTrue();
+          log.write(bytes(3), 2);
+          assertThat(log.read(0, 2)).containsExactly(1, 2);
+          assertThat(second.read(1, 1)).containsExactly(2);
+          assertThat(commits).isOne();
+          assertThat(second.read(1, 9)).containsExactly(2, 3);
+          assertThat(commits).isEqualTo(2);
+        });
+  }
+
+  @Test
+  void appendThatWasReadKeepsItsOffsetWhenAnotherClientAppends() throws Exception {
+    run(
+        () -> {
+          SimulatedKernel.File log = first.again(APPEND);
+          log.write(bytes(1), 0);
+          assertThat(log.read(0, 9)).containsExactly(1);
+          try (SandFile remote =
+              other.open("/f", EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_APPEND), 0)) {
+            remote.write(ByteBuffer.wrap(bytes(2)));
+          }
+          assertThat(log.read(0, 9)).containsExactly(1, 2);
+        });
+  }
+
+  @Test
+  void growthLeavesWritesInsideTheFileInTheBuffer() throws Exception {
+    run(
+        () -> {
+          for (int i = 0; i < 6; i++) {
+            if (i % 2 == 0) {
+              first.truncate(i + 1);
+            } else {
+              first.extend(i, 1);
+            }
+            first.write(bytes(i + 1), i);
+          }
+          long mtime = second.truncateAndDate(7);
+          assertThat(second.read(0, 9)).containsExactly(1, 2, 3, 4, 5, 6, 0);
+          assertThat(commits).isZero();
+          assertThat(first.force()).isTrue();
+          assertThat(commits).isOne();
+          assertThat(other.readAll("/f")).containsExactly(1, 2, 3, 4, 5, 6, 0);
+          assertThat(other.stat("/f").mtimeMs()).isEqualTo(mtime);
+        });
+  }
+
+  /** Otherwise another client would see zeros in their place, or a mix of old and new contents. */
+  @Test
+  void writesAreCommittedBeforeAShrinkOrAGrowthThatCoversThem() throws Exception {
+    run(
+        () -> {
+          first.write(bytes(1), 0);
+          first.truncate(2);
+          assertThat(other.readAll("/f")).containsExactly(1, 0);
+          first.write(bytes(3), 2);
+          first.extend(0, 4);
+          assertThat(other.readAll("/f")).containsExactly(1, 0, 3, 0);
+          first.write(bytes(4), 0);
+          first.truncate(1);
+          assertThat(other.readAll("/f")).containsExactly(4);
+        });
+  }
+
+  @Test
+  void growthBeyondAQuotaFailsAloneAndLosesNoWrite() throws Exception {
+    run(
+        () -> {
+          other.mkdir("/small", 0777);
+          other.rename("/f", "/small/f");
+          new Quotas(other).setForDirectory("/small", 100_000, 10);
+          first.truncate(1);
+          first.write(bytes(1), 0);
+          assertThatThrownBy(() -> first.truncate(1 << 20)).isInstanceOf(IOException.class);
+          assertThatThrownBy(() -> first.extend(0, 1 << 20)).isInstanceOf(IOException.class);
+          assertThat(first.force()).isTrue();
+          assertThat(other.readAll("/small/f")).containsExactly(1);
         });
   }
 

@@ -291,6 +291,11 @@ final class SimulatedKernel {
       close(other);
     }
 
+    /** fallocate(2) on this descriptor. */
+    void extend(int at, int length) throws IOException {
+      done(43, node, 32, to -> to.putLong(handle).putLong(at).putLong(length));
+    }
+
     @Override
     public void copy(int from, int to, int length) throws IOException {
       long other = open();
@@ -322,6 +327,16 @@ final class SimulatedKernel {
     public long size() throws IOException {
       flush(); // what the program starts closes its copy
       return statSize();
+    }
+
+    /** Returns the modification time that ftruncate(2) reports, in milliseconds. */
+    long truncateAndDate(int length) throws IOException {
+      return mtime(
+          done(4, node, 88, to -> to.putInt(8 | 64).putLong(8, handle).putLong(16, length)));
+    }
+
+    private static long mtime(ByteBuffer attributes) {
+      return attributes.getLong(48) * 1000 + attributes.getInt(68) / 1_000_000;
     }
 
     long statSize() throws IOException {

@@ -142,9 +142,18 @@ class ProgramCostsTest {
               """),
           new Program(
               "a file grows by ftruncate before each write",
-              105,
-              120,
-              "perl -e 'open F, q(>f); for (1..50) { truncate F, 4096 * $_; syswrite F, q(x) x 4096 }'"));
+              65,
+              80,
+              "perl -e 'open F, q(>f); for (1..50) { truncate F, 4096 * $_; syswrite F, q(x) x 4096 }'"),
+          new Program(
+              "a log-structured store reads an old record after each append",
+              15,
+              330,
+              """
+              cp $IN/old log
+              perl -e 'open F, q(+>>log); for (1..300) {
+                syswrite F, q(x) x 100; sysseek F, 10000 * $_, 0; sysread F, $b, 100 or die }'
+              """));
 
   @TempDir static Path directory;
   private static MountedCluster cluster;

@@ -12,9 +12,9 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Sends the commands of an open file other than writes. Each follows the handle's buffered writes,
- * and fails if the session that holds the handle's locks has expired. {@code SandFile} documents
- * them. The caller must hold the file's lock.
+ * Sends the commands of an open file other than writes. Each follows the buffered writes that it
+ * could affect, and fails if the session that holds the handle's locks has expired. {@code
+ * SandFile} documents them. The caller must hold the file's lock.
  */
 public record HandleCommands(
     MetadataClient metadata,
@@ -68,7 +68,9 @@ public record HandleCommands(
 
   public void allocate(long offset, long length, Allocate.How how, boolean keepSize)
       throws IOException {
-    writer.flush();
+    if (how != Allocate.How.EXTEND || !mayGrowWithoutFlush()) {
+      writer.flush();
+    }
     Allocate.Builder op =
         Allocate.newBuilder()
             .setInode(inode)
@@ -77,6 +79,15 @@ public record HandleCommands(
             .setHow(how)
             .setKeepSize(keepSize);
     changeLayout(Command.newBuilder().setAllocate(op));
+  }
+
+  /** Programs that preallocate as they write would otherwise commit twice per step. */
+  private boolean mayGrowWithoutFlush() throws IOException {
+    return writer.isDirty()
+        && layouts
+            .leasedStat()
+            .filter(file -> writer.commutesWithGrowthFrom(file.size()))
+            .isPresent();
   }
 
   private Outcome changeLayout(Command.Builder command) throws IOException {

@@ -279,6 +279,11 @@ public final class HandleWriter {
     return buffer;
   }
 
+  /** Returns true if a file of this size may grow before the unflushed writes are committed. */
+  boolean commutesWithGrowthFrom(long size) {
+    return !append && !committer.writesBack() && !hasFailed() && unflushedEnd() <= size;
+  }
+
   /** Returns the offset after the highest unflushed byte, or 0. Not valid with O_APPEND. */
   long unflushedEnd() {
     DirtyRanges current = buffer;

@@ -206,9 +206,14 @@ public final class LayoutSource {
 
   /** Returns the file's current attributes. */
   public FileStat stat() throws IOException {
-    Lookup.Builder op = Lookup.newBuilder().setInode(inode);
-    Optional<Answer> cached = metadata.cached(Query.newBuilder().setLookup(op).build());
-    return cached.isPresent() ? FromWire.stat(cached.get().getAttributes()) : metadata.lookup(op);
+    Optional<FileStat> cached = leasedStat();
+    return cached.isPresent() ? cached.get() : metadata.lookup(Lookup.newBuilder().setInode(inode));
+  }
+
+  /** Returns the file's current attributes if they are cached. Sends no request. */
+  Optional<FileStat> leasedStat() throws IOException {
+    Query query = Query.newBuilder().setLookup(Lookup.newBuilder().setInode(inode)).build();
+    return metadata.cached(query).map(answer -> FromWire.stat(answer.getAttributes()));
   }
 
   /** Returns true if a lease shows that the file still has this {@link CachedInode#version}. */

@@ -38,6 +38,12 @@ public final class UnflushedView {
     if (wanted == 0 || !writer.isDirty()) {
       return reader.read(into, offset);
     }
+    if (append && endsBeforeAppends(offset, wanted)) {
+      int count = reader.read(into, offset);
+      if (count > 0) { // Otherwise another client has just shortened the file.
+        return count;
+      }
+    }
     int start = into.position();
     DirtyRanges buffer = writer.bufferOver(offset, wanted);
     if (buffer != null && buffer.covers(offset, wanted)) {
@@ -54,6 +60,10 @@ public final class UnflushedView {
       buffer.copyTo(into.slice(start, count), offset);
     }
     return count == 0 ? -1 : count;
+  }
+
+  private boolean endsBeforeAppends(long offset, int length) throws IOException {
+    return layouts.leasedStat().filter(file -> offset + length <= file.size()).isPresent();
   }
 
   /** Returns the length of a read, which must not overflow its offset. */
