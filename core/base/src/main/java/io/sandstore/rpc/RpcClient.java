@@ -307,6 +307,11 @@ public final class RpcClient implements Closeable {
     }
   }
 
+  /** Closes the connection of one lane. Its next call dials again. */
+  public void drop(int lane) {
+    lanes[lane].drop();
+  }
+
   @Override
   public void close() {
     closed.complete(true);

@@ -172,7 +172,8 @@ public final class QueuedTraffic implements Closeable {
       Deadline limit = host.clock().deadline(PING_LIMIT);
       peer.call(RpcClient.LOG, question, Frame.NO_PAYLOAD, limit).close();
     } catch (LostException e) {
-      peer.drop();
+      // A stalled disk can block this connection alone. Peers.watch checks the others.
+      peer.drop(RpcClient.LOG);
     }
   }
 
