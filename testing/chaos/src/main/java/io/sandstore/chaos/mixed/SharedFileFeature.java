@@ -4,7 +4,9 @@ import com.google.protobuf.ByteString;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.testkit.FileExerciser;
+import java.io.Closeable;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -15,7 +17,10 @@ import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.Optional;
 
-/** Runs {@link FileExerciser} on a file that both mounts keep open and mapped, and use in turns. */
+/**
+ * Runs {@link FileExerciser} on a file that both mounts keep open and mapped, and use in turns. On
+ * each mount, two descriptors write in turns and a third one reads through the page cache.
+ */
 final class SharedFileFeature implements Feature {
 
   @Override
@@ -34,12 +39,12 @@ final class SharedFileFeature implements Feature {
     admin.put(World.SCRATCH, ByteString.EMPTY);
     admin.chmod(World.SCRATCH, 0666);
     admin.truncate(World.SCRATCH, FileExerciser.MOST);
-    try (FileChannel first = open(world.clients.mount.local(World.SCRATCH));
-        FileChannel second = open(world.clients.writeBack.local(World.SCRATCH));
+    try (Arena arena = Arena.ofConfined();
+        Side first = new Side(world.clients.mount.local(World.SCRATCH), arena);
+        Side second = new Side(world.clients.writeBack.local(World.SCRATCH), arena);
         FileChannel bounce = open(world.deployment.directory.resolve("bounce"));
-        SandFile direct = world.admin().open(World.SCRATCH, EnumSet.of(OpenFlag.O_RDWR), 0);
-        Arena arena = Arena.ofConfined()) {
-      Shared file = new Shared(Side.map(first, arena), Side.map(second, arena), direct, bounce);
+        SandFile direct = world.admin().open(World.SCRATCH, EnumSet.of(OpenFlag.O_RDWR), 0)) {
+      Shared file = new Shared(first, second, direct, bounce);
       direct.truncate(0);
       FileExerciser exerciser = new FileExerciser(file, world.random.nextLong(), false);
       while (exerciser.done() < 120) {
@@ -62,9 +67,26 @@ final class SharedFileFeature implements Feature {
         path, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
   }
 
-  private record Side(FileChannel file, MemorySegment memory) {
-    static Side map(FileChannel file, Arena arena) throws IOException {
-      return new Side(file, file.map(FileChannel.MapMode.READ_WRITE, 0, FileExerciser.MOST, arena));
+  /** The descriptors and the mapping on one mount. */
+  private static final class Side implements Closeable {
+    final FileChannel file;
+    final RandomAccessFile otherWriter;
+    final FileChannel reader;
+    final MemorySegment memory;
+
+    Side(Path path, Arena arena) throws IOException {
+      file = open(path);
+      otherWriter = new RandomAccessFile(path.toFile(), "rw");
+      reader = FileChannel.open(path);
+      memory = file.map(FileChannel.MapMode.READ_WRITE, 0, FileExerciser.MOST, arena);
+    }
+
+    @Override
+    public void close() throws IOException {
+      try (file;
+          otherWriter) {
+        reader.close();
+      }
     }
   }
 
@@ -84,12 +106,13 @@ final class SharedFileFeature implements Feature {
 
     @Override
     public void write(byte[] data, int at) throws IOException {
-      MountClient.writeFully(active.file.position(at), ByteBuffer.wrap(data));
+      FileChannel writer = at % 2 == 0 ? active.file : active.otherWriter.getChannel();
+      MountClient.writeFully(writer.position(at), ByteBuffer.wrap(data));
     }
 
     @Override
     public byte[] read(int at, int length) throws IOException {
-      return read(active.file, at, length);
+      return read(at % 2 == 0 ? active.file : active.reader, at, length);
     }
 
     private static byte[] read(FileChannel file, int at, int length) throws IOException {
@@ -104,6 +127,10 @@ final class SharedFileFeature implements Feature {
 
     @Override
     public void allocate(int mode, int at, int length) throws IOException {
+      if (mode == 0 && at + length > size()) {
+        active.otherWriter.setLength(at + length);
+        return;
+      }
       force();
       switch (mode) {
         case 0 -> direct.allocate(at, length, false);
@@ -122,7 +149,7 @@ final class SharedFileFeature implements Feature {
     @Override
     public Optional<byte[]> map(byte[] data, int at) throws IOException {
       // A mapping is current after a read.
-      read(at, 1);
+      read(active.file, at, 1);
       // Only the kernel touches it: a page fault that hangs in Java code would stop the whole JVM.
       MemorySegment range = active.memory.asSlice(at, data.length);
       byte[] before;
