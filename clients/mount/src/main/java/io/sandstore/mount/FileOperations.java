@@ -340,10 +340,11 @@ final class FileOperations {
     int mode = request.nextInt();
     boolean keepSize = (mode & Fuse.FALLOC_KEEP_SIZE) != 0;
     files.settle(file.inode(), file);
+    SandFile target = file.afterOther();
     switch (mode & ~Fuse.FALLOC_KEEP_SIZE) {
-      case 0 -> file.file().allocate(offset, length, keepSize);
-      case Fuse.FALLOC_PUNCH_HOLE -> file.file().punchHole(offset, length);
-      case Fuse.FALLOC_ZERO_RANGE -> file.file().zeroRange(offset, length, keepSize);
+      case 0 -> target.allocate(offset, length, keepSize);
+      case Fuse.FALLOC_PUNCH_HOLE -> target.punchHole(offset, length);
+      case Fuse.FALLOC_ZERO_RANGE -> target.zeroRange(offset, length, keepSize);
       default ->
           throw new KernelException(
               KernelException.EOPNOTSUPP, "unsupported fallocate mode " + mode);
@@ -359,8 +360,8 @@ final class FileOperations {
     files.settle(file.inode(), file);
     return Replies.number(
         switch (whence) {
-          case Fuse.SEEK_DATA -> file.file().seekData(offset);
-          case Fuse.SEEK_HOLE -> file.file().seekHole(offset);
+          case Fuse.SEEK_DATA -> file.afterOther().seekData(offset);
+          case Fuse.SEEK_HOLE -> file.afterOther().seekHole(offset);
           default ->
               throw new KernelException(
                   KernelException.EINVAL, "unsupported lseek whence " + whence);

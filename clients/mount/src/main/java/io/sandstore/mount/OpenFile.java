@@ -155,7 +155,7 @@ final class OpenFile {
   }
 
   void write(ByteBuffer from, long offset, boolean append) throws IOException {
-    SandFile to = append == appends ? file : other(append);
+    SandFile to = append == appends ? afterOther() : other(append);
     int bytes = from.remaining();
     try {
       to.write(from, offset);
@@ -213,6 +213,12 @@ final class OpenFile {
       }
       at += count;
     }
+  }
+
+  /** Returns {@link #file} for a call that must follow all writes of this descriptor. */
+  SandFile afterOther() throws IOException {
+    flushOther();
+    return file;
   }
 
   private void flushOther() throws IOException {

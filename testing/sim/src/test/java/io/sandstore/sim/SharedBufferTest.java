@@ -116,6 +116,29 @@ class SharedBufferTest {
   }
 
   @Test
+  void writeFollowsTheAppendsOfADescriptorWhoseFlagHasChanged() throws Exception {
+    run(
+        () -> {
+          first.withFlags(APPEND).write(bytes(1, 2), 0);
+          first.write(bytes(3), 0);
+          assertThat(first.force()).isTrue();
+          assertThat(other.readAll("/f")).containsExactly(3, 2);
+        });
+  }
+
+  @Test
+  void fallocateAndSeekFollowTheAppendsOfADescriptorWhoseFlagHasChanged() throws Exception {
+    run(
+        () -> {
+          first.withFlags(APPEND).write(bytes(1), 0);
+          first.extend(0, 2);
+          assertThat(first.read(0, 9)).containsExactly(1, 0);
+          first.withFlags(APPEND).write(bytes(2), 2);
+          assertThat(first.seekHole(2)).isEqualTo(3);
+        });
+  }
+
+  @Test
   void readBeforeUnflushedAppendsDoesNotCommitThem() throws Exception {
     run(
         () -> {

@@ -226,6 +226,16 @@ final class SimulatedKernel {
       return new File(node, how, open(how));
     }
 
+    /** The same descriptor after fcntl(2) has changed its flags. */
+    File withFlags(int how) {
+      return new File(node, how, handle);
+    }
+
+    /** lseek(2) with SEEK_HOLE. */
+    long seekHole(int at) throws IOException {
+      return done(46, node, 24, to -> to.putLong(handle).putLong(at).putInt(4)).getLong(0);
+    }
+
     /** Closes one copy of the descriptor. Returns false if that reports a loss. */
     boolean flush() throws IOException {
       return ask(25, node, 24, to -> to.putLong(handle)).error == 0;
