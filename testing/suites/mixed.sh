@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Thirty minutes of the mixed test, on eight random seeds that cover all of its profiles.
+# The mixed test on eight random seeds that cover all of its profiles (MINUTES=24, without the starts of the clusters).
 # Needs: root ip unshare gcc etcd
 . testing/suites/lib.sh
 
-make mixed MINUTES=30 SEEDS=8
+make mixed MINUTES="${MINUTES:-24}" SEEDS=8
