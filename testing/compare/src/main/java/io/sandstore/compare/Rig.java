@@ -223,7 +223,7 @@ final class Rig implements AutoCloseable {
     builder
         .environment()
         .keySet()
-        .removeIf(name -> name.matches("(AWS|CEPH|MINIO|SANDSTORE|WEED)_.*"));
+        .removeIf(name -> name.matches("(AWS|CEPH|MINIO|SANDSTORE|WEED)_(?!SOCKET_DIR$).*"));
     return builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
   }
 
