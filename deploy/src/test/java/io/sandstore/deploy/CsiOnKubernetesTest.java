@@ -35,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(PodsOnFailure.class)
 class CsiOnKubernetesTest {
   private static final Duration LIMIT = Duration.ofMinutes(8);
+  private static final int NODE_UID = 10001;
   private static final String SHARED = "/.csi/volumes/shared";
   private static final String CLAIM = "persistentVolumeClaim: {claimName: shared}";
   private static final String POD =
@@ -65,12 +66,15 @@ class CsiOnKubernetesTest {
   void install() throws Exception {
     here.make("k8s-build").succeeds();
     String image = Files.readString(here.checkout().resolve("target/k8s/raft.image")).strip();
+    Path sockets = Files.createDirectory(temporary.resolve("sockets"));
+    Files.setAttribute(sockets, "unix:uid", NODE_UID);
     helm(
             "install",
             "store",
             ChartTest.CHART,
             "--set=image=" + image,
             "--set=csi.enabled=true,csi.kubeletDir=" + kubeletDirectory(),
+            "--set=socketVolume.hostPath.path=" + sockets,
             "--wait",
             "--wait-for-jobs",
             "--timeout=6m")
@@ -187,6 +191,9 @@ class CsiOnKubernetesTest {
     assertThat(output("a", "cat /data/both")).isEqualTo("a\nb");
     assertThat(output("reader", "cat /data/both")).isEqualTo("a\nb");
     exec("reader", "rm /data/both").fails("Read-only file system");
+    assertThat(here.kubectl("exec", "daemonset/sandstore-csi-mount", "--", "cat", "/proc/net/unix"))
+        .as("the mount's connections")
+        .contains("/run/sandstore/nodes/");
   }
 
   @Test
