@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# git, rsync, SQLite, PostgreSQL and Maven on a mount, and the commits and requests of 15 programs.
+# git, rsync, SQLite, PostgreSQL and Maven on a mount, and the commits and requests of 25 programs.
 # Needs: root git rsync sqlite3 pgbench gcc perl zip unzip mkfs.ext4
 . testing/suites/lib.sh
 

@@ -191,6 +191,8 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
             "SANDSTORE_HTTP=" + address(NODES + node),
             "SANDSTORE_DATA_DIR=" + name,
             "SANDSTORE_CERTS=certs/" + name,
+            // One node has a Unix socket, so that both the local and the TLS path are recorded.
+            "SANDSTORE_SOCKET_DIR=" + (node == 0 ? "sockets" : ""),
             "SANDSTORE_RESERVE_MB=128"));
   }
 }
