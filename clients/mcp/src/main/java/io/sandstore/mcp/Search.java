@@ -3,7 +3,6 @@ package io.sandstore.mcp;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.text.internal.Wildcards;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Iterator;
@@ -20,7 +19,7 @@ final class Search {
 
   private final Cluster cluster;
   private final String top;
-  private final String glob;
+  private final Glob glob;
   private final Pattern text;
   private final Page page;
   private int skippedFiles;
@@ -33,7 +32,11 @@ final class Search {
             + " while there is a next_cursor, even after an empty page.",
         arguments -> new Search(cluster, arguments).run(Page.position(arguments)),
         Parameter.text("path", "Directory or file (default: the root)").optional(),
-        Parameter.text("name", "Pattern for the file name, with * and ?, such as *.py").optional(),
+        Parameter.text(
+                "name",
+                "Pattern with *, ? and {a,b} for the file name, such as *.{py,java}, or with / and"
+                    + " ** for the relative path, such as src/**/*.py. Brackets are literal")
+            .optional(),
         Parameter.text("text", "Literal text within one line; not a regular expression").optional(),
         Parameter.flag("ignore_case", "Ignore the case of text"),
         Page.LIMIT,
@@ -46,10 +49,7 @@ final class Search {
       throw Arguments.invalid(
           "argument text must be one line of at most " + TEXT_CHARS_MAX + " characters");
     }
-    this.glob = arguments.text("name");
-    if (glob.contains("/")) {
-      throw Arguments.invalid("argument name cannot contain '/': give the directory as path");
-    }
+    this.glob = new Glob(arguments.text("name"));
     this.cluster = cluster;
     this.top = cluster.resolve(arguments.text("path"));
     int flags = arguments.flag("ignore_case") ? Pattern.CASE_INSENSITIVE | Pattern.UNICODE_CASE : 0;
@@ -89,9 +89,9 @@ final class Search {
   private int examine(TreeWalker.Entry entry, int firstLine) throws IOException {
     String path = Cluster.child(top, entry.path());
     boolean isTop = entry.path().isEmpty() && entry.stat().isDirectory();
-    if (isTop
-        || (!glob.isEmpty()
-            && !Wildcards.matches(glob, path.substring(path.lastIndexOf('/') + 1)))) {
+    String relative =
+        entry.path().isEmpty() ? path.substring(path.lastIndexOf('/') + 1) : entry.path();
+    if (isTop || !glob.matches(relative)) {
       return 0;
     }
     ObjectNode hit = Json.object().put("path", entry.path());

@@ -43,7 +43,8 @@ final class WriteTools {
             "Replace text in a UTF-8 file of at most 4 MiB. Returns a plan first.",
             this::edit,
             Parameter.text("path", "File"),
-            Parameter.content("old_text", "Exact text, which must occur once"),
+            Parameter.content(
+                "old_text", "Exact text, which must occur once. In a CRLF file, LF matches CRLF"),
             Parameter.content("new_text", "Its replacement"),
             Parameter.flag("replace_all", "Replace every occurrence")),
         Tool.adding(
@@ -92,11 +93,16 @@ final class WriteTools {
         FileText.of(cluster, file.path())
             .orElseThrow(
                 () -> Arguments.invalid(file.describe() + " is not UTF-8 text of at most 4 MiB"));
+    LineEndings endings = LineEndings.of(text);
+    // With a CR in old_text the caller knows the line endings, and may want to change them.
+    if (endings.isOnlyCrlf() && !oldText.contains("\r")) {
+      oldText = LineEndings.toCrlf(oldText);
+      newText = LineEndings.toCrlf(newText);
+    }
     List<String> parts = new LiteralSplitter(oldText).split(text);
     long count = parts.size() - 1L;
     if (count == 0) {
-      throw Arguments.invalid(
-          "old_text does not occur in " + file.path() + ": read the file again");
+      throw notFound(oldText, file.path(), text, endings);
     }
     if (count > 1 && !arguments.flag("replace_all")) {
       throw Arguments.invalid(
@@ -116,6 +122,17 @@ final class WriteTools {
         String.join(newText, parts).getBytes(UTF_8),
         "Replace %s occurrence(s) in %s, starting at line %s."
             .formatted(count, file.describe(), line));
+  }
+
+  private static PosixException notFound(
+      String oldText, String path, String text, LineEndings endings) {
+    if (new LiteralSplitter(LineEndings.toLf(oldText)).split(LineEndings.toLf(text)).size() == 1) {
+      return Arguments.invalid("old_text does not occur in " + path + ": read the file again");
+    }
+    return Arguments.invalid(
+        ("old_text occurs in %s only with other line endings; the file has %d CRLF and %d LF lines:"
+                + " give each \\r\\n and \\n as read returns it, or edit one line at a time")
+            .formatted(path, endings.crlf(), endings.lf()));
   }
 
   private Observed writableFile(String path) throws IOException {

@@ -127,6 +127,43 @@ class McpToolsTest {
     assertThat(warned).isTrue();
   }
 
+  private static List<String> search(String path, String name) throws IOException {
+    return call("search", arguments("path", path, "name", name)).findValuesAsText("path");
+  }
+
+  @Test
+  void searchAcceptsAlternativesAndPathPatterns() throws IOException {
+    for (String file : List.of("a.py", "b.txt", "src/C.java", "src/deep/d.py")) {
+      create("glob/" + file, "");
+    }
+    assertThat(search("glob", "*.{py,java}"))
+        .containsExactly("a.py", "src/C.java", "src/deep/d.py");
+    assertThat(search("glob", "**/*.py")).containsExactly("a.py", "src/deep/d.py");
+    assertThat(search("glob", "src/*.{py,java}")).containsExactly("src/C.java");
+    assertThat(search("glob/a.py", "**/*.py")).containsExactly("");
+  }
+
+  @Test
+  void editWithLfTextKeepsTheLineEndingsOfACrlfFile() throws IOException {
+    create("crlf/f", "one\r\ntwo\r\nthree\r\n");
+    apply("edit", "path", "crlf/f", "old_text", "one\ntwo", "new_text", "1\n2");
+    apply("edit", "path", "crlf/f", "old_text", "three", "new_text", "3\n4");
+    assertThat(text("/work/crlf/f")).isEqualTo("1\r\n2\r\n3\r\n4\r\n");
+    apply("edit", "path", "crlf/f", "old_text", "2\r\n", "new_text", "2\n");
+    assertThat(text("/work/crlf/f")).isEqualTo("1\r\n2\n3\r\n4\r\n");
+  }
+
+  @Test
+  void editThatDiffersOnlyInLineEndingsNamesTheCause() throws IOException {
+    create("mixed/f", "one\r\ntwo\nthree\n");
+    for (String old : List.of("one\ntwo", "two\r\nthree")) {
+      assertThatThrownBy(
+              () -> call("edit", arguments("path", "mixed/f", "old_text", old, "new_text", "")))
+          .hasMessageContaining("only with other line endings")
+          .hasMessageContaining("1 CRLF and 2 LF");
+    }
+  }
+
   @Test
   void longListingIsPagedWithinTheLimitOfHosts() throws IOException {
     for (int i = 0; i < 60; i++) {
