@@ -494,7 +494,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
 
   /** Returns those of the given inodes that are unlinked and will be deleted unless retained. */
   public List<Long> orphansAmong(List<Long> inodes) {
-    return reading(n -> inodes.stream().filter(n::isKeptOrphan).toList());
+    return reading(n -> inodes.stream().filter(commands.effects.reaper()::needsRetaining).toList());
   }
 
   /** Returns the cluster's age, the monotonic time by which last use is recorded. */

@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.state.UnnamedTrees;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Credentials;
@@ -104,9 +105,17 @@ public final class Confined implements Access {
 
   /** An open file that was removed, and its directory as well, is left to its owner. */
   private boolean isOwnStray(Inode inode) {
-    return inode.links() == 0
-        && modes.owns(inode)
-        && namespace.tree.inodes.get(inode.parent()) == null;
+    return modes.owns(inode)
+        && ((inode.links() == 0 && namespace.tree.inodes.get(inode.parent()) == null)
+            || isInDeletedTree(inode));
+  }
+
+  private boolean isInDeletedTree(Inode file) {
+    UnnamedTrees unnamed = namespace.tree.unnamed;
+    return !unnamed.records.live.isEmpty()
+        && !file.isDirectory()
+        && namespace.linked.directories(file).stream()
+            .allMatch(directory -> unnamed.deletedAround(directory).isPresent());
   }
 
   /** What role and trees allow, whatever modes say. */

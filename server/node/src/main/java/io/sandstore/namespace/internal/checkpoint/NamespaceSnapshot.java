@@ -5,6 +5,7 @@ import io.sandstore.lock.internal.FileLocks;
 import io.sandstore.namespace.internal.effect.LockCommands;
 import io.sandstore.namespace.internal.state.LinkedFiles;
 import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.UnnamedTrees;
 import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
@@ -140,6 +141,15 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
         records(namespace.xattrs.values, NamespaceSnapshot::record),
         records(namespace.locks.files, NamespaceSnapshot::locks),
         records(namespace.linked.names, NamespaceSnapshot::linked),
+        records(
+            namespace.tree.unnamed.records,
+            (_, unnamed) -> SnapshotRecord.newBuilder().setUnnamedTree(unnamed).build()),
+        records(
+            namespace.tree.unnamed.copiedFiles,
+            (original, copy) ->
+                SnapshotRecord.newBuilder()
+                    .setCopiedFile(UnnamedTrees.toRecord(original, copy))
+                    .build()),
         records(namespace.copies, (_, copy) -> SnapshotRecord.newBuilder().setTree(copy).build()),
         records(
             namespace.quotas.records,

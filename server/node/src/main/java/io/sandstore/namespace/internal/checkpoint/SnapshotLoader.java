@@ -94,6 +94,7 @@ public final class SnapshotLoader {
     namespace.blocks.clear();
     namespace.sessions.clear();
     namespace.orphans.clear();
+    namespace.tree.unnamed.clear();
     namespace.xattrs.clear();
     namespace.locks.clear();
     namespace.accounts.all.clear();
@@ -316,6 +317,10 @@ public final class SnapshotLoader {
       }
       case LOCKS ->
           namespace.locks.load(record.getLocks().getInode(), LockCommands.of(record.getLocks()));
+      case UNNAMED_TREE ->
+          namespace.tree.unnamed.records.put(
+              record.getUnnamedTree().getRoot(), record.getUnnamedTree());
+      case COPIED_FILE -> namespace.tree.unnamed.load(record.getCopiedFile());
       case ACCOUNT -> namespace.accounts.keep(record.getAccount());
       case LINKED -> {
         LinkedRecord r = record.getLinked();

@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.command;
 
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeWalk;
@@ -93,6 +94,12 @@ public final class AffectedRows {
 
   long ofDeletedTree(Location top) {
     return sum(find(top), _ -> true, this::deleted);
+  }
+
+  /** As {@link #ofDeletedTree}, for a tree that goes as a whole. A large one is only detached. */
+  long ofDiscardedTree(Location top) {
+    boolean detaches = state.level.includes(FeatureLevel.RELEASE_0_4);
+    return detaches && TreeWalk.isLarge(tree, find(top)) ? 0 : ofDeletedTree(top);
   }
 
   long truncated(long id, Location location, long size) {

@@ -1,7 +1,9 @@
 package io.sandstore.namespace.internal.command;
 
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.Touched.Name;
+import io.sandstore.namespace.internal.effect.TreeReaper;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -11,7 +13,9 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.UnnamedTree;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 
 /** Collects the files and names that one command may change in the current state. */
@@ -68,10 +72,15 @@ final class CommandFootprint {
             });
   }
 
+  /** Adds a tree. One that is too large to list stands for the whole namespace. */
   void subtree(Location location) {
     try {
       Inode top = tree.find(location, true, Access.unchecked());
       wholeDirectory(top);
+      if (state.level.includes(FeatureLevel.RELEASE_0_4) && TreeWalk.isLarge(tree, top)) {
+        everything();
+        return;
+      }
       new TreeWalk(tree, Access.unchecked())
           .forEach(
               top,
@@ -83,7 +92,20 @@ final class CommandFootprint {
                 }
               });
     } catch (Refused refused) {
-      // The tree is missing or too large, so the command is refused as well.
+      // The tree is missing, or too large for this feature level, so the command is refused too.
+    }
+  }
+
+  /**
+   * Adds the files that the next step in deleted trees may change, and that clients can still
+   * reach. All such steps claim one name, which makes the primary run them one at a time.
+   */
+  void reaped(long unusedSinceMs) {
+    TreeReaper reaper = new TreeReaper(state);
+    List<UnnamedTree> due = reaper.due(unusedSinceMs);
+    if (!due.isEmpty()) {
+      changed.add(new Name(0, ""));
+      inodes.addAll(reaper.linkedFiles(due));
     }
   }
 

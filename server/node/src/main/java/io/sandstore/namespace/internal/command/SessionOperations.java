@@ -322,6 +322,11 @@ final class SessionOperations {
     }
 
     @Override
+    void footprint(CommandFootprint footprint) {
+      footprint.reaped(op.getUnusedSinceMs());
+    }
+
+    @Override
     public Outcome apply(Effects effects) {
       return Outcomes.value(effects.reaper().reap(op.getUnusedSinceMs()));
     }

@@ -113,7 +113,7 @@ abstract class TreeOperation<T> extends Operation<T> {
     /** Returns true if the snapshot or clone exists, given the tops of the changed trees. */
     abstract boolean namesItsCopy(NamespaceState state, List<Inode> tops);
 
-    private boolean maySucceed(NamespaceState state) {
+    final boolean maySucceed(NamespaceState state) {
       try {
         return namesItsCopy(
             state,

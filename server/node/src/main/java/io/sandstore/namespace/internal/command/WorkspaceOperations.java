@@ -191,6 +191,11 @@ final class WorkspaceOperations {
     }
 
     @Override
+    public AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return rows -> maySucceed(rows.state) ? rows.ofDiscardedTree(op.getWorkspace()) : 0;
+    }
+
+    @Override
     boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
       TreeRecord clone = state.copies.get(tops.getFirst().id());
       return clone != null && clone.getName().isEmpty();

@@ -420,6 +420,21 @@ public final class Names {
     }
   }
 
+  /** Removes a file or an empty directory, but updates neither its directory nor the watchers. */
+  void removeInTree(TreeWalk.Entry entry, long usedMs) {
+    Inode inode = tree.inode(entry.inode().id());
+    tree.dentries.remove(entry.key());
+    if (inode.isDirectory()) {
+      namespace.remove(inode.id());
+      tree.directories--;
+      return;
+    }
+    if (inode.links() > 1) {
+      namespace.linked.count(inode.id(), entry.key().parent(), -1);
+    }
+    drop(inode, usedMs);
+  }
+
   /**
    * Takes a file out of a cache.
    *

@@ -8,29 +8,46 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.wire.RetainOrphans;
+import io.sandstore.wire.UnnamedTree;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** Deletes files and tree copies that have no directory entry and are no longer in use. */
 public final class OrphanReaper {
 
   /** Bounds the work of one command, counted in orphans, extents, names and attributes. */
-  private static final int WORK_MAX = 4096;
+  static final int WORK_MAX = 4096;
 
   private final NamespaceState state;
   private final Tree tree;
   private final Names names;
+  private final TreeReaper trees;
 
   public OrphanReaper(NamespaceState state, Names names) {
     this.state = state;
     this.tree = state.tree;
     this.names = names;
+    this.trees = new TreeReaper(state);
+  }
+
+  /** Returns true if a file was deleted, and goes away unless a client reports it open. */
+  public boolean needsRetaining(long id) {
+    return state.isKeptOrphan(id) || deletedTreeOf(id).isPresent();
+  }
+
+  private Optional<UnnamedTree> deletedTreeOf(long id) {
+    Inode file = tree.unnamed.records.live.isEmpty() ? null : tree.inodes.get(id);
+    return Optional.ofNullable(file).flatMap(trees::holding);
   }
 
   /** Postpones the deletion of open files, which count toward quotas until they are closed. */
   public void retain(RetainOrphans op) {
     boolean quotas = state.level.includes(FeatureLevel.RELEASE_0_3);
     for (long id : op.getInodesList()) {
+      deletedTreeOf(id)
+          .filter(_ -> !op.getClosed() && mayRetain(tree.inode(id)))
+          .ifPresent(trees::retain);
       if (!state.isKeptOrphan(id) || (quotas && !mayRetain(tree.inode(id)))) {
         continue;
       }
@@ -50,6 +67,7 @@ public final class OrphanReaper {
 
   /**
    * Deletes orphans last used before the given cluster age. A large one takes several calls.
+   * Deleted trees get the work that remains, so the orphans that they add do not pile up.
    *
    * @return the number of orphans that were deleted completely
    */
@@ -58,6 +76,7 @@ public final class OrphanReaper {
     List<Long> due =
         state.orphans.live.entrySet().stream()
             .filter(entry -> entry.getValue() < unusedSinceMs)
+            .filter(entry -> tree.unnamed.records.get(entry.getKey()) == null)
             .limit(WORK_MAX)
             .map(Map.Entry::getKey)
             .toList();
@@ -85,7 +104,7 @@ public final class OrphanReaper {
         break;
       }
     }
-    return reaped;
+    return reaped + trees.reap(names, unusedSinceMs, budget);
   }
 
   private int attributeWork(long inode) {

@@ -161,7 +161,8 @@ final class Rebinding {
   }
 
   private boolean exists(long inode) {
-    return state.tree.inodes.get(inode) != null;
+    Inode found = state.tree.inodes.get(inode);
+    return found != null && !state.tree.unnamed.includes(found);
   }
 
   /** Must precede all other changes, so that the new inodes count toward their projects. */

@@ -1,29 +1,47 @@
 package io.sandstore.namespace.internal.effect;
 
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaDemand;
+import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 
-/** Plans and applies the removal of files and trees. Open files survive as after an unlink. */
+/**
+ * Plans and applies the removal of files and trees. Open files survive as after an unlink.
+ *
+ * <p>From feature level 11, a tree that is too large for one command only loses its name, and the
+ * {@link TreeReaper} empties it later.
+ */
 final class TreeDeletion {
   private final NamespaceState state;
   private final Tree tree;
   private final Names names;
   private final QuotaDemand demand;
+  private final boolean detaches;
   private final TreeWalk walk;
+  private final LargeTrees large;
   private final SnapshotDirectories snapshots;
   private final boolean withSnapshots;
 
   private final List<TreeWalk.Entry> tops = new ArrayList<>();
   private final List<TreeWalk.Entry> descendants = new ArrayList<>();
   private final List<TreeRecord> deletedSnapshots = new ArrayList<>();
+  private final List<TreeWalk.Entry> detached = new ArrayList<>();
+  private final List<TreeWalk.Entry> directoriesOfDetached = new ArrayList<>();
+  private final Set<Long> credited = new HashSet<>();
+
+  /** How many more descendants the command may remove itself. */
+  private int budget;
 
   /** Files with hard links, without the names planned so far. */
   private final Map<Long, Inode> linked = new HashMap<>();
@@ -31,6 +49,7 @@ final class TreeDeletion {
   /**
    * Starts an empty plan.
    *
+   * @param walk bounds the size of the trees below feature level 11
    * @param withSnapshots delete the snapshots of removed directories, instead of rejecting them
    */
   TreeDeletion(
@@ -39,42 +58,89 @@ final class TreeDeletion {
     this.tree = state.tree;
     this.names = names;
     this.demand = demand;
-    this.walk = walk;
+    this.detaches = state.level.includes(FeatureLevel.RELEASE_0_4);
+    this.walk = detaches ? new TreeWalk(tree, state.caller) : walk;
+    this.large = new LargeTrees(state);
+    this.budget = tree.walkLimit;
     this.snapshots = new SnapshotDirectories(state);
     this.withSnapshots = withSnapshots;
   }
 
   void add(Inode directory, TreeWalk.Entry top) {
+    boolean isDirectory = top.inode().isDirectory();
+    if (isDirectory && detaches && !takeFromBudget(top.inode())) {
+      requireRemove(directory, top);
+      large.requireRemovable(top);
+      credit(top.inode());
+      detached.add(top);
+      for (TreeWalk.Entry inside : large.directoriesWithRecords(top)) {
+        planSnapshots(inside);
+        directoriesOfDetached.add(inside);
+      }
+      return;
+    }
     tops.add(checked(directory, top));
-    if (top.inode().isDirectory()) {
+    if (isDirectory) {
       walk.forEach(top.inode(), (parent, entry) -> descendants.add(checked(parent, entry)));
+    }
+  }
+
+  /** A tree that does not fit halves the budget, which bounds the work of counting many. */
+  private boolean takeFromBudget(Inode top) {
+    int entries = TreeWalk.count(tree, top, budget);
+    boolean fits = entries <= budget;
+    budget = fits ? budget - entries : budget / 2;
+    return fits;
+  }
+
+  private void requireRemove(Inode directory, TreeWalk.Entry entry) {
+    if (!state.caller.owns(directory)) {
+      state.caller.requireRemove(directory, entry.inode(), entry.name());
+    }
+  }
+
+  /**
+   * The size of a large tree is unknown, so it gets credit for the most that it can free: all that
+   * its quota has counted. The limit on the space of deleted files still applies.
+   */
+  private void credit(Inode top) {
+    long quota = top.project() != 0 ? top.project() : QuotaTable.idOfUser(top.uid());
+    if (credited.add(quota)) {
+      Usage used = state.quotas.usage(quota);
+      demand.add(top, new Usage(Usage.saturate(used.bytes()), used.files(), 0, 0).negated());
     }
   }
 
   private TreeWalk.Entry checked(Inode directory, TreeWalk.Entry entry) {
     Inode inode = linked.getOrDefault(entry.inode().id(), entry.inode());
-    if (!state.caller.owns(directory)) {
-      state.caller.requireRemove(directory, inode, entry.name());
-    }
+    requireRemove(directory, entry);
     demand.unlink(inode);
     if (inode.isDirectory()) {
-      for (TreeRecord snapshot : snapshots.of(inode, "").toList()) {
-        boolean overrules = state.caller.isRoot() && snapshot.getCreator() != 0;
-        if (!withSnapshots && !overrules) {
-          throw SnapshotDirectories.inTheWay(entry.name());
-        }
-        snapshots.requireDelete(inode, snapshot);
-        deletedSnapshots.add(snapshot);
-      }
+      planSnapshots(entry);
     } else if (inode.links() > 1) {
       linked.put(inode.id(), inode.withLinks(inode.links() - 1, inode.ctimeMs()));
     }
     return entry;
   }
 
-  /** Returns the directories that will be removed. */
+  private void planSnapshots(TreeWalk.Entry directory) {
+    for (TreeRecord snapshot : snapshots.of(directory.inode(), "").toList()) {
+      boolean overrules = state.caller.isRoot() && snapshot.getCreator() != 0;
+      if (!withSnapshots && !overrules) {
+        throw SnapshotDirectories.inTheWay(directory.name());
+      }
+      snapshots.requireDelete(directory.inode(), snapshot);
+      deletedSnapshots.add(snapshot);
+    }
+  }
+
+  /**
+   * Returns the directories that will be removed. Of a large tree these are only the top and those
+   * with a snapshot, a grant or a quota.
+   */
   List<TreeWalk.Entry> directories() {
-    return Stream.concat(tops.stream(), descendants.stream())
+    return Stream.of(tops, descendants, directoriesOfDetached)
+        .flatMap(List::stream)
         .filter(entry -> entry.inode().isDirectory())
         .toList();
   }
@@ -82,25 +148,29 @@ final class TreeDeletion {
   /** Watchers see only the top of each tree go, as in a rename. */
   void apply() {
     deletedSnapshots.forEach(snapshots::delete);
-    descendants.reversed().forEach(this::remove);
+    long ageMs = state.time.ageMs();
+    descendants.reversed().forEach(entry -> names.removeInTree(entry, ageMs));
     for (TreeWalk.Entry top : tops) {
-      remove(top);
-      tree.touch(top.key().parent(), top.inode().isDirectory() ? -1 : 0, state.time.dateMs());
-      state.changes.removed(top.key(), top.inode());
+      names.removeInTree(top, ageMs);
+      report(top);
+    }
+    for (TreeWalk.Entry top : detached) {
+      detach(top);
+      report(top);
     }
   }
 
-  private void remove(TreeWalk.Entry entry) {
-    Inode inode = tree.inode(entry.inode().id());
-    tree.dentries.remove(entry.key());
-    if (inode.isDirectory()) {
-      state.remove(inode.id());
-      tree.directories--;
-      return;
-    }
-    if (inode.links() > 1) {
-      state.linked.count(inode.id(), entry.key().parent(), -1);
-    }
-    names.drop(inode, state.time.ageMs());
+  private void detach(TreeWalk.Entry top) {
+    long id = top.inode().id();
+    long nowMs = state.time.dateMs();
+    tree.dentries.remove(top.key());
+    tree.inodes.put(id, tree.inode(id).movedTo(Inode.ROOT, nowMs).withLinks(0, nowMs));
+    state.copies.remove(id);
+    TreeReaper.schedule(state, id, state.time.ageMs());
+  }
+
+  private void report(TreeWalk.Entry top) {
+    tree.touch(top.key().parent(), top.inode().isDirectory() ? -1 : 0, state.time.dateMs());
+    state.changes.removed(top.key(), top.inode());
   }
 }

@@ -54,6 +54,38 @@ public final class TreeWalk {
     return inode;
   }
 
+  /**
+   * Counts the entries below a directory, without its snapshots. Stops at one more than the limit.
+   */
+  public static int count(Tree tree, Inode top, int limit) {
+    ArrayDeque<Inode> pending = new ArrayDeque<>(List.of(top));
+    int count = 0;
+    while (!pending.isEmpty()) {
+      Inode directory = pending.removeLast();
+      int subdirectories = directory.links() - 2; // After the last one, no inode is read.
+      for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(directory.id()).entrySet()) {
+        if (entry.getKey().name().equals(Tree.SNAPSHOTS)
+            && tree.snapshotsOf(directory).isPresent()) {
+          continue;
+        }
+        if (++count > limit) {
+          return count;
+        }
+        Inode inode = subdirectories > 0 ? tree.inode(entry.getValue()) : null;
+        if (inode != null && inode.isDirectory()) {
+          subdirectories--;
+          pending.add(inode);
+        }
+      }
+    }
+    return count;
+  }
+
+  /** Returns true if a tree has more entries than one command may walk. */
+  public static boolean isLarge(Tree tree, Inode top) {
+    return count(tree, top, tree.walkLimit) > tree.walkLimit;
+  }
+
   /** An owner needs no permission bits, because it could set them. */
   public static void requireRead(Access caller, Inode inode, String name) {
     if ((inode.isDirectory() || inode.isRegular()) && !caller.owns(inode)) {

@@ -139,6 +139,10 @@ public enum Reason {
   RANGES_OVERLAP(107, "the source and destination ranges overlap in the same file"),
   RANGE_NEGATIVE(108, "negative offset or length"),
   RANGE_TOO_LARGE(109, "the range exceeds the maximum file size"),
+  REMOVAL_CHECK_TOO_LARGE(
+      190,
+      "cannot remove {}: checking its permissions takes more than {} entries; remove parts of it"
+          + " first, or use an admin's account"),
   REQUEST_ACKNOWLEDGED(110, "request {} was already answered and acknowledged"),
   REQUEST_ACKNOWLEDGED_EARLY(111, "a request cannot be acknowledged before its response"),
   REQUEST_NUMBER_INVALID(112, "session and request numbers must be at least 1"),

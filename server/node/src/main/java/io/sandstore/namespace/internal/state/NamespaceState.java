@@ -149,6 +149,8 @@ public final class NamespaceState {
         + size.applyAsLong(locks.files)
         + size.applyAsLong(orphans)
         + size.applyAsLong(copies)
+        + size.applyAsLong(tree.unnamed.records)
+        + size.applyAsLong(tree.unnamed.copiedFiles)
         + size.applyAsLong(quotas.records)
         + size.applyAsLong(accounts.all)
         + size.applyAsLong(linked.names)

@@ -32,6 +32,7 @@ public final class Tree {
   public Table<Keys.Dentry, Long> dentries;
   public long nextInode = Inode.ROOT + 1;
   public long directories = 1;
+  public final UnnamedTrees unnamed = new UnnamedTrees(this);
 
   /** The most entries that one request may walk. The same on all members. */
   public int walkLimit = Limits.TREE_ENTRIES_MAX;
@@ -258,7 +259,7 @@ public final class Tree {
 
   private Inode directory(long id) {
     Inode inode = inodes.get(id);
-    if (inode == null || inode.isGoing()) {
+    if (inode == null || inode.isGoing() || unnamed.includes(inode)) {
       throw new Refused(Errno.ESTALE, Reason.BASE_REMOVED, id);
     }
     if (!inode.isDirectory()) {
@@ -279,7 +280,7 @@ public final class Tree {
   /** An inode that a client has open. */
   public Inode open(long id) {
     Inode inode = inodes.get(id);
-    if (inode == null) {
+    if (inode == null || unnamed.includes(inode)) {
       throw new Refused(Errno.ESTALE, Reason.FILE_REMOVED);
     }
     return inode;

@@ -233,10 +233,11 @@ public final class Leases {
         Optional<CacheHolder.Wait> recalled = Optional.empty();
         if (isClear() && !(onTree && order.anyChangeIn(fence))) {
           Touched touched = namespace.touched(command);
-          // A user's command touches everything only if it names a directory that does not exist
-          // yet.
+          // A user's command touches everything only if it replaces a large tree, or names a
+          // directory that does not exist yet.
           guessed =
               touched.everything()
+                  && touched.wholeDirectories().isEmpty()
                   && !command.getCredentials().getUser().isEmpty()
                   && !Operations.of(command).has(Trait.GLOBAL);
           recalled = guessed ? Optional.empty() : recallFor(command, touched, from.getCache(), at);
