@@ -39,7 +39,8 @@ public final class Snapshots {
    *
    * @param expires the earliest time at which the cluster deletes it
    * @param creator the uid that created it
-   * @param files the number of files and directories, including the top one
+   * @param files the number of files and directories, including the top one; 0, like the bytes,
+   *     above 100,000
    */
   public record Snapshot(
       String name,
@@ -61,10 +62,10 @@ public final class Snapshots {
   }
 
   /**
-   * Creates a snapshot. The caller must be able to change the directory and to read all of it.
+   * Creates a snapshot. It takes constant time. The caller must be able to change the directory.
    *
-   * @throws PosixException EEXIST if the name is taken; E2BIG above 100,000 entries or 64 MiB of
-   *     metadata; EDQUOT if users' snapshots would exceed eight times a quota
+   * @throws PosixException EEXIST if the name is taken; EDQUOT if users' snapshots could hold more
+   *     than eight times a quota
    */
   public void create(String directory, String name) throws IOException {
     create(directory, name, 0);
@@ -100,7 +101,8 @@ public final class Snapshots {
 
   /** Returns true if the directory has any snapshot. */
   public boolean existIn(SandDirectory directory) throws IOException {
-    var op = ListSnapshots.newBuilder().setDirectory(location(directory.inode()));
+    var op =
+        ListSnapshots.newBuilder().setDirectory(location(directory.inode())).setWithoutSizes(true);
     return metadata.query(Query.newBuilder().setListSnapshots(op)).getTreesCount() > 0;
   }
 

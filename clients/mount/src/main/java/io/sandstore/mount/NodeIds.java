@@ -8,7 +8,7 @@ record NodeIds(int generation) {
 
   static final long ROOT = 1;
 
-  private static final int INODE_BITS = 48;
+  private static final int INODE_BITS = 53;
 
   long node(long inode) {
     return inode == ROOT ? ROOT : inode | (long) generation << INODE_BITS;

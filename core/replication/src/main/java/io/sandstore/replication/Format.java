@@ -23,6 +23,12 @@ public enum Format {
   /** Version 6 of the namespace encoding, and its rows, for profiles with metadata on disk. */
   NAMESPACE_ON_DISK(10),
 
+  /** Version 7 of the namespace encoding: copy-on-write snapshots. */
+  NAMESPACE_V7(11),
+
+  /** Version 8 of the namespace encoding: version 6 with the tables of saved rows. */
+  NAMESPACE_ON_DISK_V8(11),
+
   /** {@code Batch.elapsed_ms}. A replica that ignores it computes different times. */
   ELAPSED_TIME(1),
 

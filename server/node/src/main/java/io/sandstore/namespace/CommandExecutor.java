@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.command.CompoundCommands;
 import io.sandstore.namespace.internal.command.Effects;
 import io.sandstore.namespace.internal.command.Operation;
 import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.command.SavingCost;
 import io.sandstore.namespace.internal.effect.CacheEviction;
 import io.sandstore.namespace.internal.effect.CloneCommands;
 import io.sandstore.namespace.internal.effect.Contents;
@@ -89,11 +90,11 @@ final class CommandExecutor {
 
   /** Applies one command. A rejected command changes no file and yields a fault. */
   Outcome apply(Command command) {
-    long before = CHECK_COSTS ? state.liveBytes() : 0;
+    long before = CHECK_COSTS ? state.liveBytes() + SavingCost.heapBytes(state, command) : 0;
     Outcome outcome = applyOnce(command);
     // On disk a deleted name frees no heap to pay for its orphan; the budget allows for that.
     if (CHECK_COSTS
-        && state.tree.inodes instanceof FrozenMap<?, ?>
+        && state.tree.inodes.stored() instanceof FrozenMap<?, ?>
         && state.liveBytes() - before > Cost.of(command).heapBytes()) {
       throw new AssertionError(
           "%s took %d bytes, more than its %s"

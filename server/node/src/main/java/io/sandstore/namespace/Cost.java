@@ -4,6 +4,7 @@ import io.sandstore.namespace.internal.command.Charge;
 import io.sandstore.namespace.internal.command.Operation;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.command.Trait;
+import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.wire.Command;
 
 /**
@@ -53,6 +54,22 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
     Operation<?> operation = Operations.of(command);
     boolean loadsRows = operation.has(Trait.LOADS_ROWS) || operation.heapLimit().isPresent();
     return loadsRows ? cost.plusHeap(cost.heapBytes) : cost;
+  }
+
+  /**
+   * Returns the cost of taking a copy-on-write snapshot, which a full cluster needs for a backup.
+   */
+  static Cost ofCopyOnWrite(Command command) {
+    Cost record = of(command.toBuilder().setHeapBytesMax(0).build());
+    long bindings = Math.clamp(command.getHeapBytesMax(), 0, SnapshotCommands.RECORD_BYTES_MAX);
+    return new Cost(Kind.ADJUSTS, record.heapBytes + bindings, record.diskBytes + bindings);
+  }
+
+  /** Returns this cost with rows that are saved for snapshots. Such a command frees nothing. */
+  Cost saving(long bytes) {
+    return bytes == 0
+        ? this
+        : new Cost(kind == Kind.FREES ? Kind.ADJUSTS : kind, heapBytes + bytes, diskBytes + bytes);
   }
 
   /** Returns this cost with more bytes of heap. */

@@ -12,6 +12,7 @@ import io.sandstore.namespace.internal.checkpoint.SnapshotLoader;
 import io.sandstore.namespace.internal.command.AffectedRows;
 import io.sandstore.namespace.internal.command.Operation;
 import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.command.SavingCost;
 import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.effect.TreeCopies;
@@ -279,9 +280,18 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     return cost(command).heapBytes() + (isOnDisk() ? affectedBytes(command) : 0);
   }
 
-  /** Returns a command's cost with this namespace's engine, without {@link #affectedBytes}. */
+  /**
+   * Returns a command's cost with this namespace's engine and snapshots, without {@link
+   * #affectedBytes}.
+   */
   public Cost cost(Command command) {
-    return isOnDisk() ? Cost.onDisk(command) : Cost.of(command);
+    if (command.hasCreateSnapshot() && level().includes(FeatureLevel.RELEASE_0_4)) {
+      return Cost.ofCopyOnWrite(command);
+    }
+    Cost own = isOnDisk() ? Cost.onDisk(command) : Cost.of(command);
+    return state.history.moments.newest() == 0
+        ? own
+        : own.saving(reading(n -> SavingCost.heapBytes(n, command)));
   }
 
   /** Returns the heap that a command takes for the existing rows it changes. May walk a tree. */
@@ -460,7 +470,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
 
   /** Returns true for a file that shares its extents with a snapshot or clone. */
   public boolean isCloned(long inode) {
-    return matches(inode, file -> file.has(Inode.CLONED));
+    return matches(inode, file -> file.has(Inode.CLONED) || state.history.isShared(inode));
   }
 
   /** Returns the uid and groups that apply to these credentials, or empty if none do. */
@@ -522,6 +532,12 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   @Override
   public boolean anyOrphanUnusedSince(long timeMs) {
     return reading(n -> n.orphans.live.values().stream().anyMatch(used -> used < timeMs));
+  }
+
+  /** Returns true if deleted snapshots still have rows. */
+  @Override
+  public boolean anySnapshotToTrim() {
+    return reading(n -> n.history.needsTrim());
   }
 
   /** Returns true if any inode has a cache mark. */
@@ -649,15 +665,26 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     return reading(
         n ->
             Table.head(n.extents.runs.range(from, end), atMost).stream()
-                .map(
-                    e ->
-                        new Piece(
-                            e.getKey().inode(),
-                            e.getKey().offset(),
-                            e.getValue().length(),
-                            e.getValue().block(),
-                            e.getValue().blockOffset()))
+                .map(Namespace::piece)
                 .toList());
+  }
+
+  /**
+   * Passes on one page of the extents that only snapshots keep. Not a stable API.
+   *
+   * @return a piece whose end is the position of the next page, or empty after the last one
+   */
+  public Optional<Piece> savedPiecesFrom(long inode, long offset, int atMost, List<Piece> page) {
+    var found = reading(n -> n.history.savedExtents().scan(new Keys.Offset(inode, offset), atMost));
+    found.extents().forEach(extent -> page.add(piece(extent)));
+    return Optional.ofNullable(found.next())
+        .map(next -> new Piece(next.inode(), next.offset(), 0, 0, 0));
+  }
+
+  private static Piece piece(Map.Entry<Keys.Offset, Keys.Run> extent) {
+    Keys.Offset at = extent.getKey();
+    Keys.Run run = extent.getValue();
+    return new Piece(at.inode(), at.offset(), run.length(), run.block(), run.blockOffset());
   }
 
   /**

@@ -58,6 +58,10 @@ class FormatLevelsTest {
       Map.of(
           "DiskSnapshot 6",
           Format.NAMESPACE_ON_DISK,
+          "DiskSnapshot 8",
+          Format.NAMESPACE_ON_DISK_V8,
+          "NamespaceSnapshot 7",
+          Format.NAMESPACE_V7,
           "SnapshotStore 3",
           Format.SNAPSHOT_FILE_V3,
           "NamespaceSnapshot 3",
@@ -69,25 +73,18 @@ class FormatLevelsTest {
 
   /** The first level of each format. Clusters depend on these: add entries, but change none. */
   private static final Map<Format, FeatureLevel> FIRST_LEVELS =
-      Map.of(
-          Format.SNAPSHOT_FILE_V3,
-          FeatureLevel.BASE,
-          Format.NAMESPACE_V3,
-          FeatureLevel.BASE,
-          Format.NAMESPACE_V4,
-          FeatureLevel.POSIX,
-          Format.NAMESPACE_V5,
-          FeatureLevel.RELEASE_0_3,
-          Format.NAMESPACE_ON_DISK,
-          FeatureLevel.RELEASE_0_3,
-          Format.ELAPSED_TIME,
-          FeatureLevel.BASE,
-          Format.DOWNTIME,
-          FeatureLevel.RELEASE_0_3,
-          Format.SNAPSHOT_TURNS,
-          FeatureLevel.BASE,
-          Format.TRAILING_RESET_MARKER,
-          FeatureLevel.BASE);
+      Map.ofEntries(
+          Map.entry(Format.SNAPSHOT_FILE_V3, FeatureLevel.BASE),
+          Map.entry(Format.NAMESPACE_V3, FeatureLevel.BASE),
+          Map.entry(Format.NAMESPACE_V4, FeatureLevel.POSIX),
+          Map.entry(Format.NAMESPACE_V5, FeatureLevel.RELEASE_0_3),
+          Map.entry(Format.NAMESPACE_ON_DISK, FeatureLevel.RELEASE_0_3),
+          Map.entry(Format.ELAPSED_TIME, FeatureLevel.BASE),
+          Map.entry(Format.DOWNTIME, FeatureLevel.RELEASE_0_3),
+          Map.entry(Format.SNAPSHOT_TURNS, FeatureLevel.BASE),
+          Map.entry(Format.TRAILING_RESET_MARKER, FeatureLevel.BASE),
+          Map.entry(Format.NAMESPACE_V7, FeatureLevel.RELEASE_0_4),
+          Map.entry(Format.NAMESPACE_ON_DISK_V8, FeatureLevel.RELEASE_0_4));
 
   private static final Pattern VERSION_CONSTANT =
       Pattern.compile("static final (?:byte|short|int|long) \\w*VERSION\\w* = (\\d+);");

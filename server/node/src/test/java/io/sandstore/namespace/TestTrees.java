@@ -170,8 +170,11 @@ final class TestTrees {
   }
 
   void reap() {
-    while (!state.orphans.live.isEmpty()) {
-      ok(command("reap_orphans { unused_since_ms: %d }", namespace.ageMs() + 1));
+    while (!state.orphans.live.isEmpty() || state.history.needsTrim()) {
+      ok(
+          command(
+              "reap_orphans { unused_since_ms: %d snapshots: %s }",
+              namespace.ageMs() + 1, state.history.needsTrim()));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.namespace;
 
+import io.sandstore.namespace.internal.query.SnapshotSizes;
 import static io.sandstore.namespace.TestTrees.as;
 import static io.sandstore.namespace.TestTrees.cloneOf;
 import static io.sandstore.namespace.TestTrees.command;
@@ -236,7 +237,7 @@ class TreeAttributesTest {
     assertThat(
             TreeQueries.answer(
                     trees.state,
-                    query("diff_trees { before { path: '/t' } now { path: '/w' } }"),
+                    new SnapshotSizes(), query("diff_trees { before { path: '/t' } now { path: '/w' } }"),
                     new Access.Checked(7, 7, List.of()))
                 .toString())
         .contains("xattr:*")

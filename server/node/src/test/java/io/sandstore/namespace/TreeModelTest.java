@@ -142,7 +142,10 @@ class TreeModelTest {
               trees.inode(file).id(), id, n);
       case 16 -> command("allocate { inode: %d offset: %d length: 3 how: ZERO }", id, n);
       case 17 -> command("retain_orphans { inodes: %d closed: %s }", id, n < 4);
-      case 18 -> command("reap_orphans { unused_since_ms: %d }", trees.namespace.ageMs() - 3L * n);
+      case 18 ->
+          command(
+              "reap_orphans { unused_since_ms: %d snapshots: %s }",
+              trees.namespace.ageMs() - 3L * n, random.nextBoolean());
       case 19 ->
           n < 6
               ? command("create_unnamed { directory { path: '%s' } mode: 0644 }", any)
@@ -381,6 +384,11 @@ class TreeModelTest {
         .all()
         .values()
         .forEach(run -> references.merge(run.block(), 1, Integer::sum));
+    for (Object saved : state.history.saved.rows.all().values()) {
+      if (saved instanceof Keys.Run run) {
+        references.merge(run.block(), 1, Integer::sum);
+      }
+    }
     assertThat(state.blocks.blocks.all().keySet()).isEqualTo(references.keySet());
     references.forEach(
         (block, count) -> assertThat(state.blocks.require(block).references()).isEqualTo(count));
@@ -392,6 +400,11 @@ class TreeModelTest {
               .map(state.tree::inode)
               .filter(child -> child.isDirectory() && !child.isHiddenIn(inode))
               .count();
+      if (inode.has(Inode.READ_ONLY) && !inode.isDirectory()) {
+        // In a snapshot the count includes names outside of it.
+        assertThat(inode.links()).isGreaterThanOrEqualTo(Collections.frequency(named, inode));
+        continue;
+      }
       assertThat((long) inode.links())
           .isEqualTo(
               inode.isDirectory() ? 2 + subdirectories : Collections.frequency(named, inode));

@@ -101,7 +101,7 @@ public final class CacheSpace {
   }
 
   public boolean isOnDisk() {
-    return tree.inodes instanceof DiskTable<?, ?>;
+    return tree.inodes.stored() instanceof DiskTable<?, ?>;
   }
 
   public long dateMs() {

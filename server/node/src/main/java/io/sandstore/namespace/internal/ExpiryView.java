@@ -14,6 +14,8 @@ public interface ExpiryView {
 
   boolean anyOrphanUnusedSince(long ageMs);
 
+  boolean anySnapshotToTrim();
+
   boolean anySessionUnusedSince(long ageMs);
 
   boolean anyLockUnusedSince(long ageMs);

@@ -2,6 +2,7 @@ package io.sandstore.namespace.internal.checkpoint;
 
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Packed;
+import io.sandstore.replication.Format;
 import io.sandstore.replication.SortedStore;
 import io.sandstore.replication.StateMachine;
 import java.io.DataInputStream;
@@ -19,12 +20,15 @@ import java.util.concurrent.locks.Lock;
  * checkpoint.
  *
  * <pre>
- *   0 | version 6 | checkpoint ID 8 | contained 1 | [checkpoint]
+ *   0 | version 6 or 8 | checkpoint ID 8 | contained 1 | [checkpoint]
  *     | length 4 | {@link Totals} | {@link NamespaceSnapshot} of the tables on the heap
  * </pre>
  */
 public final class DiskSnapshot implements StateMachine.Frozen {
-  static final int VERSION = 6;
+  static final int VERSION_WITHOUT_SAVED_ROWS = 6;
+  static final int VERSION = 8;
+
+  private record Header(int version, long checkpoint) {}
 
   private final DiskTables disk;
   private final Lock lock;
@@ -33,6 +37,7 @@ public final class DiskSnapshot implements StateMachine.Frozen {
   private final Packed.Out totals;
   private final Iterator<SortedStore.Row> changes;
   private final long base;
+  private final int version;
   private long checkpoint;
 
   /**
@@ -50,7 +55,11 @@ public final class DiskSnapshot implements StateMachine.Frozen {
     this.lock = lock;
     this.onHeap = onHeap;
     this.onCommit = onCommit;
-    this.totals = Totals.write(state, disk);
+    this.version =
+        Format.NAMESPACE_ON_DISK_V8.isAllowedAt(state.level.number())
+            ? VERSION
+            : VERSION_WITHOUT_SAVED_ROWS;
+    this.totals = Totals.write(state, disk, version);
     this.changes = disk.freeze();
     this.base = disk.checkpoint;
   }
@@ -65,7 +74,7 @@ public final class DiskSnapshot implements StateMachine.Frozen {
     } finally {
       lock.unlock();
     }
-    writeHeader(out, checkpoint, false);
+    writeHeader(out, new Header(version, checkpoint), false);
     new DataOutputStream(out).writeInt(totals.length());
     out.write(totals.bytes(), 0, totals.length());
     onHeap.writeTo(out);
@@ -84,42 +93,43 @@ public final class DiskSnapshot implements StateMachine.Frozen {
   /** Replaces the whole state. The caller holds the lock. */
   public static void load(NamespaceState state, DiskTables disk, InputStream in)
       throws IOException {
-    disk.checkpoint = readCheckpoint(disk.store, in);
+    Header header = readCheckpoint(disk.store, in);
+    disk.checkpoint = header.checkpoint;
     disk.store.open(disk.checkpoint);
     byte[] totals = in.readNBytes(new DataInputStream(in).readInt());
     new SnapshotLoader(state, Optional.empty()).load(in);
-    Totals.read(state, disk, new Packed.In(totals));
+    Totals.read(state, disk, header.version, new Packed.In(totals));
   }
 
   /** Copies a snapshot, with its checkpoint. */
   public static void export(SortedStore store, InputStream in, OutputStream out)
       throws IOException {
-    long checkpoint = readCheckpoint(store, in);
-    writeHeader(out, checkpoint, true);
-    store.export(checkpoint, out);
+    Header header = readCheckpoint(store, in);
+    writeHeader(out, header, true);
+    store.export(header.checkpoint, out);
     in.transferTo(out);
   }
 
-  private static void writeHeader(OutputStream out, long checkpoint, boolean contained)
+  private static void writeHeader(OutputStream out, Header header, boolean contained)
       throws IOException {
     DataOutputStream data = new DataOutputStream(out);
-    data.writeShort(VERSION);
-    data.writeLong(checkpoint);
+    data.writeShort(header.version);
+    data.writeLong(header.checkpoint);
     data.writeBoolean(contained);
   }
 
-  private static long readCheckpoint(SortedStore store, InputStream in) throws IOException {
+  private static Header readCheckpoint(SortedStore store, InputStream in) throws IOException {
     DataInputStream data = new DataInputStream(in);
     int version = data.readShort();
-    if (version != VERSION) {
+    if (version != VERSION && version != VERSION_WITHOUT_SAVED_ROWS) {
       throw new IOException(
-          "the namespace snapshot has format version %d; with metadata on disk this release reads %d"
-              .formatted(version, VERSION));
+          "the namespace snapshot has format version %d; with metadata on disk this release reads %d and %d"
+              .formatted(version, VERSION_WITHOUT_SAVED_ROWS, VERSION));
     }
     long checkpoint = data.readLong();
     if (data.readBoolean()) {
       store.receive(checkpoint, in);
     }
-    return checkpoint;
+    return new Header(version, checkpoint);
   }
 }

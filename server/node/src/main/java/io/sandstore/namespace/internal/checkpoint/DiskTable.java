@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.checkpoint;
 
 import io.sandstore.namespace.internal.table.Packed;
+import io.sandstore.namespace.internal.table.RangeView;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.replication.SortedStore;
 import java.util.ArrayList;

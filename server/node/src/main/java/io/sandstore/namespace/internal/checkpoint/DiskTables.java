@@ -33,7 +33,9 @@ public final class DiskTables {
             add(RowFormat.DENTRIES, Weights::dentry, Keys.Dentry.BY_BYTES),
             add(RowFormat.EXTENTS, Weights::extent, Comparator.naturalOrder()),
             add(RowFormat.BLOCKS, Weights::block, Comparator.naturalOrder()),
-            add(RowFormat.XATTRS, Weights::xattr, Comparator.naturalOrder()));
+            add(RowFormat.XATTRS, Weights::xattr, Comparator.naturalOrder()),
+            add(SavedFormat.ROWS, Weights::saved, Comparator.naturalOrder()),
+            add(SavedFormat.INDEX, (_, _) -> Weights.INDEXED, Comparator.naturalOrder()));
   }
 
   private <K extends Comparable<K>, V> Table<K, V> add(
@@ -41,6 +43,11 @@ public final class DiskTables {
     DiskTable<K, V> table = new DiskTable<>(store, format, weight, order);
     all.add(table);
     return table;
+  }
+
+  /** Returns the tables that a snapshot of this version has. */
+  List<DiskTable<?, ?>> inVersion(int version) {
+    return version == DiskSnapshot.VERSION ? all : all.subList(0, all.size() - 2);
   }
 
   /** Returns how much the changes on the heap have grown since the last call, in bytes of log. */

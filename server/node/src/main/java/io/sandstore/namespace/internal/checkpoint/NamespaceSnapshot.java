@@ -41,7 +41,7 @@ import java.util.zip.CheckedOutputStream;
  * the lock and written without it.
  *
  * <pre>
- *   0 | version 3 to 5 | frames, the first with the header, then those of one map after the other
+ *   0 | version 3 to 5, or 7 | frames, the first with the header, then those of one map after the other
  * </pre>
  *
  * <p>A frame's kind says what its entries are: records of protobuf, each behind its length, or
@@ -50,6 +50,7 @@ import java.util.zip.CheckedOutputStream;
  * Version 4 is what version 3 is, with what came with {@code FeatureLevel.POSIX}: parts of
  * milliseconds and devices in inodes, names in another order, extended attributes. Version 5 has
  * flags and a project above the mode of each inode, and records of quotas, snapshots and clones.
+ * Version 7 adds the records of copy-on-write snapshots.
  *
  * <p>The version written is the newest that the state's feature level allows: see {@link Format}.
  * Version 2 is the newest that release 0.1.0 reads.
@@ -60,7 +61,8 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
   static final int VERSION_BEFORE_POSIX = 3;
 
   static final int VERSION_POSIX = 4;
-  static final int VERSION = 5;
+  static final int VERSION_TREES = 5;
+  static final int VERSION = 7;
   private static final int SLICE = 1024;
 
   private final ReentrantReadWriteLock lock;
@@ -82,7 +84,8 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
     this.lock = lock;
     this.sink = sink;
     NamespaceHeader all = header(namespace);
-    this.header = namespace.tree.inodes instanceof FrozenMap<?, ?> ? all : withoutCounts(all);
+    this.header =
+        namespace.tree.inodes.stored() instanceof FrozenMap<?, ?> ? all : withoutCounts(all);
     this.parts =
         parts(namespace).stream().filter(part -> part.map instanceof FrozenMap<?, ?>).toList();
     parts.forEach(part -> part.onHeap().freeze());
@@ -99,6 +102,7 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
             .setDentries((int) namespace.tree.dentries.size())
             .setExtents((int) namespace.extents.runs.size())
             .setBlocks((int) namespace.blocks.blocks.size())
+            .setSnapshotInodes(namespace.history.moments.reservedInodes)
             .setChosenIds(namespace.accounts.chosen)
             .setLevel(namespace.level.number());
     namespace.time.writeTo(header);
@@ -159,7 +163,10 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
             (block, spent) -> SnapshotRecord.newBuilder().setSpentBlock(block).build()),
         records(
             namespace.accounts.all,
-            (key, account) -> SnapshotRecord.newBuilder().setAccount(account).build()));
+            (key, account) -> SnapshotRecord.newBuilder().setAccount(account).build()),
+        // After the live rows, which would otherwise be saved while they are loaded.
+        records(namespace.history.moments.all, (_, moment) -> SavedFormat.record(moment)),
+        records(namespace.history.saved.rows, SavedFormat::record));
   }
 
   /** A map, and how its entries are encoded: packed into frames, or as records of version 2. */
@@ -168,6 +175,10 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
       Table<K, V> map,
       Supplier<Packer<K, V>> packer,
       BiFunction<K, V, SnapshotRecord> record) {
+
+    Part {
+      map = map.stored();
+    }
 
     FrozenMap<K, V> onHeap() {
       return (FrozenMap<K, V>) map;
@@ -239,13 +250,15 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
     }
   }
 
+  private static int version(int level) {
+    if (Format.NAMESPACE_V5.isAllowedAt(level)) {
+      return Format.NAMESPACE_V7.isAllowedAt(level) ? VERSION : VERSION_TREES;
+    }
+    return Format.NAMESPACE_V4.isAllowedAt(level) ? VERSION_POSIX : VERSION_BEFORE_POSIX;
+  }
+
   private static void writeHeader(OutputStream out, NamespaceHeader header) throws IOException {
-    boolean posix = Format.NAMESPACE_V4.isAllowedAt(header.getLevel());
-    int before = posix ? VERSION_POSIX : VERSION_BEFORE_POSIX;
-    out.write(
-        new byte[] {
-          0, (byte) (Format.NAMESPACE_V5.isAllowedAt(header.getLevel()) ? VERSION : before)
-        });
+    out.write(new byte[] {0, (byte) version(header.getLevel())});
     Packed.Out frame = new Packed.Out();
     pack(frame, SnapshotRecord.newBuilder().setHeader(header).build());
     NamespaceFrame.write(out, NamespaceFrame.RECORDS, 1, frame);

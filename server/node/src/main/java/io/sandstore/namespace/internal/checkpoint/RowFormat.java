@@ -131,7 +131,7 @@ public record RowFormat<K, V>(
   }
 
   /** Makes signed numbers sort as unsigned bytes, and back. */
-  private static long flip(long number) {
+  static long flip(long number) {
     return number ^ Long.MIN_VALUE;
   }
 

@@ -89,6 +89,7 @@ public final class SnapshotLoader {
 
   /** Replaces the whole state; the caller holds the write lock. */
   public void load(InputStream in) throws IOException {
+    namespace.history.clear();
     namespace.tree.clear();
     namespace.extents.runs.clear();
     namespace.blocks.clear();
@@ -122,6 +123,11 @@ public final class SnapshotLoader {
 
   private void loadFrames(InputStream in) throws IOException {
     version = in.read();
+    if (version == DiskSnapshot.VERSION_WITHOUT_SAVED_ROWS || version == DiskSnapshot.VERSION) {
+      throw new IOException(
+          "the namespace snapshot has format version %d, which needs metadata on disk"
+              .formatted(version));
+    }
     if (version < NamespaceSnapshot.VERSION_BEFORE_POSIX || version > NamespaceSnapshot.VERSION) {
       throw new IOException(
           "the namespace snapshot has format version %d; this release reads up to %d"
@@ -194,7 +200,7 @@ public final class SnapshotLoader {
 
     /** Builds the map of this frame and those that follow; returns the first that is not of it. */
     Frame build(NamespaceHeader header, Ahead.Source<Frame> frames) throws IOException {
-      if (!(part.map.get() instanceof FrozenMap<K, V> map)) {
+      if (!(part.map.get().stored() instanceof FrozenMap<K, V> map)) {
         throw Packed.damaged();
       }
       ArrayDeque<Map.Entry<K, V>> pending = new ArrayDeque<>(rows);
@@ -267,6 +273,7 @@ public final class SnapshotLoader {
         namespace.blocks.floor = h.getBlockFloor();
         namespace.sessions.next = h.getNextSession();
         namespace.accounts.chosen = h.getChosenIds();
+        namespace.history.moments.reservedInodes = h.getSnapshotInodes();
         namespace.time = ClusterTime.of(h);
         namespace.dateJumps = DateJumps.of(h);
         namespace.restoreLevel(h.getLevel());
@@ -328,6 +335,8 @@ public final class SnapshotLoader {
       }
       case TREE -> namespace.copies.put(record.getTree().getRoot(), record.getTree());
       case QUOTA -> namespace.quotas.records.put(record.getQuota().getId(), record.getQuota());
+      case MOMENT -> namespace.history.moments.add(SavedFormat.moment(record.getMoment()));
+      case SAVED_ROW -> SavedFormat.load(namespace, record.getSavedRow());
       case SPENT_BLOCK -> namespace.blocks.spent.put(record.getSpentBlock(), true);
       case RECORD_NOT_SET ->
           throw new IOException(

@@ -13,9 +13,9 @@ import java.io.IOException;
 final class Totals {
   private Totals() {}
 
-  static Packed.Out write(NamespaceState state, DiskTables disk) {
+  static Packed.Out write(NamespaceState state, DiskTables disk, int version) {
     Packed.Out out = new Packed.Out();
-    disk.all.forEach(table -> out.unsigned(table.size()));
+    disk.inVersion(version).forEach(table -> out.unsigned(table.size()));
     out.unsigned(state.tree.directories);
     out.unsigned(state.xattrs.marked.size());
     state.xattrs.marked.forEach(out::unsigned);
@@ -43,8 +43,9 @@ final class Totals {
     return out;
   }
 
-  static void read(NamespaceState state, DiskTables disk, Packed.In in) throws IOException {
-    for (DiskTable<?, ?> table : disk.all) {
+  static void read(NamespaceState state, DiskTables disk, int version, Packed.In in)
+      throws IOException {
+    for (DiskTable<?, ?> table : disk.inVersion(version)) {
       table.attach(in.unsigned());
     }
     state.tree.directories = in.unsigned();

@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.effect.TreeReaper;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.Moments;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
@@ -169,7 +170,7 @@ final class CommandFootprint {
   }
 
   private void place(Location location, Effect effect, boolean follow) {
-    if (location.getBase() >= tree.nextInode) {
+    if (location.getBase() >= tree.nextInode && location.getBase() < Moments.FIRST_INODE) {
       everything = true; // of a directory that may come to be: nobody was told of it
       return;
     }

@@ -312,8 +312,10 @@ final class SessionOperations {
   }
 
   static final class ReapOrphansOp extends NodeOperation.Bookkeeping<ReapOrphans> {
+    private static final int TRIMMED_ROWS_MAX = 2048;
+
     ReapOrphansOp(Command command, ReapOrphans op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS);
+      super(command, op, op.getSnapshots() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.BEFORE_LEVELS);
     }
 
     @Override
@@ -328,6 +330,10 @@ final class SessionOperations {
 
     @Override
     public Outcome apply(Effects effects) {
+      if (op.getSnapshots()) {
+        effects.state().history.trim(TRIMMED_ROWS_MAX);
+        return Outcome.getDefaultInstance();
+      }
       return Outcomes.value(effects.reaper().reap(op.getUnusedSinceMs()));
     }
   }

@@ -5,6 +5,7 @@ import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.Promotions;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
 import io.sandstore.namespace.internal.effect.TreeCopies;
@@ -165,7 +166,8 @@ final class WorkspaceOperations {
 
     @Override
     public Outcome apply(Effects effects) {
-      return effects.clones().promote(op, command.getHeapBytesMax());
+      return new Promotions(effects.state(), effects.names())
+          .promote(op, command.getHeapBytesMax());
     }
 
     @Override

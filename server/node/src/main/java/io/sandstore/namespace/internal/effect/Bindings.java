@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,10 @@ final class Bindings {
 
   /** Returns true if a user has a grant on the directory, which may no longer exist. */
   boolean isGranted(long directory) {
+    return granted().contains(directory);
+  }
+
+  private Set<Long> granted() {
     if (granted == null) {
       granted = new HashSet<>();
       for (Account account : state.accounts.all.live.values()) {
@@ -41,7 +46,7 @@ final class Bindings {
         }
       }
     }
-    return granted.contains(directory);
+    return granted;
   }
 
   Optional<QuotaRecord> quota(Inode directory) {
@@ -74,6 +79,30 @@ final class Bindings {
       }
     }
     return found;
+  }
+
+  /** Returns the bindings of the directories below one, each as its own copy. Walks no tree. */
+  List<Binding> below(Inode top) {
+    Set<Long> bound = new TreeSet<>(granted());
+    state.quotas.records.live.values().forEach(quota -> bound.add(quota.getDirectory()));
+    List<Binding> found = new ArrayList<>();
+    int bytes = 0;
+    for (long id : bound) {
+      Inode directory = state.tree.inodes.get(id);
+      Binding binding = directory != null && isBelow(top, directory) ? of(directory) : null;
+      if (binding != null && bytes < RECORDED_BYTES_MAX) {
+        found.add(binding.toBuilder().setCopy(id).build());
+        bytes += found.getLast().getSerializedSize();
+      }
+    }
+    return found;
+  }
+
+  private boolean isBelow(Inode top, Inode inode) {
+    return inode.id() != top.id()
+        && inode.isDirectory()
+        && !inode.has(Inode.READ_ONLY)
+        && state.tree.isAbove(top, inode);
   }
 
   /** Returns the current binding of a directory, or null if it has none. */

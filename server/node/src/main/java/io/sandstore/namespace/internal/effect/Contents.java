@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.Blocks;
 import io.sandstore.namespace.internal.state.Extents;
+import io.sandstore.namespace.internal.state.Moments;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
@@ -375,7 +376,7 @@ public final class Contents {
     Inode inode = namespace.tree.open(op.getInode());
     namespace.blocks.checkNew(op.getBlock(), op.getWhere());
     List<Extents.Range> ranges = namespace.extents.unchanged(inode.id(), op.getPiecesList());
-    if (inode.has(Inode.CLONED)) {
+    if (inode.has(Inode.CLONED) || namespace.history.isShared(inode.id())) {
       throw new Refused(Errno.EAGAIN, Reason.MERGE_SHARED);
     }
     if (ranges.isEmpty()) {
@@ -411,7 +412,10 @@ public final class Contents {
     }
     long moved = 0;
     for (Compact.Move move : op.getMovesList()) {
-      moved += namespace.extents.move(move, op.getBlock());
+      moved +=
+          move.getInode() < Moments.FIRST_INODE
+              ? namespace.extents.move(move, op.getBlock())
+              : namespace.extents.moveSaved(namespace.history.savedExtents(), move, op.getBlock());
     }
     blocks.release(op.getBlock()); // the reference taken above
     return Outcomes.value(moved);

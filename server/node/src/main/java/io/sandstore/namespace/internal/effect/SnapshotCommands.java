@@ -1,15 +1,15 @@
 package io.sandstore.namespace.internal.effect;
 
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
-import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
-import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.DeleteSnapshot;
@@ -23,12 +23,18 @@ import io.sandstore.wire.TreeRecord;
 import java.util.List;
 import java.util.Optional;
 
-/** Creates, restores and deletes named snapshots of directories (decision 59). */
+/** Creates, restores and deletes named snapshots of directories (decisions 59 and 71). */
 public final class SnapshotCommands {
   /** The snapshots that users take under a quota may add up to this multiple of its limits. */
   public static final int QUOTA_MULTIPLE = 8;
 
   public static final int PER_DIRECTORY_MAX = 1000;
+
+  /** The most heap that a copy-on-write snapshot takes when it is created, with its bindings. */
+  public static final long RECORD_BYTES_MAX = 576 << 10;
+
+  /** The hidden directory, two names and the {@link Moment}. */
+  private static final long OVERHEAD_BYTES = 1536;
 
   private final NamespaceState state;
   private final Tree tree;
@@ -43,98 +49,126 @@ public final class SnapshotCommands {
   }
 
   /** A snapshot that has passed all checks, and the hidden directory that will hold it. */
-  public record Planned(TreeSync sync, TreeRecord snapshot, Inode hidden) {}
-
-  public Outcome create(CreateSnapshot op, long heapBytesMax) {
-    return apply(plan(op, heapBytesMax));
+  public record Planned(TreeRecord snapshot, Inode hidden) {
+    long heapBytes() {
+      return Weights.message(0L, snapshot) + OVERHEAD_BYTES;
+    }
   }
 
+  public Outcome create(CreateSnapshot op, long heapBytesMax) {
+    return state.level.includes(FeatureLevel.RELEASE_0_4)
+        ? apply(plan(op, heapBytesMax))
+        : createCopy(op, heapBytesMax);
+  }
+
+  /** Checks a copy-on-write snapshot. Its bindings name live directories until it is applied. */
   Planned plan(CreateSnapshot op, long heapBytesMax) {
     Inode directory = TreeWalk.directoryToChange(state, op.getDirectory(), state.caller);
+    Inode hidden = hiddenDirectoryFor(directory, op.getName());
+    TreeWalk.requireRead(state.caller, directory, op.getName());
+    state.history.requireNumbers(tree);
+    TreeRecord snapshot =
+        described(op, directory).addAllBindings(new Bindings(state).below(directory)).build();
+    Planned planned = new Planned(snapshot, hidden);
+    if (planned.heapBytes() > heapBytesMax) {
+      throw new Refused(Errno.E2BIG, Reason.TREE_TOO_LARGE, heapBytesMax);
+    }
+    new SnapshotAllowance(state).requireCopyOnWrite(directory);
+    return planned;
+  }
+
+  Outcome apply(Planned planned) {
+    Inode hidden = planned.hidden;
+    addHiddenDirectory(hidden);
+    tree.nextInode = Math.max(tree.nextInode, hidden.id() + 1);
+    Moment moment = state.history.take(tree, planned.snapshot.getSource(), hidden.id(), true);
+    TreeRecord.Builder snapshot =
+        planned.snapshot.toBuilder().setRoot(moment.root()).setInodes(moment.number());
+    snapshot.getBindingsBuilderList().forEach(each -> each.setCopy(moment.base() + each.getCopy()));
+    tree.link(new Keys.Dentry(hidden.id(), snapshot.getName()), moment.root());
+    tree.touch(hidden.id(), 1, state.time.dateMs());
+    state.copies.put(moment.root(), snapshot.build());
+    return Outcomes.attributes(tree.inode(moment.root()));
+  }
+
+  /** Below feature level 11 a snapshot is a read-only copy of the tree. */
+  private Outcome createCopy(CreateSnapshot op, long heapBytesMax) {
+    Inode directory = TreeWalk.directoryToChange(state, op.getDirectory(), state.caller);
+    Inode hidden = hiddenDirectoryFor(directory, op.getName());
+    TreeSync sync =
+        new TreeSync(state, names, CopyRules.PRESERVE, heapBytesMax, tree.nextInode + 1);
+    TreeRecord snapshot =
+        sync.planCopy(directory, hidden, op.getName())
+            .mergeFrom(described(op, directory).build())
+            .build();
+    sync.reserve(Weights.message(0L, snapshot));
+    new SnapshotAllowance(state).requireCopy(directory, snapshot);
+    addHiddenDirectory(hidden);
+    sync.apply();
+    state.copies.put(snapshot.getRoot(), snapshot);
+    return Outcomes.attributes(tree.inode(snapshot.getRoot()));
+  }
+
+  /**
+   * Takes a snapshot of a live directory that has no name and does not prevent its removal. The
+   * caller reserves {@link Weights#MOMENT}, and must delete it.
+   *
+   * @return the inode number of its top directory
+   */
+  public long takeHidden(Inode directory) {
+    state.history.requireNumbers(tree);
+    return state.history.take(tree, directory.id(), 0, true).root();
+  }
+
+  public void deleteHidden(long root) {
+    state.history.deleteHidden(root);
+  }
+
+  private TreeRecord.Builder described(CreateSnapshot op, Inode directory) {
+    return TreeRecord.newBuilder()
+        .setSource(directory.id())
+        .setSourcePath(op.getDirectory().getPath())
+        .setCreatedMs(state.time.dateMs())
+        .setCreator(Callers.ids(state.caller).uid())
+        .setName(op.getName())
+        .setTtlMs(op.getTtlMs())
+        .setQuotaDirectory(
+            state.quotas.projects(directory.project()).stream()
+                .mapToLong(QuotaRecord::getDirectory)
+                .findFirst()
+                .orElse(0))
+        .setExpiresAgeMs(op.getTtlMs() == 0 ? 0 : state.time.ageMs() + op.getTtlMs());
+  }
+
+  /** Returns the directory, stored or not, in which a new snapshot can have a name. */
+  private Inode hiddenDirectoryFor(Inode directory, String name) {
     Optional<Inode> present = tree.snapshotsOf(directory);
     Keys.Dentry hiddenName = new Keys.Dentry(directory.id(), Tree.SNAPSHOTS);
     if (present.isEmpty() && tree.dentries.get(hiddenName) != null) {
       throw SnapshotDirectories.nameTaken();
     }
-    if (snapshots.find(directory, op.getName()).isPresent()) {
-      throw new Refused(Errno.EEXIST, Reason.SNAPSHOT_EXISTS, op.getName());
+    if (snapshots.find(directory, name).isPresent()) {
+      throw new Refused(Errno.EEXIST, Reason.SNAPSHOT_EXISTS, name);
     }
     Inode hidden = present.orElseGet(() -> newHiddenDirectory(directory));
     if (hidden.links() - 2 >= PER_DIRECTORY_MAX) {
       throw new Refused(Errno.EMLINK, Reason.TOO_MANY_SNAPSHOTS, PER_DIRECTORY_MAX);
     }
-
-    TreeSync sync =
-        new TreeSync(state, names, CopyRules.PRESERVE, heapBytesMax, tree.nextInode + 1);
-    TreeRecord snapshot =
-        sync.planCopy(directory, hidden, op.getName())
-            .setSourcePath(op.getDirectory().getPath())
-            .setName(op.getName())
-            .setTtlMs(op.getTtlMs())
-            .setQuotaDirectory(
-                state.quotas.projects(directory.project()).stream()
-                    .mapToLong(QuotaRecord::getDirectory)
-                    .findFirst()
-                    .orElse(0))
-            .setExpiresAgeMs(op.getTtlMs() == 0 ? 0 : state.time.ageMs() + op.getTtlMs())
-            .build();
-    sync.reserve(Weights.message(0L, snapshot));
-    if (!state.caller.isRoot()) {
-      state
-          .quotas
-          .limits(directory.project(), snapshot.getCreator())
-          .forEach(quota -> requireAllowance(quota, snapshot));
-    }
-
-    return new Planned(sync, snapshot, hidden);
+    return hidden;
   }
 
-  Outcome apply(Planned planned) {
-    Inode hidden = planned.hidden;
-    TreeRecord snapshot = planned.snapshot;
+  private void addHiddenDirectory(Inode hidden) {
     if (tree.inodes.get(hidden.id()) == null) {
       tree.inodes.put(hidden.id(), hidden);
       tree.link(new Keys.Dentry(hidden.parent(), Tree.SNAPSHOTS), hidden.id());
       tree.directories++;
     }
-    planned.sync.apply();
-    state.copies.put(snapshot.getRoot(), snapshot);
-    return Outcomes.attributes(tree.inode(snapshot.getRoot()));
   }
 
   private Inode newHiddenDirectory(Inode directory) {
     Inode.Draft draft = new Inode.Draft(FileType.DIRECTORY, 0555, 0, 0);
     return Inode.create(tree.nextInode, draft, directory.id(), state.time.dateMs())
         .tagged(Inode.SNAPSHOT, 0);
-  }
-
-  /** Snapshots do not count as usage, or a full directory could not be saved before a cleanup. */
-  private void requireAllowance(QuotaRecord quota, TreeRecord wanted) {
-    long bytes = 0;
-    long files = 0;
-    for (TreeRecord other : state.copies.live.values()) {
-      if (!other.getName().isEmpty()
-          && other.getCreator() != 0
-          && state.quotas.limits(chargedProject(other), other.getCreator()).contains(quota)) {
-        bytes = Usage.saturate(bytes + other.getBytes());
-        files += other.getFiles();
-      }
-    }
-    QuotaDemand.requireRoom(
-        quota, "bytes for snapshots", bytes, wanted.getBytes(), allowance(quota.getBytesMax()));
-    QuotaDemand.requireRoom(
-        quota, "files for snapshots", files, wanted.getFiles(), allowance(quota.getFilesMax()));
-  }
-
-  /** Moving a directory away does not free the allowance that its snapshots have used. */
-  private int chargedProject(TreeRecord snapshot) {
-    Inode charged = tree.inodes.get(snapshot.getQuotaDirectory());
-    Inode directory = charged == null ? tree.inodes.get(snapshot.getSource()) : charged;
-    return directory == null ? 0 : directory.project();
-  }
-
-  private static long allowance(long limit) {
-    return Math.min(limit, Long.MAX_VALUE / QUOTA_MULTIPLE) * QUOTA_MULTIPLE;
   }
 
   public Outcome restore(RestoreSnapshot op, long heapBytesMax) {

@@ -59,15 +59,19 @@ public final class SnapshotDirectories {
     }
   }
 
-  /** Removes the name. The {@link OrphanReaper} deletes the contents. */
+  /** Removes the name. The contents are freed later, in bounded steps. */
   void delete(TreeRecord snapshot) {
     long nowMs = state.time.dateMs();
     Inode root = tree.inode(snapshot.getRoot());
     long hidden = root.parent();
     tree.dentries.remove(new Keys.Dentry(hidden, snapshot.getName()));
     tree.touch(hidden, -1, nowMs);
-    tree.inodes.put(root.id(), root.movedTo(Inode.ROOT, nowMs).withLinks(0, nowMs));
-    state.orphans.put(root.id(), 0L);
+    if (snapshot.getInodes() != 0) {
+      state.history.delete(root.id());
+    } else {
+      tree.inodes.put(root.id(), root.movedTo(Inode.ROOT, nowMs).withLinks(0, nowMs));
+      state.orphans.put(root.id(), 0L);
+    }
     state.copies.remove(root.id());
     if (tree.isEmpty(tree.inode(hidden))) {
       tree.dentries.remove(new Keys.Dentry(snapshot.getSource(), Tree.SNAPSHOTS));

@@ -23,6 +23,9 @@ import java.util.stream.Stream;
  * {@link TreeReaper} empties it later.
  */
 final class TreeDeletion {
+  /** An entry that a snapshot keeps takes this much more heap to remove. */
+  private static final int SAVED_WEIGHT = 4;
+
   private final NamespaceState state;
   private final Tree tree;
   private final Names names;
@@ -39,6 +42,9 @@ final class TreeDeletion {
   private final List<TreeWalk.Entry> detached = new ArrayList<>();
   private final List<TreeWalk.Entry> directoriesOfDetached = new ArrayList<>();
   private final Set<Long> credited = new HashSet<>();
+
+  final SavedWeights saving;
+  private long savedBytes;
 
   /** How many more descendants the command may remove itself. */
   private int budget;
@@ -61,6 +67,7 @@ final class TreeDeletion {
     this.detaches = state.level.includes(FeatureLevel.RELEASE_0_4);
     this.walk = detaches ? new TreeWalk(tree, state.caller) : walk;
     this.large = new LargeTrees(state);
+    this.saving = new SavedWeights(state);
     this.budget = tree.walkLimit;
     this.snapshots = new SnapshotDirectories(state);
     this.withSnapshots = withSnapshots;
@@ -68,7 +75,9 @@ final class TreeDeletion {
 
   void add(Inode directory, TreeWalk.Entry top) {
     boolean isDirectory = top.inode().isDirectory();
+    saving.ignoreSnapshotsOf(top.inode().id());
     if (isDirectory && detaches && !takeFromBudget(top.inode())) {
+      countSaved(top);
       requireRemove(directory, top);
       large.requireRemovable(top);
       credit(top.inode());
@@ -87,7 +96,8 @@ final class TreeDeletion {
 
   /** A tree that does not fit halves the budget, which bounds the work of counting many. */
   private boolean takeFromBudget(Inode top) {
-    int entries = TreeWalk.count(tree, top, budget);
+    int weight = saving.isSaved(top.id()) ? SAVED_WEIGHT : 1;
+    int entries = weight * TreeWalk.count(tree, top, budget / weight);
     boolean fits = entries <= budget;
     budget = fits ? budget - entries : budget / 2;
     return fits;
@@ -115,12 +125,23 @@ final class TreeDeletion {
     Inode inode = linked.getOrDefault(entry.inode().id(), entry.inode());
     requireRemove(directory, entry);
     demand.unlink(inode);
+    countSaved(entry);
     if (inode.isDirectory()) {
       planSnapshots(entry);
     } else if (inode.links() > 1) {
       linked.put(inode.id(), inode.withLinks(inode.links() - 1, inode.ctimeMs()));
     }
     return entry;
+  }
+
+  private void countSaved(TreeWalk.Entry entry) {
+    savedBytes +=
+        saving.ofEntry(entry.key().parent(), entry.name()) + saving.ofInode(entry.inode().id());
+  }
+
+  /** Returns the heap for the rows that snapshots will keep. */
+  long savedBytes() {
+    return savedBytes;
   }
 
   private void planSnapshots(TreeWalk.Entry directory) {
@@ -148,6 +169,7 @@ final class TreeDeletion {
   /** Watchers see only the top of each tree go, as in a rename. */
   void apply() {
     deletedSnapshots.forEach(snapshots::delete);
+    directories().forEach(entry -> state.forgetCopy(entry.inode().id()));
     long ageMs = state.time.ageMs();
     descendants.reversed().forEach(entry -> names.removeInTree(entry, ageMs));
     for (TreeWalk.Entry top : tops) {
@@ -165,7 +187,7 @@ final class TreeDeletion {
     long nowMs = state.time.dateMs();
     tree.dentries.remove(top.key());
     tree.inodes.put(id, tree.inode(id).movedTo(Inode.ROOT, nowMs).withLinks(0, nowMs));
-    state.copies.remove(id);
+
     TreeReaper.schedule(state, id, state.time.ageMs());
   }
 

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +45,8 @@ public final class TreeSync {
 
   /** The new attributes of a directory. */
   private record Update(CopyRules rules, Inode source, Inode result) {}
+
+  private record Wanted(TreeWalk.Entry entry, Inode directory, TreeWalk.@Nullable Entry present) {}
 
   private record HardLink(Keys.Dentry name, long inode) {}
 
@@ -80,6 +83,12 @@ public final class TreeSync {
    */
   private final Set<Long> claimed = new HashSet<>();
 
+  private final UnchangedFiles unchanged;
+  private final SavedWeights saving;
+
+  /** Hard links to files that a skipped part of the target may have. */
+  private final List<Wanted> postponed = new ArrayList<>();
+
   private long heapBytes;
   private long fileBytes;
 
@@ -99,6 +108,8 @@ public final class TreeSync {
     this.sources = new TreeWalk(tree, state.caller);
     this.targets = new TreeWalk(tree, state.caller);
     this.deletion = new TreeDeletion(state, names, demand, targets, false);
+    this.saving = deletion.saving;
+    this.unchanged = new UnchangedFiles(state);
     this.rebinding = new Rebinding(state);
   }
 
@@ -108,7 +119,8 @@ public final class TreeSync {
    */
   TreeRecord.Builder planCopy(Inode source, Inode directory, String name) {
     copy(source, directory, name, null);
-    TreeVersion version = new TreeVersion(state.xattrs, source);
+    reserve(saving.ofEntry(directory.id(), name));
+    TreeVersion version = new TreeVersion(state, source);
     planPending(version::add);
     return TreeRecord.newBuilder()
         .setSource(source.id())
@@ -140,6 +152,7 @@ public final class TreeSync {
     planPending(_ -> {});
     if (state.level.includes(FeatureLevel.RELEASE_0_4)) {
       rebinding.finish(deletion.directories(), this::reserve);
+      reserve(deletion.savedBytes());
     }
   }
 
@@ -148,26 +161,42 @@ public final class TreeSync {
     planUpdate(rules.forTop(), source, target, "the directory");
   }
 
-  /** Starts a plan that is applied after this one, and shares its heap limit. */
-  TreeSync next(Names names, CopyRules nextRules) {
-    TreeSync next = new TreeSync(state, names, nextRules, heapBytesMax, firstInode + copies.size());
-    next.reserve(heapBytes);
-    return next;
+  /** Says that a snapshot of the target is taken before this plan is applied. */
+  void expectSnapshot() {
+    saving.expectSnapshot();
   }
 
   private void planPending(Consumer<TreeWalk.Entry> sourceEntries) {
     while (!pending.isEmpty()) {
       Pending next = pending.removeFirst();
+      LongPredicate skipped = unchanged.between(next.source, next.target);
       Map<String, TreeWalk.Entry> present = new LinkedHashMap<>();
       if (!isNew(next.target.id())) {
-        targets.list(next.target, next.name).forEach(entry -> present.put(entry.name(), entry));
+        targets
+            .list(next.target, next.name, skipped)
+            .forEach(entry -> present.put(entry.name(), entry));
       }
-      for (TreeWalk.Entry entry : sources.list(next.source, next.name)) {
+      for (TreeWalk.Entry entry : sources.list(next.source, next.name, skipped)) {
         sourceEntries.accept(entry);
-        plan(entry, next.target, present.remove(entry.name()));
+        if (unchanged.isLinkedFile(entry.inode())) {
+          postponed.add(new Wanted(entry, next.target, present.remove(entry.name())));
+        } else {
+          plan(entry, next.target, present.remove(entry.name()));
+        }
       }
-      present.values().forEach(entry -> deletion.add(next.target, entry));
+      present.values().forEach(entry -> planRemoval(next.target, entry));
     }
+    for (Wanted wanted : postponed) {
+      Inode source = wanted.entry.inode();
+      unchanged
+          .keptOriginal(source)
+          .ifPresent(kept -> counterparts.putIfAbsent(new Linked(source, kept), kept));
+      plan(wanted.entry, wanted.directory, wanted.present);
+    }
+  }
+
+  void planRemoval(Inode directory, TreeWalk.Entry entry) {
+    deletion.add(directory, entry);
   }
 
   private boolean isNew(long inode) {
@@ -192,6 +221,7 @@ public final class TreeSync {
     }
     if (!isNew(directory.id())) {
       requireAdd(directory, wanted.name());
+      reserve(saving.ofEntry(directory.id(), wanted.name()));
     }
     Inode counterpart = source.links() > 1 ? counterparts.get(new Linked(source, directory)) : null;
     if (counterpart == null) {
@@ -199,6 +229,7 @@ public final class TreeSync {
     } else {
       Keys.Dentry name = new Keys.Dentry(directory.id(), wanted.name());
       reserve(Weights.dentry(name, 0L) + 2 * Weights.linked());
+      reserve(isNew(counterpart.id()) ? 0 : saving.ofLink(counterpart.id()));
       demand.add(
           rebinding.charged(counterpart),
           counterpart.has(Inode.EXEMPT) ? Usage.NONE : Usage.ONE_NAME);
@@ -219,7 +250,8 @@ public final class TreeSync {
     if (!applied.haveSameAttributes(state.xattrs, source, target)) {
       state.caller.requireOwner(target, name);
       Inode result = applied.updated(source, target, state.time.dateMs());
-      reserve(TreeCopies.weight(state, source));
+      long saved = saving.ofInode(target.id());
+      reserve(saved + (saved == 0 ? 1 : 3) * TreeCopies.weight(state, source));
       demand.change(target, result);
       updates.add(new Update(applied, source, result));
     }
@@ -308,7 +340,10 @@ public final class TreeSync {
     tree.inodes.put(copy.result.id(), copy.result);
     tree.directories += copy.result.isDirectory() ? 1 : 0;
     if (copy.result.isRegular() && state.extents.copyAll(copy.source, copy.result.id()) > 1) {
-      tree.inodes.put(copy.source.id(), copy.source.with(Inode.CLONED, true));
+      Inode original = tree.inodes.get(state.history.original(copy.source.id()));
+      if (original != null) {
+        tree.inodes.put(original.id(), original.with(Inode.CLONED, true));
+      }
     }
     copyXattrs(rules, copy.source, copy.result.id());
   }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.protobuf.ByteString;
 import io.sandstore.host.internal.Digests;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.History;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.namespace.internal.table.Inode;
@@ -23,19 +24,21 @@ public final class TreeVersion {
   private static final int BUFFER_BYTES = 16 << 10;
 
   private final Xattrs xattrs;
+  private final History history;
   private final Packed.Out buffer = new Packed.Out();
   private final MessageDigest digest;
   private final Set<Long> linked = new HashSet<>();
 
   /** The entries must be added in the order of {@link TreeWalk#forEach}. */
-  TreeVersion(Xattrs xattrs, Inode top) {
-    buffer.unsigned(top.id());
-    this.xattrs = xattrs;
+  TreeVersion(NamespaceState state, Inode top) {
+    this.xattrs = state.xattrs;
+    this.history = state.history;
+    buffer.unsigned(history.original(top.id()));
     digest = Digests.create("SHA-256");
   }
 
   public static ByteString of(NamespaceState state, Inode top, Access caller) {
-    TreeVersion version = new TreeVersion(state.xattrs, top);
+    TreeVersion version = new TreeVersion(state, top);
     new TreeWalk(state.tree, caller).forEach(top, (_, entry) -> version.add(entry));
     return version.finish();
   }
@@ -47,9 +50,9 @@ public final class TreeVersion {
 
   void add(TreeWalk.Entry entry) {
     Inode inode = entry.inode();
-    buffer.unsigned(entry.key().parent());
+    buffer.unsigned(history.original(entry.key().parent()));
     add(entry.name().getBytes(UTF_8));
-    buffer.unsigned(inode.id());
+    buffer.unsigned(history.original(inode.id()));
     buffer.unsigned(inode.size());
     buffer.unsigned(inode.overwrites());
     buffer.unsigned(inode.mode());

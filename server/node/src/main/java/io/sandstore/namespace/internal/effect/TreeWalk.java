@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.function.BiConsumer;
+import java.util.function.LongPredicate;
 import java.util.stream.StreamSupport;
 
 /** Lists the directories of one tree for one request, and bounds the work that this takes. */
@@ -101,9 +102,17 @@ public final class TreeWalk {
    * changes.
    */
   Iterable<Entry> list(Inode directory, String name) {
+    return list(directory, name, _ -> false);
+  }
+
+  /** Likewise, without the entries of some inodes, which do not count toward the limit. */
+  Iterable<Entry> list(Inode directory, String name, LongPredicate skipped) {
     requireRead(caller, directory, name);
     List<Entry> found = new ArrayList<>();
     for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(directory.id()).entrySet()) {
+      if (skipped.test(entry.getValue())) {
+        continue;
+      }
       Inode inode = tree.inode(entry.getValue());
       if (inode.isHiddenIn(directory)) {
         continue;
@@ -115,13 +124,14 @@ public final class TreeWalk {
         found.add(new Entry(entry.getKey(), inode));
       }
     }
-    return found.size() < KEPT_MAX ? found : () -> reread(directory);
+    return found.size() < KEPT_MAX ? found : () -> reread(directory, skipped);
   }
 
-  private Iterator<Entry> reread(Inode directory) {
+  private Iterator<Entry> reread(Inode directory, LongPredicate skipped) {
     var rows = tree.entries(directory.id()).entrySet().iterator();
     return StreamSupport.stream(
             Spliterators.spliteratorUnknownSize(rows, Spliterator.ORDERED), false)
+        .filter(row -> !skipped.test(row.getValue()))
         .map(row -> new Entry(row.getKey(), tree.inode(row.getValue())))
         .filter(entry -> !entry.inode.isHiddenIn(directory))
         .iterator();

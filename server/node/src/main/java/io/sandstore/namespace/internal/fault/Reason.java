@@ -166,6 +166,7 @@ public enum Reason {
   SNAPSHOT_EXISTS(126, "snapshot {} exists"),
   SNAPSHOT_NAME_INVALID(127, "a snapshot's name must not be empty or contain '/'"),
   SNAPSHOT_NOT_OWNED(128, "cannot delete snapshot {}: another user created it"),
+  SNAPSHOT_NUMBERS_USED(180, "snapshots have used up all inode numbers"),
   SNAPSHOT_READ_ONLY(129, "snapshots are read-only"),
   STEPS_MIXED(130, "either all steps or none must publish a new file"),
   STEP_HAS_PATH(131, "a step needs a single name, not a path"),

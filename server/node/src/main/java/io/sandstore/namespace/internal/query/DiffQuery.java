@@ -57,8 +57,11 @@ final class DiffQuery {
     Inode before = TreeWalk.directory(state, op.getBefore(), caller);
     Inode now = TreeWalk.directory(state, op.getNow(), caller);
     DiffQuery diff = new DiffQuery(state, caller, new AttributeDiff(state, caller, before, now));
-    diff.descend("", before, now);
-    diff.seek(after);
+    TreeWalk.requireRead(caller, before, "");
+    TreeWalk.requireRead(caller, now, "");
+    if (diff.descend("", before, now)) {
+      diff.seek(after);
+    }
     Answer.Builder answer = Answer.newBuilder();
     Set<String> ofTops = op.getAfter().isEmpty() ? diff.attributes.ofTops() : Set.of();
     if (!ofTops.isEmpty()) {
@@ -83,7 +86,14 @@ final class DiffQuery {
     }
   }
 
+  private boolean areSame(@Nullable Inode before, @Nullable Inode now) {
+    return before != null && now != null && state.history.areSame(before.id(), now.id());
+  }
+
   private boolean descend(String prefix, @Nullable Inode before, @Nullable Inode now) {
+    if (areSame(before, now)) {
+      return false;
+    }
     Level level = new Level(prefix, listable(before, prefix), listable(now, prefix));
     return (level.before != null || level.now != null) && levels.add(level);
   }
@@ -114,7 +124,8 @@ final class DiffQuery {
       }
       Inode before = child(level.before, name);
       Inode now = child(level.now, name);
-      PathDifference difference = compare(path, level.before, before, now);
+      PathDifference difference =
+          areSame(before, now) ? null : compare(path, level.before, before, now);
       if (difference != null) {
         answer.addDifferences(difference);
         bytes += difference.getSerializedSize();
@@ -137,8 +148,7 @@ final class DiffQuery {
     if (directory == null) {
       return null;
     }
-    var next = state.tree.entryAfter(new Keys.Dentry(directory.id(), after));
-    return next == null ? null : next.getKey().name();
+    return state.history.nameAfter(state.tree, directory.id(), after);
   }
 
   private static @Nullable String first(@Nullable String one, @Nullable String other) {

@@ -55,6 +55,7 @@ public final class Queries {
 
   private final NamespaceState namespace;
   private final LockCommands lockCommands;
+  private final SnapshotSizes sizes = new SnapshotSizes();
 
   public Queries(NamespaceState namespace, LockCommands lockCommands) {
     this.namespace = namespace;
@@ -76,7 +77,7 @@ public final class Queries {
         case READ_LINK -> readLink(query.getReadLink(), caller);
         case STAT_FS -> statFs(query.getStatFs(), caller);
         case LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES, LIST_QUOTAS ->
-            TreeQueries.answer(namespace, query, caller);
+            TreeQueries.answer(namespace, sizes, query, caller);
         case WATCH ->
             WatchQuery.answer(namespace.tree, namespace.changes, query.getWatch(), caller);
         case GET_XATTR -> getXattr(query.getGetXattr(), caller);
@@ -204,7 +205,8 @@ public final class Queries {
       }
       Attributes attributes = inode.attributes();
       if (op.getContents()) {
-        DirectoryEntry whole = contents(inode, entry.getKey().name());
+        DirectoryEntry whole =
+            contents(inode, entry.getKey().name()).setUnchanged(isUnchanged(inode, op)).build();
         besideBytes += whole.getSerializedSize();
         answer.addEntries(whole);
         continue;
@@ -218,13 +220,19 @@ public final class Queries {
           DirectoryEntry.newBuilder()
               .setName(entry.getKey().name())
               .setAttributes(searchable ? attributes : numberAndType(attributes))
+              .setUnchanged(searchable && isUnchanged(inode, op))
               .addAllXattrs(xattrs);
       answer.addEntries(arrivals ? listed.addXattrs(Arrivals.xattr(inode, pathMs)) : listed);
     }
     return answer.build();
   }
 
-  private DirectoryEntry contents(Inode inode, String name) {
+  private boolean isUnchanged(Inode inode, ReadDirectory op) {
+    long other = op.getSince() == 0 ? 0 : namespace.history.inSnapshot(op.getSince(), inode.id());
+    return other != 0 && namespace.history.areSame(other, inode.id());
+  }
+
+  private DirectoryEntry.Builder contents(Inode inode, String name) {
     DirectoryEntry.Builder entry =
         DirectoryEntry.newBuilder()
             .setName(name)
@@ -240,12 +248,12 @@ public final class Queries {
       for (Map.Entry<Keys.Offset, Keys.Run> run :
           namespace.extents.touching(inode.id(), 0, inode.size()).entrySet()) {
         if (entry.getExtentsCount() == ENTRY_EXTENTS_MAX) {
-          return entry.setMoreExtents(true).build();
+          return entry.setMoreExtents(true);
         }
         entry.addExtents(extent(run.getKey().offset(), run.getValue()));
       }
     }
-    return entry.build();
+    return entry;
   }
 
   /** What readdir(3) tells: the rest is for those who may search the directory. */

@@ -9,13 +9,13 @@ import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DescribeTree;
 import io.sandstore.wire.ListSnapshots;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.TreeRecord;
-import java.util.List;
 import java.util.Optional;
 
 /** Answers the queries about snapshots, clones and quotas. */
@@ -24,12 +24,12 @@ public final class TreeQueries {
 
   private TreeQueries() {}
 
-  public static Answer answer(NamespaceState state, Query query, Access caller) {
+  public static Answer answer(NamespaceState state, SnapshotSizes sizes, Query query, Access caller) {
     if (!state.level.includes(FeatureLevel.RELEASE_0_3)) {
       throw Refused.levelTooLow(state.level, FeatureLevel.RELEASE_0_3);
     }
     return switch (query.getOpCase()) {
-      case LIST_SNAPSHOTS -> listSnapshots(state, query.getListSnapshots(), caller);
+      case LIST_SNAPSHOTS -> listSnapshots(state, sizes, query.getListSnapshots(), caller);
       case DESCRIBE_TREE -> describe(state, query.getDescribeTree(), caller);
       case DIFF_TREES -> DiffQuery.answer(state, query.getDiffTrees(), caller);
       case LIST_QUOTAS -> new QuotaCommands(state).list(query.getListQuotas(), caller);
@@ -37,22 +37,28 @@ public final class TreeQueries {
     };
   }
 
-  private static Answer listSnapshots(NamespaceState state, ListSnapshots op, Access caller) {
+  private static Answer listSnapshots(
+      NamespaceState state, SnapshotSizes sizes, ListSnapshots op, Access caller) {
     Inode directory = readable(state, op.getDirectory(), caller);
-    List<TreeRecord> page =
-        new SnapshotDirectories(state)
-            .of(directory, op.getAfter())
-            .limit(PAGE)
-            .map(TreeQueries::forClients)
-            .toList();
-    return Answer.newBuilder().addAllTrees(page).setMore(page.size() == PAGE).build();
+    Answer.Builder page = Answer.newBuilder();
+    long walked = 0;
+    for (TreeRecord snapshot :
+        new SnapshotDirectories(state).of(directory, op.getAfter()).limit(PAGE).toList()) {
+      if (walked >= state.tree.walkLimit) {
+        return page.setMore(true).build();
+      }
+      TreeRecord.Builder shown = forClients(state, snapshot);
+      walked += op.getWithoutSizes() ? 0 : sizes.fillIn(state, shown);
+      page.addTrees(shown);
+    }
+    return page.setMore(page.getTreesCount() == PAGE).build();
   }
 
   private static Answer describe(NamespaceState state, DescribeTree op, Access caller) {
     Inode directory = readable(state, op.getDirectory(), caller);
     Answer.Builder answer = Answer.newBuilder();
     Optional.ofNullable(state.copies.get(directory.id()))
-        .map(TreeQueries::forClients)
+        .map(record -> forClients(state, record))
         .ifPresent(answer::addTrees);
     if (op.getVersion()) {
       answer.setValue(TreeVersion.of(state, directory, caller));
@@ -60,8 +66,12 @@ public final class TreeQueries {
     return answer.build();
   }
 
-  private static TreeRecord forClients(TreeRecord record) {
-    return record.toBuilder().clearBindings().build();
+  private static TreeRecord.Builder forClients(NamespaceState state, TreeRecord record) {
+    TreeRecord.Builder shown = record.toBuilder().clearBindings().clearBase().clearStart();
+    Moment moment = state.history.moments.of(record.getRoot());
+    return moment == null
+        ? shown
+        : shown.setHeldBytes(moment.heldBytes()).setHeldFiles(moment.heldFiles());
   }
 
   private static Inode readable(NamespaceState state, Location location, Access caller) {

@@ -166,13 +166,28 @@ public final class Extents {
       if (run.block() == move.getOldBlock()
           && run.blockOffset() == move.getOldOffset() + within
           && within + run.length() <= move.getLength()) {
-        runs.put(entry.getKey(), new Keys.Run(run.length(), block, move.getNewOffset() + within));
+        // The bytes stay the same, so snapshots that share the row need no copy of it.
+        runs.stored()
+            .put(entry.getKey(), new Keys.Run(run.length(), block, move.getNewOffset() + within));
         blocks.reference(block);
         blocks.release(run.block());
         moved++;
       }
     }
     return moved;
+  }
+
+  /** As {@link #move}, for the one extent of a snapshot that a move describes. */
+  public int moveSaved(SavedExtents saved, Compact.Move move, long block) {
+    Keys.Offset at = new Keys.Offset(move.getInode(), move.getOffset());
+    if (!new Keys.Run(move.getLength(), move.getOldBlock(), move.getOldOffset())
+        .equals(saved.get(at))) {
+      return 0;
+    }
+    saved.replace(at, new Keys.Run(move.getLength(), block, move.getNewOffset()));
+    blocks.reference(block);
+    blocks.release(move.getOldBlock());
+    return 1;
   }
 
   /** A part of a file. */

@@ -2,9 +2,11 @@ package io.sandstore.namespace.internal.state;
 
 import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Weights;
 import java.util.List;
-import java.util.SortedMap;
+import java.util.Map;
+import java.util.function.UnaryOperator;
 
 /**
  * The directories that files are in which were given another name: an inode's parent does not tell
@@ -27,24 +29,39 @@ public final class LinkedFiles {
   /** How many names it has there. */
   public final FrozenMap<In, Integer> names = new FrozenMap<>((in, count) -> Weights.linked());
 
-  public SortedMap<In, Integer> of(long file) {
-    return names.live.subMap(new In(file, 0), new In(file, Long.MAX_VALUE));
+  /** {@link #names} with its snapshots. */
+  private final Table<In, Integer> rows;
+
+  LinkedFiles(UnaryOperator<Table<In, Integer>> versioned) {
+    this.rows = versioned.apply(names);
+  }
+
+  public Map<In, Integer> of(long file) {
+    return rows.range(new In(file, 0), new In(file, Long.MAX_VALUE));
   }
 
   private boolean has(long file) {
-    return !names.live.isEmpty() && !of(file).isEmpty();
+    return (file >= Moments.FIRST_INODE || !names.live.isEmpty()) && !of(file).isEmpty();
   }
 
   public List<Long> directories(Inode file) {
+    return directories(file, TOLD_MAX);
+  }
+
+  public List<Long> allDirectories(Inode file) {
+    return directories(file, Integer.MAX_VALUE);
+  }
+
+  private List<Long> directories(Inode file, int atMost) {
     return has(file.id())
-        ? of(file.id()).keySet().stream().limit(TOLD_MAX).map(In::directory).toList()
+        ? Table.head(of(file.id()), atMost).stream().map(row -> row.getKey().directory()).toList()
         : List.of(file.parent());
   }
 
   /** It is about to get another name. */
   public void follow(Inode file) {
     if (file.links() > 0 && !has(file.id())) {
-      names.put(new In(file.id(), file.parent()), 1);
+      rows.put(new In(file.id(), file.parent()), 1);
     }
   }
 
@@ -54,16 +71,16 @@ public final class LinkedFiles {
       In in = new In(file, directory);
       int count = names.live.getOrDefault(in, 0) + change;
       if (count > 0) {
-        names.put(in, count);
+        rows.put(in, count);
       } else {
-        names.remove(in);
+        rows.remove(in);
       }
     }
   }
 
   public void forget(long file) {
     if (has(file)) {
-      List.copyOf(of(file).keySet()).forEach(names::remove);
+      List.copyOf(of(file).keySet()).forEach(rows::remove);
     }
   }
 }

@@ -38,7 +38,8 @@ public final class NamespaceState {
 
   public final QuotaTable quotas = new QuotaTable();
   public final Accounts accounts = new Accounts();
-  public final LinkedFiles linked = new LinkedFiles();
+  public final History history;
+  public final LinkedFiles linked;
   public final Xattrs xattrs;
   public final Changes changes = new Changes();
   public ClusterTime time = ClusterTime.UNKNOWN;
@@ -60,10 +61,12 @@ public final class NamespaceState {
    */
   public NamespaceState(
       Tables tables, Whereabouts whereabouts, FeatureLevel known, FeatureLevel founded) {
-    this.tree = new Tree(tables);
-    this.xattrs = new Xattrs(tables, tree);
     this.blocks = new Blocks(tables, whereabouts);
-    this.extents = new Extents(tables, blocks);
+    this.history = new History(tables, blocks);
+    this.linked = history.linked;
+    this.tree = new Tree(history.tables);
+    this.xattrs = new Xattrs(history.tables, tree);
+    this.extents = new Extents(history.tables, blocks);
     this.known = known;
     this.level = founded;
     tree.inodes.observe(quotas::inodeChanged);
@@ -125,8 +128,17 @@ public final class NamespaceState {
     tree.inodes.remove(inode);
     xattrs.removeAll(inode);
     linked.forget(inode);
-    copies.remove(inode);
+    forgetCopy(inode);
     locks.removeFile(inode);
+  }
+
+  /** Makes a clone an ordinary directory, and deletes its hidden snapshots. */
+  public void forgetCopy(long inode) {
+    TreeRecord copy = copies.remove(inode);
+    if (copy != null) {
+      history.deleteHidden(copy.getBase());
+      history.deleteHidden(copy.getStart());
+    }
   }
 
   /** Returns the estimated heap size of all tables, in bytes. Takes constant time. */
@@ -147,6 +159,9 @@ public final class NamespaceState {
         + size.applyAsLong(sessions.sessions)
         + size.applyAsLong(sessions.outcomes)
         + size.applyAsLong(locks.files)
+        + size.applyAsLong(history.moments.all)
+        + size.applyAsLong(history.saved.rows)
+        + size.applyAsLong(history.saved.index)
         + size.applyAsLong(orphans)
         + size.applyAsLong(copies)
         + size.applyAsLong(tree.unnamed.records)

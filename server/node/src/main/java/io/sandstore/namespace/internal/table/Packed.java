@@ -10,8 +10,16 @@ public final class Packed {
 
   /** Bytes that grow. */
   public static final class Out {
-    private byte[] bytes = new byte[16 << 10];
+    private byte[] bytes;
     private int length;
+
+    public Out() {
+      this(16 << 10);
+    }
+
+    public Out(int capacity) {
+      bytes = new byte[capacity];
+    }
 
     public int length() {
       return length;

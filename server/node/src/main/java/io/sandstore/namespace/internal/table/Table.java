@@ -47,6 +47,13 @@ public interface Table<K extends Comparable<K>, V> {
   /** Returns the same rows in another order. This table must not be changed afterwards. */
   Table<K, V> ordered(Comparator<? super K> order);
 
+  /**
+   * Returns the table that stores the live rows. Changes through it are not saved for snapshots.
+   */
+  default Table<K, V> stored() {
+    return this;
+  }
+
   /** Sets the one observer. It does not see a snapshot being loaded. */
   void observe(Observer<V> observer);
 

@@ -8,7 +8,9 @@ public record Tables(
     Table<Keys.Dentry, Long> dentries,
     Table<Keys.Offset, Keys.Run> extents,
     Table<Long, Keys.Block> blocks,
-    Table<Keys.Xattr, ByteString> xattrs) {
+    Table<Keys.Xattr, ByteString> xattrs,
+    Table<Saved.Key, Object> saved,
+    Table<Saved.Indexed, Boolean> savedIndex) {
 
   public static Tables onHeap() {
     return new Tables(
@@ -16,6 +18,8 @@ public record Tables(
         new FrozenMap<>(Weights::dentry),
         new FrozenMap<>(Weights::extent),
         new FrozenMap<>(Weights::block),
-        new FrozenMap<>(Weights::xattr));
+        new FrozenMap<>(Weights::xattr),
+        new FrozenMap<>(Weights::saved),
+        new FrozenMap<>((_, _) -> Weights.INDEXED));
   }
 }

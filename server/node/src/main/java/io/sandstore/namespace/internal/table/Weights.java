@@ -27,7 +27,34 @@ public final class Weights {
   /** A lock delegation, and the locks that its return may add: a full node must accept those. */
   public static final long DELEGATION = 168L * (1 + FileLocks.Delegation.LOCKS_MAX);
 
+  /** A copy-on-write snapshot, with its entries in the indexes. */
+  public static final long MOMENT = 384;
+
+  /** The index entry of a saved row, which shares the row's key. */
+  public static final long INDEXED = ENTRY + 16;
+
+  private static final int SAVED = ENTRY + 40;
+
+  /** A saved row without its name and value. */
+  public static final long SAVED_ROW = SAVED + INDEXED;
+
   private Weights() {}
+
+  public static long saved(Saved.Key key, Object value) {
+    long own =
+        switch (value) {
+          case Inode inode -> inode(0L, inode) - ENTRY - LONG;
+          case ByteString bytes -> 16 + array(bytes.size());
+          case Saved.Pin pin -> pin(pin.cover()) - SAVED_ROW;
+          default -> Saved.ABSENT.equals(value) ? 0 : 24;
+        };
+    return SAVED + own + (key.name().isEmpty() ? 0 : string(key.name()));
+  }
+
+  /** A pin and its index entry. */
+  public static long pin(Cover cover) {
+    return SAVED_ROW + 104 + 40L * cover.spans().size();
+  }
 
   public static long inode(Long id, Inode inode) {
     return ENTRY + LONG + INODE + (inode.target().isEmpty() ? 0 : string(inode.target()));

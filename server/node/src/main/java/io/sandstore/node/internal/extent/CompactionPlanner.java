@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -176,16 +177,17 @@ final class CompactionPlanner {
     // A scan that follows only a start or new files rarely finds anything.
     int limit = extents.partialFrees() == handledFrees ? 1 : PAGES;
     for (int pages = 0; pages < limit; pages++) {
-      List<Piece> page = extents.page(position.inode(), position.end(), Long.MAX_VALUE);
+      List<Piece> page = new ArrayList<>();
+      Optional<Piece> next = extents.scan(position, page);
       extents.partialUses(page).forEach(scan::add);
-      if (page.size() < ExtentView.PAGE) {
+      if (next.isEmpty()) {
         scanning = null;
         position = START;
         cursor = scan.next();
         pending = scan.result();
         return true;
       }
-      position = page.getLast();
+      position = next.get();
       clock.sleep(PAGE_PAUSE);
       if (scan.hasBatch()) {
         handledFrees = NEVER; // There is work, so continue at full speed.

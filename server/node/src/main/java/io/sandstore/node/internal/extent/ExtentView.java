@@ -4,7 +4,9 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Namespace.PartialUse;
 import io.sandstore.namespace.Namespace.Piece;
+import io.sandstore.namespace.internal.state.Moments;
 import java.util.List;
+import java.util.Optional;
 
 /** The part of the {@link Namespace} that the rewriter and its planners read. Thread-safe. */
 public final class ExtentView {
@@ -24,6 +26,20 @@ public final class ExtentView {
 
   List<Piece> page(long inode, long offset, long endInode) {
     return namespace.piecesFrom(inode, offset, endInode, PAGE);
+  }
+
+  /**
+   * Adds the extents after a position to a page: first the live ones, then those of snapshots.
+   * Returns the next position, or empty at the end.
+   */
+  Optional<Piece> scan(Piece after, List<Piece> page) {
+    if (after.inode() < Moments.FIRST_INODE) {
+      page.addAll(page(after.inode(), after.end(), Long.MAX_VALUE));
+      if (page.size() == PAGE) {
+        return Optional.of(page.getLast());
+      }
+    }
+    return namespace.savedPiecesFrom(after.inode(), after.end(), PAGE, page);
   }
 
   List<PartialUse> partialUses(List<Piece> page) {

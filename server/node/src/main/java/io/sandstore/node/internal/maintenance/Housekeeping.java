@@ -6,9 +6,11 @@ import io.sandstore.host.Deadline;
 import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.DeleteSnapshot;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.ExpireLocks;
 import io.sandstore.wire.ExpireSessions;
 import io.sandstore.wire.RaiseBlockFloor;
@@ -87,6 +89,7 @@ public final class Housekeeping extends PeriodicJob {
     if (commands.coordinates()) {
       commands.readBarrier(clock.deadline(LIMIT)); // alone it would only count the time
       raiseFloor();
+      trimSnapshots();
       reapOrphans();
       expireSessions();
       expireLocks();
@@ -142,9 +145,23 @@ public final class Housekeeping extends PeriodicJob {
 
   private void reapOrphans() throws IOException, InterruptedException {
     long before = age.millis() - config.orphanGrace().toMillis();
-    while (namespace.anyOrphanUnusedSince(before)) {
-      propose(
-          Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(before)));
+    try {
+      while (namespace.anyOrphanUnusedSince(before)) {
+        propose(
+            Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(before)));
+      }
+    } catch (PosixException e) {
+      // Under a snapshot reaping takes heap. The expiry of snapshots must still run.
+      if (e.errno() != Errno.ENOSPC) {
+        throw e;
+      }
+    }
+  }
+
+  private void trimSnapshots() throws IOException, InterruptedException {
+    Deadline budget = clock.deadline(EVERY);
+    while (namespace.anySnapshotToTrim() && !budget.passed()) {
+      propose(Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setSnapshots(true)));
     }
   }
 

@@ -1,4 +1,4 @@
-package io.sandstore.namespace.internal.checkpoint;
+package io.sandstore.namespace.internal.table;
 
 import java.util.AbstractMap;
 import java.util.AbstractSet;
@@ -8,10 +8,10 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /** A read-only map over rows that are read on demand. Its size and lookups take linear time. */
-final class RangeView<K, V> extends AbstractMap<K, V> {
+public final class RangeView<K, V> extends AbstractMap<K, V> {
   private final Supplier<Iterator<Map.Entry<K, V>>> rows;
 
-  RangeView(Supplier<Iterator<Map.Entry<K, V>>> rows) {
+  public RangeView(Supplier<Iterator<Map.Entry<K, V>>> rows) {
     this.rows = rows;
   }
 

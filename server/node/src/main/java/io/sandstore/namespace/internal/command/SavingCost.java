@@ -1,0 +1,108 @@
+package io.sandstore.namespace.internal.command;
+
+import io.sandstore.namespace.Touched;
+import io.sandstore.namespace.internal.effect.SavedWeights;
+import io.sandstore.namespace.internal.state.Moments;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.ReapOrphans;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Estimates the heap that a command takes for the rows that snapshots keep. It is 0 for a command
+ * outside all snapshots, so such files can be deleted on a full heap.
+ */
+public final class SavingCost {
+
+  /** The most rows that one {@code ReapOrphans} removes. */
+  private static final int REAPED_MAX = 4096;
+
+  /** What a saved extent or attribute takes more than a live one. */
+  private static final long EXTENT_BYTES = Weights.SAVED_ROW + 24 - Weights.EXTENT;
+
+  /** What the inode and orphan entry of a reaped file free. */
+  private static final long REAPED_FILE_BYTES = 208;
+
+  /** The saved entry, inode and pin of a file in a removed tree. */
+  private static final long ENTRY_BYTES = 1024;
+
+  /** The pin of an inode that enters a snapshot's directory from outside. */
+  private static final long ARRIVAL_BYTES = 256;
+
+  private SavingCost() {}
+
+  public static long heapBytes(NamespaceState state, Command command) {
+    Operation<?> operation = Operations.of(command);
+    // A command with a heap limit counts saved rows within that limit.
+    if (state.history.moments.newest() == 0
+        || operation.heapLimit().isPresent()
+        || command.hasDeleteSnapshot()
+        || command.hasCompact()) {
+      return 0;
+    }
+    if (command.hasReapOrphans()) {
+      return ofReaping(state, command.getReapOrphans());
+    }
+    Touched touched = operation.touched(state);
+    Set<Long> changed = new HashSet<>(touched.inodes());
+    if (command.hasMerge()) {
+      changed.add(command.getMerge().getInode());
+    }
+    SavedWeights saving = new SavedWeights(state);
+    if (command.hasDiscardClone()) {
+      changed.stream()
+          .filter(id -> isDiscarded(state, id, touched))
+          .forEach(saving::ignoreSnapshotsOf);
+    }
+    long bytes = 0;
+    for (long inode : changed) {
+      bytes += inode < Moments.FIRST_INODE ? saving.ofLink(inode) : 0;
+    }
+    if (bytes == 0) {
+      return 0;
+    }
+    // Each row that a command adds may leave a saved "absent", and each cut extent a copy.
+    return bytes
+        + ARRIVAL_BYTES * changed.size()
+        + 2 * operation.cost().heapBytes()
+        + (Weights.SAVED_ROW + 600) * touched.changed().size()
+        + 160L * command.getMerge().getPiecesCount()
+        + AffectedRows.heapBytes(state, true, command, operation.affectedRows(true));
+  }
+
+  private static boolean isDiscarded(NamespaceState state, long id, Touched touched) {
+    return state.copies.get(id) != null && touched.changed().contains(new Touched.Name(id, ""));
+  }
+
+  private static long ofReaping(NamespaceState state, ReapOrphans op) {
+    long bytes = 0;
+    int left = op.getSnapshots() ? 0 : REAPED_MAX;
+    for (Map.Entry<Long, Long> orphan : state.orphans.live.entrySet()) {
+      if (left <= 0) {
+        break;
+      }
+      long id = orphan.getKey();
+      if (orphan.getValue() >= op.getUnusedSinceMs()) {
+        continue;
+      }
+      left--;
+      if (state.history.cover(id).isEmpty()) {
+        continue;
+      }
+      Inode inode = state.tree.inodes.get(id);
+      if (inode != null && inode.isDirectory()) {
+        return bytes + REAPED_MAX * ENTRY_BYTES;
+      }
+      int extents = state.history.covers(id) ? Table.head(state.extents.of(id), left).size() : 0;
+      left -= extents;
+      long saved = EXTENT_BYTES * (extents + state.xattrs.of(id).size());
+      bytes += Math.max(0, saved - (inode == null ? 0 : REAPED_FILE_BYTES));
+    }
+    return bytes;
+  }
+}

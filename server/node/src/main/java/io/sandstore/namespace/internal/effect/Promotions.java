@@ -1,0 +1,137 @@
+package io.sandstore.namespace.internal.effect;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.CreateSnapshot;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.PromoteClone;
+import io.sandstore.wire.TreeRecord;
+import java.util.Comparator;
+import java.util.List;
+
+/** Applies the changes of a clone to its source, and removes the clone (decisions 59 and 72). */
+public final class Promotions {
+  /** Starts the name of the snapshot that precedes a forced promotion. Clients rely on it. */
+  private static final String SAVED_PREFIX = "before-promote-";
+
+  private static final long SAVED_TTL_MS = 7 * 86_400_000L;
+
+  /** Per directory and user. Well below {@link SnapshotCommands#QUOTA_MULTIPLE}. */
+  private static final int SAVED_MAX = 3;
+
+  private final NamespaceState state;
+  private final Tree tree;
+  private final Names names;
+  private final SnapshotCommands snapshots;
+  private final CloneCommands clones;
+
+  public Promotions(NamespaceState state, Names names) {
+    this.state = state;
+    this.tree = state.tree;
+    this.names = names;
+    this.snapshots = new SnapshotCommands(state, names);
+    this.clones = new CloneCommands(state, names);
+  }
+
+  public Outcome promote(PromoteClone op, long heapBytesMax) {
+    Tree.Place place = tree.resolve(op.getWorkspace(), false, state.caller);
+    TreeRecord clone = clones.cloneAt(place);
+    Inode workspace = place.require();
+    Inode source = TreeWalk.directoryToChange(state, op.getSource(), state.caller);
+    if (source.id() != clone.getSource()) {
+      throw new Refused(Errno.EINVAL, Reason.PROMOTE_WRONG_SOURCE, op.getSource().getPath());
+    }
+    if (tree.isAbove(source, workspace) || tree.isAbove(workspace, source)) {
+      throw new Refused(Errno.EINVAL, Reason.CLONE_NESTED);
+    }
+    if (!op.getForce()) {
+      requireVersion(
+          source,
+          clone.getSourceVersion(),
+          Reason.PROMOTE_SOURCE_CHANGED,
+          op.getSource().getPath());
+    }
+    if (!op.getVersion().isEmpty()) {
+      requireVersion(workspace, op.getVersion(), Reason.PROMOTE_CLONE_CHANGED);
+    }
+
+    CopyRules rules = CopyRules.ofPromotion(state.level, state.caller, clone);
+    boolean saves = op.getForce() && state.level.includes(FeatureLevel.RELEASE_0_4);
+    long number = saves ? unusedNumber(source) : 0;
+    SnapshotCommands.Planned saved =
+        saves ? planSnapshot(op, workspace, number, heapBytesMax) : null;
+    // The snapshot takes up to two inode numbers first.
+    TreeSync sync =
+        new TreeSync(state, names, rules, heapBytesMax, tree.nextInode + (saves ? 2 : 0));
+    if (saved != null) {
+      sync.reserve(saved.heapBytes());
+      sync.expectSnapshot();
+    }
+    sync.planOnto(clone, source);
+    TreeDeletion deletion = clones.planDeletion(place, sync.demand);
+    sync.reserve(deletion.savedBytes());
+    sync.demand.require();
+
+    if (saved != null) {
+      snapshots.apply(saved);
+      deleteOldestSaved(source, saved.snapshot().getCreator());
+    }
+    sync.apply();
+    deletion.apply();
+    return Outcomes.value(number);
+  }
+
+  private void deleteOldestSaved(Inode source, int creator) {
+    SnapshotDirectories directories = new SnapshotDirectories(state);
+    List<TreeRecord> oldest =
+        directories
+            .of(source, SAVED_PREFIX)
+            .filter(each -> each.getName().startsWith(SAVED_PREFIX))
+            .filter(each -> each.getCreator() == creator && each.getTtlMs() == SAVED_TTL_MS)
+            .sorted(Comparator.comparingLong(TreeRecord::getRoot).reversed())
+            .skip(SAVED_MAX)
+            .toList();
+    oldest.forEach(directories::delete);
+  }
+
+  private long unusedNumber(Inode source) {
+    long number = tree.nextInode;
+    while (new SnapshotDirectories(state).find(source, SAVED_PREFIX + number).isPresent()) {
+      number++;
+    }
+    return number;
+  }
+
+  private SnapshotCommands.Planned planSnapshot(
+      PromoteClone op, Inode workspace, long number, long heapBytesMax) {
+    if (tree.snapshotsOf(workspace).isEmpty()
+        && tree.dentries.get(new Keys.Dentry(workspace.id(), Tree.SNAPSHOTS)) != null) {
+      throw SnapshotDirectories.nameTaken();
+    }
+    try {
+      return snapshots.plan(
+          CreateSnapshot.newBuilder()
+              .setDirectory(op.getSource())
+              .setName(SAVED_PREFIX + number)
+              .setTtlMs(SAVED_TTL_MS)
+              .build(),
+          heapBytesMax);
+    } catch (Refused e) {
+      throw e.causing(Reason.PROMOTE_SNAPSHOT_FAILED);
+    }
+  }
+
+  private void requireVersion(
+      Inode directory, ByteString version, Reason otherwise, Object... arguments) {
+    if (!TreeVersion.of(state, directory, state.caller).equals(version)) {
+      throw new Refused(Errno.ESTALE, otherwise, arguments);
+    }
+  }
+}

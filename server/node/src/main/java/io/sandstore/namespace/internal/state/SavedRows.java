@@ -1,0 +1,60 @@
+package io.sandstore.namespace.internal.state;
+
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Saved;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Tables;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Stores saved rows and pins, and keeps their index and each snapshot's totals in step. */
+public final class SavedRows {
+
+  public final Table<Saved.Key, Object> rows;
+  public final Table<Saved.Indexed, Boolean> index;
+  private final Moments moments;
+
+  SavedRows(Tables tables, Moments moments) {
+    this.rows = tables.saved();
+    this.index = tables.savedIndex();
+    this.moments = moments;
+  }
+
+  /** Returns the oldest version of a row from the key's snapshot up to another, not included. */
+  Map.@Nullable Entry<Saved.Key, Object> first(Saved.Key key, long end) {
+    return rows.first(key, key.in(end));
+  }
+
+  /** Returns true if the row is saved for the key's snapshot or a later one. */
+  boolean has(Saved.Key key) {
+    return rows.get(key) != null || first(key, Long.MAX_VALUE) != null;
+  }
+
+  /** Adds a row that was read from a checkpoint, which has the totals already. */
+  public void load(Saved.Key key, Object value) {
+    rows.put(key, value);
+    index.put(Saved.Indexed.of(key, value), true);
+  }
+
+  void add(Saved.Key key, Object value) {
+    load(key, value);
+    count(key, value, 1);
+  }
+
+  Object remove(Saved.Key key) {
+    Object value = Objects.requireNonNull(rows.remove(key));
+    index.remove(Saved.Indexed.of(key, value));
+    count(key, value, -1);
+    return value;
+  }
+
+  private void count(Saved.Key key, Object value, int sign) {
+    long bytes = value instanceof Keys.Run run ? run.length() : 0;
+    int files = key.kind() == Saved.Kind.INODE ? 1 : 0;
+    if (bytes != 0 || files != 0) {
+      moments.all.put(
+          key.snapshot(), moments.get(key.snapshot()).holding(sign * bytes, (long) sign * files));
+    }
+  }
+}
