@@ -131,7 +131,13 @@ class Workspaces(_Routes):
                 return
 
     def promote(
-        self, clone: str, *, version: str | None = None, force: bool = False, source: str | None = None
+        self,
+        clone: str,
+        *,
+        version: str | None = None,
+        force: bool = False,
+        merge: bool = False,
+        source: str | None = None,
     ) -> None:
         """Atomically applies a clone to its source, and removes it.
 
@@ -139,10 +145,18 @@ class Workspaces(_Routes):
             version: Raise `PreconditionFailed` unless the clone still has this version.
             force: Overwrite changes to the source, which otherwise raise `PreconditionFailed`.
                 A snapshot of the source, ``before-promote-NUMBER``, keeps them for seven days.
+            merge: Keep the changes to other paths of the source. If both sides have changed a
+                path, `PreconditionFailed` lists it and nothing changes.
             source: The source's current name, if it was renamed.
         """
         self._call(
-            "POST", "promote", directory=clone, version=version, force=json.dumps(force), source=source
+            "POST",
+            "promote",
+            directory=clone,
+            version=version,
+            force=json.dumps(force),
+            merge="true" if merge else None,
+            source=source,
         )
 
     def discard(self, clone: str) -> None:

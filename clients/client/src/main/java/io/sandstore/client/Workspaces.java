@@ -156,7 +156,18 @@ public final class Workspaces {
    */
   public void promote(String workspace, String source, boolean force, Optional<String> version)
       throws IOException {
-    var _ = sendPromotion(workspace, source, force, version);
+    var _ = sendPromotion(promotion(workspace, source).setForce(force), version);
+  }
+
+  /**
+   * Atomically applies only the clone's own changes to its source, and removes the clone. Changes
+   * that others made to other paths of the source stay. Needs feature level 11.
+   *
+   * @throws PosixException ESTALE, listing the paths, if both sides have changed one; nothing is
+   *     changed then
+   */
+  public void merge(String workspace, String source, Optional<String> version) throws IOException {
+    var _ = sendPromotion(promotion(workspace, source).setMerge(true), version);
   }
 
   /**
@@ -167,17 +178,16 @@ public final class Workspaces {
    */
   public Optional<String> forcePromote(String workspace, String source, Optional<String> version)
       throws IOException {
-    long number = sendPromotion(workspace, source, true, version).getValue();
+    long number = sendPromotion(promotion(workspace, source).setForce(true), version).getValue();
     return number == 0 ? Optional.empty() : Optional.of("before-promote-" + number);
   }
 
-  private Outcome sendPromotion(
-      String workspace, String source, boolean force, Optional<String> version) throws IOException {
-    var op =
-        PromoteClone.newBuilder()
-            .setWorkspace(location(workspace))
-            .setSource(location(source))
-            .setForce(force);
+  private static PromoteClone.Builder promotion(String workspace, String source) {
+    return PromoteClone.newBuilder().setWorkspace(location(workspace)).setSource(location(source));
+  }
+
+  private Outcome sendPromotion(PromoteClone.Builder op, Optional<String> version)
+      throws IOException {
     if (version.isPresent()) {
       if (!version.get().matches("[0-9a-f]{32}")) {
         throw new PosixException(Errno.EINVAL, "invalid version: expected 32 hexadecimal digits");

@@ -16,6 +16,8 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs the commands of the model tests on both engines, and compares outcomes, answers and digests.
@@ -23,7 +25,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("seeds")
 class EnginesTest {
   private static final int SEEDS = Math.max(3, Integer.getInteger("model.seeds", 15_000) / 100);
-  private static final Path FIXTURE = Path.of("src/test/resources/formats/namespace-v6");
 
   @TempDir Path directory;
 
@@ -95,9 +96,11 @@ class EnginesTest {
     }
   }
 
-  @Test
-  void aSnapshotOfVersion6Opens() throws IOException {
-    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_3);
+  @ParameterizedTest
+  @CsvSource({"RELEASE_0_3, namespace-v6", "RELEASE_0_4, namespace-v8"})
+  void storedSnapshotOpens(FeatureLevel level, String name) throws IOException {
+    Path fixture = Path.of("src/test/resources/formats", name);
+    TestTrees trees = new TestTrees(level);
     trees.ok(
         TestTrees.mkdir("/d"),
         TestTrees.quota("/d", 100, 10),
@@ -106,19 +109,26 @@ class EnginesTest {
         TestTrees.xattr("/d", Keys.CACHE_MARK, "off"),
         TestTrees.snapshot("/d", "s"),
         TestTrees.command("symlink { location { path: '/l' } target: 'd' }"));
-    if (Boolean.getBoolean("formats.write")) {
+    if (level == FeatureLevel.RELEASE_0_4) {
+      trees.ok(
+          TestTrees.unlink("/d/é"),
+          TestTrees.unlink("/d/link"),
+          TestTrees.xattr("/d", Keys.CACHE_MARK, "on"));
+      trees.reap();
+    }
+    if (Boolean.getBoolean("formats.write") && Files.notExists(fixture)) {
       try (DiskNamespace disk = new DiskNamespace(directory.resolve("new"))) {
         for (int i = 0; i < trees.log.size(); i++) {
           disk.namespace.apply(i + 1, trees.log.get(i));
         }
         Files.write(
-            FIXTURE,
+            fixture,
             disk.export(DiskNamespace.write(disk.namespace.freeze())),
             StandardOpenOption.CREATE_NEW);
       }
     }
     for (int start = 0; start < 2; start++) { // The second finds the checkpoint unpacked.
-      try (DiskNamespace disk = new DiskNamespace(directory, Files.readAllBytes(FIXTURE))) {
+      try (DiskNamespace disk = new DiskNamespace(directory, Files.readAllBytes(fixture))) {
         assertSame(trees.namespace, disk.namespace);
       }
     }

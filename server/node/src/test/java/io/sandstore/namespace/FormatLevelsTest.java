@@ -164,8 +164,8 @@ class FormatLevelsTest {
     int written = bytes[0] == 0 ? bytes[1] : 2; // version 2 starts with a record's length
 
     int allowed = 2;
-    while (isAllowed("NamespaceSnapshot " + (allowed + 1), level)) {
-      allowed++;
+    for (int version = 3; version < 100; version++) {
+      allowed = isAllowed("NamespaceSnapshot " + version, level) ? version : allowed;
     }
     assertThat(written).isEqualTo(allowed);
   }

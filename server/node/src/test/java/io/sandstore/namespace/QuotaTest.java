@@ -22,6 +22,7 @@ import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.QuotaRecord;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -95,12 +96,30 @@ class QuotaTest {
 
   @Test
   void snapshotsOfUsersAreBounded() {
+    trees.ok(quota("/q", 10, 0));
     for (int i = 0; i < SnapshotCommands.QUOTA_MULTIPLE; i++) {
-      trees.ok(as(7, snapshot("/q", "s" + i)));
+      snapshotAndRewrite("/q", "s" + i);
     }
     trees.fails(Errno.EDQUOT, as(7, snapshot("/q", "more")));
     trees.ok(
         snapshot("/q", "admin"), as(7, deleteSnapshot("/q", "s0")), as(7, snapshot("/q", "more")));
+  }
+
+  /** Makes a new snapshot hold as many bytes as the directory has. */
+  private void snapshotAndRewrite(String directory, String name) {
+    trees.ok(as(7, snapshot(directory, name)));
+    for (String file : List.of(directory + "/a", directory + "/b")) {
+      trees.ok(put(file, "x".repeat((int) trees.inode(file).size())));
+    }
+    trees.reap();
+  }
+
+  @Test
+  void snapshotsThatHoldNothingUseNoBytesOfTheAllowance() {
+    trees.ok(quota("/q", 10, 0));
+    for (int i = 0; i < 3 * SnapshotCommands.QUOTA_MULTIPLE; i++) {
+      trees.ok(as(7, snapshot("/q", "s" + i)));
+    }
   }
 
   @Test
@@ -158,7 +177,7 @@ class QuotaTest {
   void snapshotsStayChargedWhereTheyWereTaken() {
     trees.ok(quota("/q", 10, 0), mkdir("/q/d"), rename("/q/a", "/q/d/a"), rename("/q/b", "/q/d/b"));
     for (int i = 0; i < SnapshotCommands.QUOTA_MULTIPLE; i++) {
-      trees.ok(as(7, snapshot("/q/d", "s" + i)));
+      snapshotAndRewrite("/q/d", "s" + i);
     }
     trees.ok(rename("/q/d", "/free/d"), put("/q/a", "1"));
     trees.fails(Errno.EDQUOT, as(7, snapshot("/q", "more")));

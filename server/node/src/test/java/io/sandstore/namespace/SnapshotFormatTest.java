@@ -324,7 +324,7 @@ class SnapshotFormatTest {
   }
 
   @Test
-  void bindingsAndArrivalTimesOfLevel11AreReadAndWritten() throws IOException {
+  void savedRowsBindingsAndArrivalTimesAreReadAndWritten() throws IOException {
     TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_4);
     trees.ok(
         TestTrees.mkdir("/a"),
@@ -334,7 +334,15 @@ class SnapshotFormatTest {
         TestTrees.quota("/a/d", 5, 0));
     trees.addUser("ann", 7, "/a/d");
     trees.ok(TestTrees.snapshot("/a", "s"), TestTrees.rename("/a/d", "/a/e"));
-    Path file = Path.of("src/test/resources/formats/namespace-v5-level11");
+    trees.ok(
+        TestTrees.put("/a/x", "old"),
+        TestTrees.xattr("/a/x", "user.a", "1"),
+        TestTrees.link("/a/x", "/a/y"),
+        TestTrees.snapshot("/a", "t"),
+        TestTrees.unlink("/a/y"),
+        TestTrees.unlink("/a/x"));
+    trees.reap();
+    Path file = Path.of("src/test/resources/formats/namespace-v7");
     if (Boolean.getBoolean("formats.write")) {
       Files.write(file, written(trees.namespace), StandardOpenOption.CREATE_NEW);
     }
@@ -348,6 +356,7 @@ class SnapshotFormatTest {
           .isEqualTo(trees.inode(moved).ctimeMs())
           .isGreaterThan(trees.inode(moved).mtimeMs());
     }
+    assertThat(loaded.state.extents.of(loaded.inode("/a/.snapshots/t/y").id())).hasSize(1);
     loaded.ok(TestTrees.restore("/a", "s"), TestTrees.as("ann", TestTrees.put("/a/d/g", "1")));
     loaded.fails(Errno.EDQUOT, TestTrees.put("/a/d/h", "1"));
   }

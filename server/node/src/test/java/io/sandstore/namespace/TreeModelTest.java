@@ -21,11 +21,13 @@ import static io.sandstore.namespace.TestTrees.xattr;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.namespace.internal.state.History;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Location;
@@ -47,6 +49,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -120,7 +123,7 @@ class TreeModelTest {
         pick(all, inode -> originals.containsKey(inode.id()) && !inode.has(Inode.READ_ONLY));
     String saved = pick(all, inode -> trees.state.tree.snapshotsOf(inode).isPresent());
     List<Long> ids = List.copyOf(trees.state.tree.inodes.all().keySet());
-    long id = ids.get(random.nextInt(ids.size()));
+    long id = random.nextInt(8) == 0 ? trees.inode(file).id() : ids.get(random.nextInt(ids.size()));
     int n = random.nextInt(12);
     return switch (random.nextInt(all.size() > 60 ? 27 : 31)) {
       case 0 -> mkdir(place);
@@ -358,6 +361,7 @@ class TreeModelTest {
             (path, inode) -> {
               if (path.matches(".*/\\.snapshots/[^/]+")) {
                 assertThat(contents(inode)).isEqualTo(originals.get(inode.id()));
+                assertOnlyItsInodesAreVisible(inode);
                 Map<String, String> saved = withOwnersAndTop(inode);
                 String source = path.substring(0, path.lastIndexOf("/.snapshots"));
                 Map<String, String> now = withOwnersAndTop(trees.inode(source));
@@ -373,6 +377,27 @@ class TreeModelTest {
                             .toList());
               }
             });
+  }
+
+  /** Inode numbers can be guessed. Also checks what diffs between snapshots and backups skip. */
+  private void assertOnlyItsInodesAreVisible(Inode top) {
+    History history = trees.state.history;
+    Moment moment = history.moments.of(top.id());
+    Set<Long> expected = new TreeSet<>(Set.of(top.id()));
+    walk(top, true).values().forEach(inode -> expected.add(inode.id()));
+    assertThat(
+            LongStream.range(moment.base(), moment.base() + moment.number())
+                .filter(id -> trees.state.tree.inodes.get(id) != null))
+        .containsExactlyElementsOf(expected);
+    Moment newest = history.moments.get(history.moments.newest());
+    for (long id : expected) {
+      long other = history.inSnapshot(newest.root(), id);
+      if (other != id && newest.keepsData() && history.areSame(id, other)) {
+        Inode one = trees.state.tree.inode(id);
+        assertThat(withOwnersAndTop(trees.state.tree.inode(other)))
+            .isEqualTo(withOwnersAndTop(one));
+      }
+    }
   }
 
   private void assertCounts() {

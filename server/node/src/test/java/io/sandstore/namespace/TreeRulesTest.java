@@ -48,7 +48,7 @@ class TreeRulesTest {
   @Test
   void userCopiesOnlyWhatItCanRead() {
     trees.ok(set("/src/d/f", "mode: 0600"));
-    trees.fails(Errno.EACCES, as(7, cloneOf("/src", "/home/w")), as(7, snapshot("/src", "s")));
+    trees.fails(Errno.EACCES, as(7, cloneOf("/src", "/home/w")));
     trees.ok(set("/src/d/f", "mode: 0644"), set("/src/d", "mode: 0711"));
     trees.fails(Errno.EACCES, as(7, cloneOf("/src", "/home/w")));
     trees.ok(set("/src/d", "mode: 0755"));
@@ -235,7 +235,7 @@ class TreeRulesTest {
     }
     trees.fails(Errno.E2BIG, cloneOf("/src", "/w").toBuilder().setHeapBytesMax(1 << 20).build());
     trees.ok(cloneOf("/src", "/w"), quota("/w", 100, 0), put("/src/more", ""));
-    trees.fails(Errno.E2BIG, cloneOf("/src", "/x"), snapshot("/src", "s"), quota("/src", 1, 1));
+    trees.fails(Errno.E2BIG, cloneOf("/src", "/x"), quota("/src", 1, 1));
     trees.fails(Errno.EXDEV, rename("/src", "/w/src"));
     assertThat(trees.diff("/w", "/src"))
         .extracting(PathDifference::getPath)

@@ -155,7 +155,12 @@ final class CloneRequests {
     String path = request.path();
     String source = source(path, "source");
     Optional<String> version = Optional.ofNullable(exchange.parameters().get("version"));
-    if (request.flag("force")) {
+    if (request.flag("merge") && request.flag("force")) {
+      throw new PosixException(Errno.EINVAL, "merge and force exclude each other");
+    }
+    if (request.flag("merge")) {
+      workspaces.merge(path, source, version);
+    } else if (request.flag("force")) {
       workspaces
           .forcePromote(path, source, version)
           .ifPresent(name -> result.put("snapshot", name));

@@ -37,7 +37,7 @@ public final class WorkspaceRoutes {
     ORIGIN("GetOrigin", "GET origin", "directory"),
     VERSION("GetVersion", "GET version", "directory"),
     DIFF("GetDiff", "GET diff", "directory base max-entries continuation-token"),
-    PROMOTE("PromoteClone", "POST promote", "directory source force version"),
+    PROMOTE("PromoteClone", "POST promote", "directory source force merge version"),
     DISCARD("DiscardClone", "POST discard", "directory"),
     GET_QUOTAS("GetQuotas", "GET quota", "directory"),
     PUT_QUOTA("PutQuota", "PUT quota", "directory max-bytes max-files"),

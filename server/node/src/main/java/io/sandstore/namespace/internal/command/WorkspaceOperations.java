@@ -150,13 +150,17 @@ final class WorkspaceOperations {
     PromoteCloneOp(Command command, PromoteClone op) {
       Charge cost = copies(command);
       List<Location> trees = List.of(op.getWorkspace(), op.getSource());
-      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
+      FeatureLevel level = op.getMerge() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.RELEASE_0_3;
+      super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
     @Override
     public void validate() {
       super.validate();
       checkLimit("version length", op.getVersion().size(), TreeVersion.BYTES);
+      if (op.getMerge() && op.getForce()) {
+        throw new Refused(Errno.EINVAL, Reason.MERGE_FORCED);
+      }
     }
 
     @Override

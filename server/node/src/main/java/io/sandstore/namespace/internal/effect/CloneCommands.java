@@ -82,6 +82,8 @@ public final class CloneCommands {
             .setSource(snapshot.getSource())
             .setSourcePath(snapshot.getSourcePath())
             .setSourceVersion(snapshot.getSourceVersion())
+            .setSourceMs(
+                state.level.includes(FeatureLevel.RELEASE_0_4) ? snapshot.getCreatedMs() : 0)
             .build();
   }
 

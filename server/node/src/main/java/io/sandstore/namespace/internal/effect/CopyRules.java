@@ -12,6 +12,7 @@ import io.sandstore.wire.TreeRecord;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +39,9 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
 
   public static final CopyRules PRESERVE = new CopyRules(Owner.PRESERVED, Callers.ROOT);
   static final CopyRules ADOPT = new CopyRules(Owner.DESTINATION, Callers.ROOT);
+
+  /** The gateway derives these attributes from the contents, the mode and the owner. */
+  public static final Set<String> DERIVED = Set.of(Xattrs.SUMS, ObjectRules.IMPLICIT);
 
   /** Prefixes of attributes that configure a directory, such as the policy of a bucket. */
   private static final List<String> CONFIGURATION =

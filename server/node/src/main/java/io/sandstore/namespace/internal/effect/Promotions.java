@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import com.google.protobuf.ByteString;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -25,6 +24,9 @@ public final class Promotions {
 
   /** Per directory and user. Well below {@link SnapshotCommands#QUOTA_MULTIPLE}. */
   private static final int SAVED_MAX = 3;
+
+  /** Bounds the list of conflicts, because an error is stored until the client has it. */
+  private static final int CONFLICT_CHARS_MAX = 8192;
 
   private final NamespaceState state;
   private final Tree tree;
@@ -51,15 +53,16 @@ public final class Promotions {
     if (tree.isAbove(source, workspace) || tree.isAbove(workspace, source)) {
       throw new Refused(Errno.EINVAL, Reason.CLONE_NESTED);
     }
-    if (!op.getForce()) {
-      requireVersion(
-          source,
-          clone.getSourceVersion(),
-          Reason.PROMOTE_SOURCE_CHANGED,
+    boolean merges = op.getMerge() && clone.getStart() != 0;
+    if (!op.getForce() && !merges && !isUnchanged(source, clone)) {
+      throw new Refused(
+          Errno.ESTALE,
+          op.getMerge() ? Reason.MERGE_OLD_CLONE : Reason.PROMOTE_SOURCE_CHANGED,
           op.getSource().getPath());
     }
-    if (!op.getVersion().isEmpty()) {
-      requireVersion(workspace, op.getVersion(), Reason.PROMOTE_CLONE_CHANGED);
+    if (!op.getVersion().isEmpty()
+        && !TreeVersion.of(state, workspace, state.caller).equals(op.getVersion())) {
+      throw new Refused(Errno.ESTALE, Reason.PROMOTE_CLONE_CHANGED);
     }
 
     CopyRules rules = CopyRules.ofPromotion(state.level, state.caller, clone);
@@ -74,7 +77,14 @@ public final class Promotions {
       sync.reserve(saved.heapBytes());
       sync.expectSnapshot();
     }
-    sync.planOnto(clone, source);
+    if (merges
+        || (!op.getForce() && clone.getStart() != 0 && clone.getFiles() > tree.walkLimit / 2)) {
+      TreeMerge merge = new TreeMerge(state, sync, clone, !merges);
+      sync.planChanges(
+          clone, () -> merge.plan(source, Math.clamp(heapBytesMax / 4, 0, CONFLICT_CHARS_MAX)));
+    } else {
+      sync.planOnto(clone, source);
+    }
     TreeDeletion deletion = clones.planDeletion(place, sync.demand);
     sync.reserve(deletion.savedBytes());
     sync.demand.require();
@@ -128,10 +138,14 @@ public final class Promotions {
     }
   }
 
-  private void requireVersion(
-      Inode directory, ByteString version, Reason otherwise, Object... arguments) {
-    if (!TreeVersion.of(state, directory, state.caller).equals(version)) {
-      throw new Refused(Errno.ESTALE, otherwise, arguments);
+  private boolean isUnchanged(Inode source, TreeRecord clone) {
+    Inode base = tree.inodes.get(clone.getBase());
+    if (base != null && state.history.original(base.id()) == source.id()) {
+      return TreeVersion.isUnchanged(state, base, source);
     }
+    boolean tooLarge =
+        state.level.includes(FeatureLevel.RELEASE_0_4) && TreeWalk.isLarge(tree, source);
+    return !tooLarge
+        && TreeVersion.of(state, source, state.caller).equals(clone.getSourceVersion());
   }
 }

@@ -147,8 +147,15 @@ public final class TreeSync {
 
   /** Plans the changes that give a directory the contents of a snapshot or clone. */
   void planOnto(TreeRecord applied, Inode target) {
+    planChanges(
+        applied,
+        () -> pending.add(new Pending("the directory", tree.inode(applied.getRoot()), target)));
+  }
+
+  /** Plans changes from a snapshot or clone that the caller selects through the methods below. */
+  void planChanges(TreeRecord applied, Runnable selection) {
     rebinding.load(applied);
-    pending.add(new Pending("the directory", tree.inode(applied.getRoot()), target));
+    selection.run();
     planPending(_ -> {});
     if (state.level.includes(FeatureLevel.RELEASE_0_4)) {
       rebinding.finish(deletion.directories(), this::reserve);
@@ -203,7 +210,13 @@ public final class TreeSync {
     return inode >= firstInode;
   }
 
-  private void plan(TreeWalk.Entry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
+  /** Returns true if a directory can stay in place for one that has its path in the source. */
+  boolean matches(Inode source, Inode present) {
+    return rebinding.matches(source, present);
+  }
+
+  /** Plans that a name in a directory gets a file or tree. */
+  void plan(TreeWalk.Entry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
     Inode source = wanted.inode();
     if (present != null
         && source.isDirectory()
@@ -244,6 +257,11 @@ public final class TreeSync {
     if (name.equals(Tree.SNAPSHOTS) && tree.snapshotsOf(directory).isPresent()) {
       throw SnapshotDirectories.nameTaken();
     }
+  }
+
+  /** Plans that a directory gets the attributes of another. */
+  void planUpdate(Inode source, Inode target, String name) {
+    planUpdate(rules, source, target, name);
   }
 
   private void planUpdate(CopyRules applied, Inode source, Inode target, String name) {

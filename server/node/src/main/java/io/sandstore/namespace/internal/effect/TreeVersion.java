@@ -43,6 +43,20 @@ public final class TreeVersion {
     return version.finish();
   }
 
+  /** Returns true if a directory has the version of its snapshot. Visits only what has changed. */
+  static boolean isUnchanged(NamespaceState state, Inode saved, Inode live) {
+    TreeVersion before = ofChanges(state, saved, saved, live);
+    return before.finish().equals(ofChanges(state, live, saved, live).finish());
+  }
+
+  private static TreeVersion ofChanges(NamespaceState state, Inode top, Inode saved, Inode live) {
+    TreeVersion version = new TreeVersion(state, top);
+    new TreeWalk(state.tree, Access.unchecked())
+        .forEach(
+            top, new UnchangedFiles(state).between(saved, live), (_, entry) -> version.add(entry));
+    return version;
+  }
+
   ByteString finish() {
     flush();
     return ByteString.copyFrom(digest.digest(), 0, BYTES);

@@ -139,11 +139,15 @@ public final class TreeWalk {
 
   /** Passes each entry below the top to the visitor, with its directory. Parents come first. */
   public void forEach(Inode top, BiConsumer<Inode, Entry> visitor) {
+    forEach(top, _ -> false, visitor);
+  }
+
+  void forEach(Inode top, LongPredicate skipped, BiConsumer<Inode, Entry> visitor) {
     ArrayDeque<Entry> pending = new ArrayDeque<>();
     pending.add(new Entry(new Keys.Dentry(top.parent(), "the directory"), top));
     while (!pending.isEmpty()) {
       Entry directory = pending.removeFirst();
-      for (Entry entry : list(directory.inode, directory.name())) {
+      for (Entry entry : list(directory.inode, directory.name(), skipped)) {
         visitor.accept(directory.inode, entry);
         if (entry.inode.isDirectory()) {
           pending.add(entry);

@@ -89,6 +89,10 @@ public enum Reason {
   MEMBER_TAKES_NO_BLOCKS(62, "cannot move blocks to {}: it is {}"),
   MERGE_LENGTH(63, "the block's length differs from the total length of the merged extents"),
   MERGE_OVERLAP(64, "the extents to merge overlap"),
+  MERGE_CONFLICT(
+      181, "cannot merge: the clone and its source have both changed {} of the paths: {}"),
+  MERGE_FORCED(182, "a promotion cannot both merge and force"),
+  MERGE_OLD_CLONE(183, "cannot merge: {} has changed, and the clone predates feature level 11"),
   MERGE_OVERWRITTEN(65, "the extents to merge were overwritten"),
   MERGE_SHARED(66, "the extents to merge are shared with a copy"),
   MKNOD_TYPE(67, "mknod does not support file type {}"),
@@ -118,7 +122,10 @@ public enum Reason {
   PATH_TOO_LONG(91, "path over {} bytes"),
   PROMOTE_CLONE_CHANGED(92, "cannot promote: the clone has changed since the given version"),
   PROMOTE_SNAPSHOT_FAILED(93, "cannot take the snapshot before a forced promotion"),
-  PROMOTE_SOURCE_CHANGED(94, "cannot promote: {} has changed since it was cloned"),
+  PROMOTE_SOURCE_CHANGED(
+      94,
+      "cannot promote: {} has changed since it was cloned",
+      "cannot promote: {} has changed since it was cloned; use --merge to apply only the clone's changes"),
   PROMOTE_WRONG_SOURCE(95, "{} is not the directory that was cloned"),
   PUBLISH_CONFLICT(96, "cannot replace {}: it was changed concurrently"),
   PUBLISH_HAS_XATTRS(97, "the file already has extended attributes"),

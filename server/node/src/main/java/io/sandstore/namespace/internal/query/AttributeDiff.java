@@ -4,11 +4,9 @@ import com.google.protobuf.ByteString;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.CopyRules;
-import io.sandstore.namespace.internal.effect.ObjectRules;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.LinkedFiles;
 import io.sandstore.namespace.internal.state.NamespaceState;
-import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayList;
@@ -29,9 +27,6 @@ import org.jspecify.annotations.Nullable;
 final class AttributeDiff {
   /** Further names of one file are summarized as {@code xattr:*}. */
   private static final int XATTRS_MAX = 8;
-
-  /** The gateway derives these from the contents, the mode and the owner. */
-  private static final Set<String> DERIVED = Set.of(Xattrs.SUMS, ObjectRules.IMPLICIT);
 
   private final NamespaceState state;
   private final Access caller;
@@ -202,7 +197,7 @@ final class AttributeDiff {
     }
     List<String> names =
         Stream.concat(before.keySet().stream(), now.keySet().stream())
-            .filter(name -> !DERIVED.contains(name))
+            .filter(name -> !CopyRules.DERIVED.contains(name))
             .filter(name -> !Objects.equals(before.get(name), now.get(name)))
             .filter(name -> !isHidden(name) || !promotions.isEmpty())
             .map(name -> isHidden(name) ? "*" : name)

@@ -24,7 +24,8 @@ public final class TreeQueries {
 
   private TreeQueries() {}
 
-  public static Answer answer(NamespaceState state, SnapshotSizes sizes, Query query, Access caller) {
+  public static Answer answer(
+      NamespaceState state, SnapshotSizes sizes, Query query, Access caller) {
     if (!state.level.includes(FeatureLevel.RELEASE_0_3)) {
       throw Refused.levelTooLow(state.level, FeatureLevel.RELEASE_0_3);
     }

@@ -73,7 +73,7 @@ abstract class RowMapping<K, V> {
             : frozen.copied(id, value.links(), parent);
       }
 
-      /** A change of flags or project alone. An equal inode still counts, as after a rename. */
+      // A change of flags or project alone. An equal inode still counts, as after a rename.
       @Override
       boolean isInvisible(Long key, @Nullable Inode old, @Nullable Inode value) {
         return old != null

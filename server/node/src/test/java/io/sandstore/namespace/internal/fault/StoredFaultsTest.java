@@ -160,7 +160,7 @@ class StoredFaultsTest {
     try (StateMachine.Frozen frozen = namespace.freeze()) {
       frozen.writeTo(written);
     }
-    Path fixture = FORMATS.resolve("namespace-v5-faults");
+    Path fixture = FORMATS.resolve("namespace-v7-faults");
     if (Boolean.getBoolean("formats.write")) {
       Files.write(fixture, written.toByteArray(), StandardOpenOption.CREATE_NEW);
     }

@@ -9,6 +9,7 @@ import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -175,6 +176,12 @@ public final class WorkspaceCommands {
     boolean force;
 
     @Option(
+        names = "--merge",
+        description =
+            "keep the changes made to other paths of the source; a conflict changes nothing")
+    boolean merge;
+
+    @Option(
         names = "--if-version",
         paramLabel = "VERSION",
         description = "fail if the clone has changed since 'sandstore diff CLONE' printed this")
@@ -184,7 +191,12 @@ public final class WorkspaceCommands {
     protected void run(SandstoreClient client) throws IOException {
       Workspaces workspaces = new Workspaces(client);
       String onto = source == null ? workspaces.source(absolute(clone)) : absolute(source);
-      if (force) {
+      if (force && merge) {
+        throw new PosixException(Errno.EINVAL, "--merge and --force exclude each other");
+      }
+      if (merge) {
+        workspaces.merge(absolute(clone), onto, Optional.ofNullable(version));
+      } else if (force) {
         workspaces
             .forcePromote(absolute(clone), onto, Optional.ofNullable(version))
             .map(name -> "the previous state is in " + Snapshots.path(onto, name))
