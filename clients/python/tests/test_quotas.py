@@ -1,3 +1,4 @@
+import io
 import time
 from http.client import HTTPConnection
 
@@ -80,6 +81,20 @@ def test_parts_count_and_an_upload_of_nine_tenths_completes(cluster, agent_keys,
         s3.complete_multipart_upload(**upload, MultipartUpload=parts)
         assert usage(agent, limited)[0] == before + 9 * MIB
     assert agent.get("agents", key) == b"\1" * 5 * MIB + b"\2" * 4 * MIB
+
+
+def test_parts_do_not_count_as_files(client, s3, bucket):
+    client.quotas.set(bucket, max_files=6)
+    s3.upload_fileobj(io.BytesIO(bytes(48 * MIB)), bucket, "big")
+    assert usage(client, bucket) == (48 * MIB, 2)
+
+    client.quotas.set(bucket, max_files=3)
+    upload, parts = stage(s3, bucket, "last", 5 * MIB, 1)
+    assert usage(client, bucket) == (53 * MIB + 1 + len("last"), 2)
+    s3.complete_multipart_upload(**upload, MultipartUpload=parts)
+    assert usage(client, bucket) == (53 * MIB + 1, 3)
+    with exceeded():
+        s3.create_multipart_upload(Bucket=bucket, Key="more")
 
 
 def test_admin_sets_quotas_and_that_of_a_prefix_outlives_its_objects(cluster, bucket, agent_keys):

@@ -27,13 +27,26 @@ public final class StagedFiles {
    * @param destination the inode of that directory; ESTALE if it has been removed
    */
   public void mkdir(String path, int mode, long destination) throws IOException {
+    mkdir(path, mode, destination, false);
+  }
+
+  /**
+   * Like {@link #mkdir}, for the parts of one upload. The directory needs room for one file. From
+   * feature level 11 on, neither it nor the regular files in it count toward a file limit.
+   */
+  public void mkdirForParts(String path, int mode, long destination) throws IOException {
+    mkdir(path, mode, destination, true);
+  }
+
+  private void mkdir(String path, int mode, long destination, boolean forParts) throws IOException {
     Mkdir.Builder op =
         Mkdir.newBuilder()
             .setLocation(MetadataClient.location(path))
             .setMode(metadata.applyUmask(mode))
-            .setQuotaOf(destination);
+            .setQuotaOf(destination)
+            .setForParts(forParts);
     if (!Attempts.run(() -> metadata.mutate(Command.newBuilder().setMkdir(op)), Errno.EACCES)) {
-      metadata.mutate(Command.newBuilder().setMkdir(op.clearQuotaOf()));
+      metadata.mutate(Command.newBuilder().setMkdir(op.clearQuotaOf().clearForParts()));
     }
   }
 

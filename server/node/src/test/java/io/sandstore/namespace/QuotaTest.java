@@ -10,6 +10,7 @@ import static io.sandstore.namespace.TestTrees.put;
 import static io.sandstore.namespace.TestTrees.quota;
 import static io.sandstore.namespace.TestTrees.rename;
 import static io.sandstore.namespace.TestTrees.restore;
+import static io.sandstore.namespace.TestTrees.rmdir;
 import static io.sandstore.namespace.TestTrees.set;
 import static io.sandstore.namespace.TestTrees.snapshot;
 import static io.sandstore.namespace.TestTrees.unlink;
@@ -19,6 +20,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.QuotaTable;
+import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.QuotaRecord;
@@ -157,6 +159,48 @@ class QuotaTest {
     trees.fails(
         Errno.EDQUOT,
         command("mkdir { location { path: '/free/d' } quota_of: %d }", trees.inode("/q").id()));
+  }
+
+  private void startUpload() {
+    trees.ok(
+        quota("/q", 20, 4),
+        command(
+            "mkdir { location { path: '/free/u' } quota_of: %d for_parts: true }",
+            trees.inode("/q").id()));
+  }
+
+  @Test
+  void partsCountAsBytesButNotAsFiles() {
+    startUpload();
+    trees.ok(put("/free/u/1", "12345"), put("/free/u/2", "1234"), put("/q/c", ""));
+    trees.ok(put("/free/u/3", "1"));
+    trees.fails(Errno.EDQUOT, put("/free/u/4", "1"), mkdir("/free/u/d"));
+    assertThat(trees.usage("/q")).isEqualTo(new Usage(20, 4, 20, 8));
+
+    trees.ok(unlink("/free/u/1"), unlink("/free/u/2"), unlink("/free/u/3"), rmdir("/free/u"));
+    trees.reap();
+    assertThat(trees.usage("/q")).isEqualTo(new Usage(10, 4, 10, 4));
+    assertThat(trees.state.quotas.records.size()).isEqualTo(1);
+  }
+
+  @Test
+  void partThatLeavesItsUploadCountsAsAFile() {
+    startUpload();
+    trees.ok(put("/free/u/1", ""), put("/free/u/2", ""), link("/free/u/1", "/q/c"));
+    trees.ok(unlink("/free/u/1"));
+    assertThat(trees.usage("/q").files()).isEqualTo(4);
+    trees.fails(Errno.EDQUOT, rename("/free/u/2", "/q/d"), link("/free/u/2", "/q/d"));
+    trees.ok(rename("/free/u/2", "/q/c"));
+    assertThat(trees.usage("/q").files()).isEqualTo(4);
+  }
+
+  @Test
+  void numberOfPartsIsBounded() {
+    startUpload();
+    for (int i = 0; i < 50_000; i++) {
+      trees.ok(put("/free/u/" + i, ""));
+    }
+    trees.fails(Errno.EDQUOT, put("/free/u/more", ""));
   }
 
   @Test

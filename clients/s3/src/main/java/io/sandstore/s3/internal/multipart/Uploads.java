@@ -96,7 +96,7 @@ public record Uploads(ObjectStore store) {
     String inode = requireInode(bucket);
     String id = Staging.newId();
     String directory = directory(bucket, id);
-    new Staging(store, bucket, key).mkdir(directory);
+    new Staging(store, bucket, key).mkdirForParts(directory);
     Attributes kept = attributes.withSum(Checksums.TYPE, type).withSum(BUCKET, inode);
     byte[] text = key.getBytes(UTF_8);
     try {

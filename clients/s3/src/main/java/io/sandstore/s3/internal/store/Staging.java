@@ -48,7 +48,7 @@ public record Staging(ObjectStore store, String bucket, String key) {
   /** Returns an unnamed file that only the caller can reach. */
   public SandFile privateFile() throws IOException {
     String directory = store.scratch() + "/" + bucket + "/" + newId();
-    mkdir(directory);
+    mkdir(directory, new StagedFiles(store.client())::mkdir);
     try {
       return store.client().createUnnamed(directory, ObjectStore.FILE_MODE);
     } finally {
@@ -61,12 +61,19 @@ public record Staging(ObjectStore store, String bucket, String key) {
   }
 
   /** Creates an upload's directory, and its parents in the caller's scratch directory. */
-  public void mkdir(String path) throws IOException {
+  public void mkdirForParts(String path) throws IOException {
+    mkdir(path, new StagedFiles(store.client())::mkdirForParts);
+  }
+
+  private interface Mkdir {
+    void mkdir(String path, int mode, long destination) throws IOException;
+  }
+
+  private void mkdir(String path, Mkdir staged) throws IOException {
     var _ =
         at(
             directory -> {
               long destination = store.client().stat(directory).inode();
-              StagedFiles staged = new StagedFiles(store.client());
               if (!Errnos.of(Errno.ENOENT).tolerate(() -> staged.mkdir(path, 0755, destination))) {
                 store.makeScratch();
                 store.mkdirIfMissing(path.substring(0, path.lastIndexOf('/')), 0755);

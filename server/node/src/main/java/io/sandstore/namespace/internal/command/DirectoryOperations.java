@@ -158,7 +158,7 @@ final class DirectoryOperations {
 
   static final class MkdirOp extends Creating<Mkdir> {
     MkdirOp(Command command, Mkdir op) {
-      Charge cost = grows(op.getImplicit() ? 2L * XATTR_BYTES : 0);
+      Charge cost = grows((op.getImplicit() ? 2L * XATTR_BYTES : 0) + (op.getForParts() ? 512 : 0));
       super(command, op, FeatureLevel.BEFORE_LEVELS, op.getLocation(), cost);
     }
 

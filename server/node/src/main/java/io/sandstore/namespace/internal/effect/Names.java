@@ -86,7 +86,7 @@ public final class Names {
       return Outcomes.attributes(opened(op, place.name(), place.inode().get()));
     }
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
-    return make(place, draft, place.directory().project());
+    return make(place, draft, place.directory().project(), false);
   }
 
   /** Nothing is there only if something may be made there. */
@@ -129,7 +129,10 @@ public final class Names {
         make(
             place,
             new Inode.Draft(FileType.DIRECTORY, mode, op.getUid(), op.getGid()),
-            charged.project());
+            charged.project(),
+            op.getForParts()
+                && op.getQuotaOf() != 0
+                && namespace.level.includes(FeatureLevel.RELEASE_0_4));
     if (!op.getImplicit() || !objects.inForce()) {
       return made;
     }
@@ -164,13 +167,16 @@ public final class Names {
 
   private Outcome make(Location location, Inode.Draft draft) {
     Tree.Place place = free(location, draft.type() == FileType.DIRECTORY);
-    return make(place, draft, place.directory().project());
+    return make(place, draft, place.directory().project(), false);
   }
 
-  private Outcome make(Tree.Place place, Inode.Draft draft, int project) {
+  private Outcome make(Tree.Place place, Inode.Draft draft, int project, boolean forParts) {
     Inode inode =
         tree.draft(place.directory(), draft, nowMs(), namespace.caller).inProject(project);
     namespace.requireQuota(null, inode);
+    if (forParts) {
+      namespace.quotas.addUpload(inode.id());
+    }
     namespace.changes.added(place.key(), tree.create(place, inode, nowMs()));
     return Outcomes.attributes(inode);
   }
@@ -410,7 +416,11 @@ public final class Names {
 
   void drop(Inode inode, long usedMs) {
     if (inode.links() > 1) {
-      tree.inodes.put(inode.id(), inode.withLinks(inode.links() - 1, nowMs()));
+      Inode rest = inode.withLinks(inode.links() - 1, nowMs());
+      if (namespace.quotas.isOfUpload(inode)) { // It is a part only while it has a name there.
+        rest = rest.movedTo(namespace.linked.directories(inode).getFirst(), nowMs());
+      }
+      tree.inodes.put(inode.id(), rest);
     } else if (inode.isRegular()) {
       tree.inodes.put(
           inode.id(), inode.withLinks(0, nowMs()).with(Inode.DELETED, objects.inForce()));

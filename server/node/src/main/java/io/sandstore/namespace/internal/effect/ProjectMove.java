@@ -52,6 +52,10 @@ final class ProjectMove {
       }
       requireNoSplitLinks();
     }
+    if (from.require().isRegular() && quotas.isOfUpload(from.require())) {
+      Inode part = from.require().inProject(project); // Elsewhere it counts as a file.
+      demand.change(part, part.movedTo(to.directory().id(), part.ctimeMs()));
+    }
     return this;
   }
 

@@ -137,7 +137,9 @@ public enum Reason {
   QUOTA_HELD_BY_DELETED(
       103,
       "quota of {} exceeded by recently deleted files: retry when they are reclaimed,"
-          + " usually within 40 s"),
+          + " usually within 40 s",
+      "quota of {} exceeded by recently deleted files or the parts of uploads: retry when the"
+          + " files are reclaimed, usually within 40 s, or abort unfinished uploads"),
   QUOTA_INTO_ITSELF(104, "cannot move a directory quota into itself"),
   QUOTA_MOVE_TOO_LARGE(
       105, "cannot move more than {} entries across the boundary of a directory quota"),

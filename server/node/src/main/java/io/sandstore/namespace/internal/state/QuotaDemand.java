@@ -28,10 +28,10 @@ public final class QuotaDemand {
   /** Adds the replacement of an inode. Null stands for one that does not exist. */
   public QuotaDemand change(@Nullable Inode before, @Nullable Inode after) {
     if (before != null) {
-      add(before, Usage.of(before).negated());
+      add(before, quotas.usageOf(before).negated());
     }
     if (after != null) {
-      add(after, Usage.of(after));
+      add(after, quotas.usageOf(after));
     }
     return this;
   }

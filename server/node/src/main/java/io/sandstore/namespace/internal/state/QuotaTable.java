@@ -25,7 +25,7 @@ public final class QuotaTable {
   private static final long FIRST_USER = 1L << 32;
   private static final int SHOWN_PATH_MAX = 80;
 
-  /** By {@code QuotaRecord.id}. A project remains until its last inode is reaped. */
+  /** By {@code QuotaRecord.id}. A project or upload remains until its last inode is reaped. */
   public final FrozenMap<Long, QuotaRecord> records = new FrozenMap<>(Weights::message);
 
   /** By the same IDs. That of a project includes the projects inside it. */
@@ -52,7 +52,7 @@ public final class QuotaTable {
   }
 
   public boolean isEnforced() {
-    return !suspended && !records.live.isEmpty();
+    return !suspended && !records.live.isEmpty() && records.live.lastKey() > 0;
   }
 
   /** Applies a change whose demand was checked before. */
@@ -63,6 +63,28 @@ public final class QuotaTable {
     } finally {
       suspended = false;
     }
+  }
+
+  /** Marks a directory, before it is created, as that of an upload. See {@code Mkdir.for_parts}. */
+  public void addUpload(long directory) {
+    records.put(-directory, QuotaRecord.newBuilder().setId(-directory).build());
+  }
+
+  /** Returns true for the directory of an upload, and for the regular files in it. */
+  public boolean isOfUpload(Inode inode) {
+    return uploadOf(inode) != null;
+  }
+
+  private @Nullable QuotaRecord uploadOf(Inode inode) {
+    return inode.isDirectory() || inode.isRegular() ? records.get(-Tree.scope(inode)) : null;
+  }
+
+  /** The name in an upload counts only among the held files, which bounds the number of parts. */
+  Usage usageOf(Inode inode) {
+    Usage all = Usage.of(inode);
+    return all.files() > 0 && isOfUpload(inode)
+        ? new Usage(all.bytes(), all.files() - 1, all.heldBytes(), all.heldFiles())
+        : all;
   }
 
   public Usage usage(long id) {
@@ -113,14 +135,15 @@ public final class QuotaTable {
         && after != null
         && before.uid() == after.uid()
         && before.project() == after.project()
+        && before.parent() == after.parent()
         && Usage.of(before).equals(Usage.of(after))) {
       return;
     }
     if (after != null) {
-      count(after, Usage.of(after)); // First, so that its project never looks empty.
+      count(after, usageOf(after)); // First, so that its project never looks empty.
     }
     if (before != null) {
-      count(before, Usage.of(before).negated());
+      count(before, usageOf(before).negated());
     }
   }
 
@@ -140,14 +163,22 @@ public final class QuotaTable {
     if (inode.project() != 0) {
       countInProjects(inode.project(), change);
     }
+    QuotaRecord upload = uploadOf(inode);
+    if (upload != null) {
+      countWhileUsed(upload, change);
+    }
   }
 
   private void countInProjects(int innermost, Usage change) {
     for (QuotaRecord project : projects(innermost)) {
-      add(project.getId(), change);
-      if (!usage.containsKey(project.getId())) {
-        records.remove(project.getId());
-      }
+      countWhileUsed(project, change);
+    }
+  }
+
+  private void countWhileUsed(QuotaRecord record, Usage change) {
+    add(record.getId(), change);
+    if (!usage.containsKey(record.getId())) {
+      records.remove(record.getId());
     }
   }
 

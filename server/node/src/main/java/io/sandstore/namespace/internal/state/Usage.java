@@ -7,7 +7,7 @@ import io.sandstore.namespace.internal.table.Limits;
  * The space that inodes take in a quota, or a change of it.
  *
  * @param heldBytes {@code bytes} plus those of deleted files that are not yet reaped
- * @param heldFiles likewise
+ * @param heldFiles likewise, and also the parts of uploads
  */
 public record Usage(long bytes, long files, long heldBytes, long heldFiles) {
   public static final Usage NONE = new Usage(0, 0, 0, 0);
