@@ -3,10 +3,12 @@ package io.sandstore.client;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.wire.AdvanceQuotas;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.ListQuotas;
+import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.QuotaUsage;
@@ -48,12 +50,28 @@ public final class Quotas {
   }
 
   /**
-   * Replaces the limits of a directory. They may be below its usage.
+   * Replaces the limits of a directory. They may be below its usage. A large tree is counted in
+   * steps, and this returns when the limits are in force. If it is interrupted, the cluster
+   * completes the steps.
    *
-   * @throws PosixException E2BIG if it gets its first quota and has more than 100,000 entries
+   * @throws PosixException EXDEV if one of its files also has a name outside it; below feature
+   *     level 11, E2BIG if it gets its first quota and has more than 100,000 entries
    */
   public void setForDirectory(String directory, long bytesMax, long filesMax) throws IOException {
-    set(SetQuota.newBuilder().setDirectory(location(directory)), bytesMax, filesMax);
+    SetQuota.Builder op = SetQuota.newBuilder().setDirectory(location(directory)).setInSteps(true);
+    boolean limited = bytesMax != UNLIMITED || filesMax != UNLIMITED;
+    Outcome started;
+    do {
+      started = set(op, bytesMax, filesMax);
+      AdvanceQuotas.Builder step =
+          AdvanceQuotas.newBuilder()
+              .setDirectory(started.getValue())
+              .setLimited(limited && !started.getPostponed());
+      boolean more = started.getValue() != 0;
+      while (more) {
+        more = metadata.mutate(Command.newBuilder().setAdvanceQuotas(step)).getValue() != 0;
+      }
+    } while (started.getPostponed());
   }
 
   /** Replaces the limits of a user. */
@@ -61,8 +79,8 @@ public final class Quotas {
     set(SetQuota.newBuilder().setUid(uid), bytesMax, filesMax);
   }
 
-  private void set(SetQuota.Builder op, long bytesMax, long filesMax) throws IOException {
-    metadata.mutate(
+  private Outcome set(SetQuota.Builder op, long bytesMax, long filesMax) throws IOException {
+    return metadata.mutate(
         Command.newBuilder().setSetQuota(op.setBytesMax(bytesMax).setFilesMax(filesMax)));
   }
 

@@ -13,10 +13,13 @@ import io.sandstore.namespace.internal.command.AffectedRows;
 import io.sandstore.namespace.internal.command.Operation;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.command.SavingCost;
+import io.sandstore.namespace.internal.command.QuotaForecast;
 import io.sandstore.namespace.internal.command.Trait;
+import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.effect.WriteBackQuotas;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.query.CacheStateQuery;
@@ -46,8 +49,10 @@ import io.sandstore.wire.Credentials;
 import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
+import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.WriteBackTerms;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -444,17 +449,24 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     return reading(n -> Operations.of(command).treeDenial(n));
   }
 
-  /**
-   * Returns false where a client cannot predict the results of a user's commands: under a quota, or
-   * next to a hidden entry. One rejected change would take all later ones of that mount with it.
-   */
+  /** Returns true if a client that knows no {@link #writeBackTerms} may write back. */
   public boolean allowsWriteBack(long directory, int uid) {
-    return matches(
-        directory,
-        inode ->
-            inode.project() == 0
-                && state.quotas.limits(0, uid).isEmpty()
-                && state.tree.snapshotsOf(inode).isEmpty());
+    return writeBackTerms(directory, uid).equals(Optional.of(WriteBackTerms.getDefaultInstance()));
+  }
+
+  /** Returns the rules for a user's local changes in a directory, or empty if it may make none. */
+  public Optional<WriteBackTerms> writeBackTerms(long directory, int uid) {
+    return reading(n -> new WriteBackQuotas(n).terms(directory, uid));
+  }
+
+  /** Returns the sessions whose reservations could make a quota reject a request. */
+  public Set<Long> reservationsInTheWay(Mutate request) {
+    return reading(n -> QuotaForecast.sessionsInTheWay(n, request));
+  }
+
+  @Override
+  public boolean anyQuotaWorkAt(long ageMs) {
+    return reading(n -> QuotaCommands.isDue(n, ageMs));
   }
 
   /** Returns true if a directory quota covers this inode. */

@@ -268,6 +268,8 @@ class CommandCheckTest {
         TestTrees.promote("/w", "/t", false),
         TestTrees.discard("/w"),
         TestTrees.quota("/", 20, 7),
+        TestTrees.command("advance_quotas {}"),
+        TestTrees.command("session: 1 sequence: 2 reserve_quota { directory: 1 }"),
         Command.newBuilder()
             .setRaiseLevel(RaiseLevel.newBuilder().setLevel(1).addMembers(7))
             .build(),

@@ -19,4 +19,7 @@ public interface ExpiryView {
   boolean anySessionUnusedSince(long ageMs);
 
   boolean anyLockUnusedSince(long ageMs);
+
+  /** Returns true if {@code AdvanceQuotas} would have an effect at this age. */
+  boolean anyQuotaWorkAt(long ageMs);
 }

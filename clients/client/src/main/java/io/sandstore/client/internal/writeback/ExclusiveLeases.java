@@ -90,7 +90,7 @@ final class ExclusiveLeases {
   /** Discards a grant that was requested in an earlier {@link #generation}. */
   void forget(Optional<Credentials> caller, long directory) {
     Writer writer = writers.get(caller);
-    if (writer != null && writer.directories.remove(directory)) {
+    if (writer != null && writer.directories.remove(directory) != null) {
       forgotten++;
     }
   }
@@ -125,7 +125,7 @@ final class ExclusiveLeases {
     writers
         .computeIfAbsent(caller, _ -> new Writer(update.getExclusive().getWriter()))
         .directories
-        .add(directory);
+        .put(directory, update.getExclusive().getTerms());
     return true;
   }
 

@@ -28,7 +28,7 @@ final class Footprint {
   /** True if a name is not cached, so that the command may change an inode that is not listed. */
   boolean hasUnknownName;
 
-  /** True if the command may change the quotas or access rights under which leases were granted. */
+  /** True if the command may change the terms or access rights under which leases were granted. */
   final boolean outdatesLeases;
 
   private final CacheView view;
@@ -75,7 +75,7 @@ final class Footprint {
         switch (command.getOpCase()) {
           case RENAME -> movesDirectory(command.getRename().getFrom(), command.getRename().getTo());
           case SET_ATTRIBUTES -> changesDirectoryAccess(command.getSetAttributes());
-          case EXCHANGE, SET_QUOTA -> true;
+          case EXCHANGE, SET_QUOTA, CREATE_SNAPSHOT, RESTORE_SNAPSHOT, PROMOTE_CLONE -> true;
           default -> false;
         };
   }

@@ -253,7 +253,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     Batch attempt = batch;
     while (true) {
       try {
-        Command.Builder command = Command.newBuilder().setCompound(attempt.uploaded.join());
+        Command.Builder command =
+            Command.newBuilder().setCompound(attempt.uploaded.join().setReserved(true));
         return batch.entries.getFirst().item.caller().commit(command, cluster.deadline());
       } catch (PosixException | CompletionException e) {
         if (!(cause(e) instanceof PosixException full && full.errno() == Errno.ENOSPC)) {

@@ -44,7 +44,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
   static boolean mayHandle(Command command) {
     return switch (command.getOpCase()) {
       case CREATE, SYMLINK, UNLINK, RENAME -> true;
-      case MKDIR -> !command.getMkdir().getImplicit();
+      case MKDIR -> !command.getMkdir().getImplicit() && command.getMkdir().getQuotaOf() == 0;
       case RMDIR -> !command.getRmdir().getOnlyImplicit();
       case SET_ATTRIBUTES -> !command.getSetAttributes().hasSize();
       case WRITE -> command.getWrite().getExtentsCount() == 0;
@@ -127,7 +127,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
   private @Nullable LocalChange remove(Step.Builder step, Location name) {
     CachedInode parent = parent(name);
     CachedInode file = parent == null ? null : removable(parent, name, step.hasRmdir());
-    if (parent == null || file == null || (step.hasRmdir() && !view.isEmpty(file.id()))) {
+    if (parent == null || file == null || (step.hasRmdir() && !isEmpty(file.id()))) {
       return null;
     }
     if (step.hasUnlink()) {
@@ -139,11 +139,18 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
         Map.of(name, CachedNames.MISSING));
   }
 
+  private boolean isEmpty(long directory) {
+    return view.isEmpty(directory) && !writer.terms(directory).getHasSnapshots();
+  }
+
   private @Nullable LocalChange rename(Step.Builder step, Rename op) {
     CachedInode from = parent(op.getFrom());
     CachedInode to = parent(op.getTo());
     CachedInode moved = from == null ? null : removable(from, op.getFrom(), false);
-    if (from == null || to == null || moved == null) {
+    if (from == null
+        || to == null
+        || moved == null
+        || writer.terms(from.id()).getProject() != writer.terms(to.id()).getProject()) {
       return null;
     }
     List<CachedInode> changed = new ArrayList<>();
@@ -170,6 +177,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
     CachedInode directory = view.inode(name.getBase());
     return (directory != null
             && CachedQueries.isOneName(name.getPath())
+            && !name.getPath().equals(CachedNames.SNAPSHOTS)
             && directory.attributes().getType() == FileType.DIRECTORY
             && writer.may(directory.attributes(), CacheView.WRITE | CacheView.EXECUTE))
         ? directory

@@ -153,7 +153,7 @@ final class Overlay {
     @Override
     public boolean allows(CachedInode inode, Optional<Credentials> caller, int mask) {
       Writer writer = writers.get(caller);
-      return (writer != null && writer.directories.contains(inode.scope))
+      return (writer != null && writer.directories.containsKey(inode.scope))
           ? writer.may(inode.attributes(), mask)
           : inode.allows(caller, mask);
     }

@@ -5,6 +5,7 @@ import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CacheView;
+import io.sandstore.client.internal.cache.CachedInode;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
@@ -22,6 +23,7 @@ import io.sandstore.wire.Header;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.WriteBackTerms;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -75,6 +77,8 @@ public final class WriteBackCache implements CacheSession.Owner {
 
   private record NeedsLease(long directory) implements Attempt {}
 
+  private record NeedsCredit(QuotaCredits.Need need) implements Attempt {}
+
   private enum Obstacle implements Attempt {
     NO_INODE_NUMBER,
     NO_ROOM,
@@ -91,6 +95,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   private final CacheSession cache;
   private final Journal journal;
   private final InodeReservation numbers;
+  private final QuotaCredits credits;
 
   // Guarded by the journal.
   private final ExclusiveLeases leases;
@@ -111,6 +116,7 @@ public final class WriteBackCache implements CacheSession.Owner {
     this.cache = cache;
     this.journal = journal;
     this.numbers = new InodeReservation(cluster, session, journal);
+    this.credits = new QuotaCredits(host.clock(), cluster, journal);
     this.leases = new ExclusiveLeases(host.clock());
   }
 
@@ -145,6 +151,7 @@ public final class WriteBackCache implements CacheSession.Owner {
       closed = true;
     }
     journal.drain();
+    credits.release();
     synchronized (journal) {
       journal.reports.reportToClose();
     }
@@ -236,6 +243,7 @@ public final class WriteBackCache implements CacheSession.Owner {
         barriers -= isBarrier ? 1 : 0;
         if (footprint.outdatesLeases) {
           leases.requireNewGrants();
+          credits.forget();
         }
         footprint.inodes.forEach(
             inode -> changing.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1));
@@ -282,6 +290,9 @@ public final class WriteBackCache implements CacheSession.Owner {
           return Optional.of(outcome);
         }
         case NeedsLease(long directory) -> acquire(caller, directory, tenure);
+        case NeedsCredit(QuotaCredits.Need need) ->
+            credits.renew(
+                caller, need, () -> !closed && leases.tenure() == tenure && !leases.isReturning());
         case Obstacle.NO_INODE_NUMBER -> numbers.renew(caller);
         case Obstacle.NO_ROOM -> journal.awaitRoom();
         case Obstacle.TOO_MANY_LEASES -> end(tenure);
@@ -319,7 +330,7 @@ public final class WriteBackCache implements CacheSession.Owner {
     }
     Writer writer = leases.writers.get(caller.credentials());
     for (long directory : footprint.directories) {
-      if (writer == null || !writer.directories.contains(directory)) {
+      if (writer == null || !writer.directories.containsKey(directory)) {
         return leases.wasRefused(directory) ? Obstacle.NEEDS_CLUSTER : new NeedsLease(directory);
       }
     }
@@ -338,11 +349,16 @@ public final class WriteBackCache implements CacheSession.Owner {
     if (journal.isFull()) {
       return Obstacle.NO_ROOM;
     }
+    QuotaCredits.Need need = need(writer, view, change);
+    if (need != null && !credits.spend(need)) {
+      return credits.mayRenew(need) ? new NeedsCredit(need) : Obstacle.NEEDS_CLUSTER;
+    }
     if (subject.getInode() == number) {
       numbers.advance();
     }
     if (command.hasMkdir()) {
-      writer.directories.add(number);
+      WriteBackTerms inherited = writer.terms(command.getMkdir().getLocation().getBase());
+      writer.directories.put(number, inherited.toBuilder().clearHasSnapshots().build());
     }
     journal.append(caller, change);
     long appendedAt = subject.getSize() - command.getWrite().getInlineData().size();
@@ -351,6 +367,25 @@ public final class WriteBackCache implements CacheSession.Owner {
             .setAttributes(subject)
             .setValue(command.getWrite().getAppend() ? appendedAt : 0)
             .build());
+  }
+
+  /** Returns what a change adds to quotas, or null if it adds nothing. */
+  private static QuotaCredits.@Nullable Need need(
+      Writer writer, Overlay.View view, LocalChange change) {
+    if (!change.addsContent()) {
+      return null;
+    }
+    CachedInode subject = change.inodes().getFirst();
+    CachedInode before = change.step().hasWrite() ? view.inode(subject.id()) : null;
+    long directory = before == null ? change.inodes().getLast().id() : subject.scope;
+    long bytes =
+        before == null ? 0 : subject.attributes().getSize() - before.attributes().getSize();
+    WriteBackTerms terms = writer.terms(directory);
+    if (!terms.getLimited() || (before != null && bytes == 0)) {
+      return null;
+    }
+    QuotaCredits.Account account = new QuotaCredits.Account(terms.getProject(), writer.uid());
+    return new QuotaCredits.Need(account, directory, bytes, before == null ? 1 : 0);
   }
 
   // --- Leases ---
@@ -363,7 +398,7 @@ public final class WriteBackCache implements CacheSession.Owner {
         Ask.newBuilder()
             .setQuery(Query.newBuilder().setAccess(access))
             .setCredentials(caller.credentials().orElseThrow())
-            .setCache(CacheRequest.newBuilder().setExclusive(true));
+            .setCache(CacheRequest.newBuilder().setExclusive(true).setKnowsTerms(true));
     long generation;
     synchronized (journal) {
       generation = leases.generation();
@@ -420,6 +455,7 @@ public final class WriteBackCache implements CacheSession.Owner {
         return;
       }
     }
+    credits.release();
     journal.drain();
     synchronized (journal) {
       cache.setTenure(leases.endReturn());

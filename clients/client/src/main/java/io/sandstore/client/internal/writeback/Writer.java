@@ -4,8 +4,10 @@ import io.sandstore.client.internal.cache.CacheView;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.FileType;
-import java.util.HashSet;
-import java.util.Set;
+import io.sandstore.wire.WriteBackTerms;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
 
 /**
  * A caller with exclusive leases: the identity that the cluster applies to it, and the directories
@@ -13,7 +15,7 @@ import java.util.Set;
  */
 final class Writer {
 
-  final Set<Long> directories = new HashSet<>();
+  final Map<Long, WriteBackTerms> directories = new HashMap<>();
   private final Credentials identity;
 
   Writer(Credentials identity) {
@@ -26,6 +28,11 @@ final class Writer {
 
   int gid() {
     return identity.getGid();
+  }
+
+  /** Returns the terms of a directory on which the writer has a lease. */
+  WriteBackTerms terms(long directory) {
+    return Objects.requireNonNull(directories.get(directory));
   }
 
   boolean isRoot() {

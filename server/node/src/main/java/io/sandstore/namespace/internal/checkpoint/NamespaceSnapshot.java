@@ -159,6 +159,15 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
             namespace.quotas.records,
             (_, quota) -> SnapshotRecord.newBuilder().setQuota(quota).build()),
         records(
+            namespace.quotas.reservations.rows,
+            (_, row) -> SnapshotRecord.newBuilder().setQuotaReservation(row).build()),
+        records(
+            namespace.quotas.moves,
+            (_, move) -> SnapshotRecord.newBuilder().setQuotaMove(move).build()),
+        records(
+            namespace.quotas.visits,
+            (_, visit) -> SnapshotRecord.newBuilder().setQuotaVisit(visit).build()),
+        records(
             namespace.blocks.spent,
             (block, spent) -> SnapshotRecord.newBuilder().setSpentBlock(block).build()),
         records(

@@ -101,7 +101,7 @@ public final class SnapshotLoader {
     namespace.accounts.all.clear();
     namespace.linked.names.clear();
     namespace.copies.clear();
-    namespace.quotas.records.clear();
+    namespace.quotas.clear();
     PushbackInputStream stream = new PushbackInputStream(new BufferedInputStream(in, 64 << 10));
     int first = stream.read();
     if (first > 0) {
@@ -337,6 +337,12 @@ public final class SnapshotLoader {
       case QUOTA -> namespace.quotas.records.put(record.getQuota().getId(), record.getQuota());
       case MOMENT -> namespace.history.moments.add(SavedFormat.moment(record.getMoment()));
       case SAVED_ROW -> SavedFormat.load(namespace, record.getSavedRow());
+      case QUOTA_RESERVATION -> namespace.quotas.reservations.put(record.getQuotaReservation());
+      case QUOTA_MOVE ->
+          namespace.quotas.moves.put(
+              (long) record.getQuotaMove().getProject(), record.getQuotaMove());
+      case QUOTA_VISIT ->
+          namespace.quotas.visits.put(record.getQuotaVisit().getPosition(), record.getQuotaVisit());
       case SPENT_BLOCK -> namespace.blocks.spent.put(record.getSpentBlock(), true);
       case RECORD_NOT_SET ->
           throw new IOException(

@@ -2,6 +2,8 @@ package io.sandstore.namespace.internal.command;
 
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.effect.ProjectWalk;
+import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.effect.WriteRanges;
@@ -127,7 +129,10 @@ public final class AffectedRows {
     }
     Inode top = find(op.getDirectory());
     boolean limited = op.getBytesMax() != 0 || op.getFilesMax() != 0;
-    return limited == state.quotas.projectAt(top).isPresent() ? 0 : moved(top);
+    if (limited == state.quotas.projectAt(top).isPresent()) {
+      return 0;
+    }
+    return QuotaCommands.isInSteps(state, op) ? ProjectWalk.STEP_BYTES : moved(top);
   }
 
   long ofMove(Location from, Location to) {
@@ -136,11 +141,12 @@ public final class AffectedRows {
     }
     Tree.Place source = tree.resolve(from, false, caller());
     Inode top = source.require();
+    ProjectWalk projects = new ProjectWalk(state);
     boolean movesTree =
         top.isDirectory()
             && state.quotas.projectAt(top).isEmpty()
-            && source.directory().project()
-                != tree.resolve(to, false, caller()).directory().project();
+            && projects.projectOf(source.directory())
+                != projects.projectOf(tree.resolve(to, false, caller()).directory());
     return movesTree ? moved(top) : 0;
   }
 

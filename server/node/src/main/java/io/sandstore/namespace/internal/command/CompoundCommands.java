@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Contents;
 import io.sandstore.namespace.internal.effect.Names;
 import io.sandstore.namespace.internal.effect.Outcomes;
+import io.sandstore.namespace.internal.effect.WriteBackQuotas;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.ClusterTime;
@@ -137,7 +138,10 @@ public record CompoundCommands(
       for (Compound.Step step : command.getCompound().getStepsList()) {
         boolean current = checkPrecondition(command, step);
         state.time = step.getTimeMs() == 0 || !current ? now : backdated(now, step.getTimeMs());
-        Outcome applied = apply(command, step, block);
+        Outcome applied =
+            isPrepaid(command, step)
+                ? state.quotas.unenforced(() -> apply(command, step, block))
+                : apply(command, step, block);
         outcome.setValue(outcome.getValue() + 1).setAttributes(applied.getAttributes());
       }
     } catch (Refused refused) {
@@ -146,6 +150,14 @@ public record CompoundCommands(
       state.time = now;
     }
     return outcome.build();
+  }
+
+  /** Takes what a step adds to the quotas from the session's reservation, if it may use one. */
+  private boolean isPrepaid(Command command, Compound.Step step) {
+    return command.getCompound().getReserved()
+        && !state.quotas.reservations.rows.live.isEmpty()
+        && new WriteBackQuotas(state)
+            .draw(command.getSession(), Callers.ids(state.caller).uid(), step);
   }
 
   /**

@@ -32,6 +32,8 @@ public final class Operations {
       case PROMOTE_CLONE -> new WorkspaceOperations.PromoteCloneOp(c, c.getPromoteClone());
       case DISCARD_CLONE -> new WorkspaceOperations.DiscardCloneOp(c, c.getDiscardClone());
       case SET_QUOTA -> new WorkspaceOperations.SetQuotaOp(c, c.getSetQuota());
+      case RESERVE_QUOTA -> new QuotaOperations.ReserveQuotaOp(c, c.getReserveQuota());
+      case ADVANCE_QUOTAS -> new QuotaOperations.AdvanceQuotasOp(c, c.getAdvanceQuotas());
       case COPY_TREE -> new WorkspaceOperations.CopyTreeOp(c, c.getCopyTree());
       case OPEN_SESSION -> new SessionOperations.OpenSessionOp(c, c.getOpenSession());
       case KEEP_SESSION -> new SessionOperations.KeepSessionOp(c, c.getKeepSession());

@@ -12,7 +12,7 @@ public enum Trait {
   INVISIBLE,
   /** Has the whole namespace as its footprint, in every state. */
   GLOBAL,
-  /** Changes a quota, which ends write-back below it. */
+  /** Changes a quota, which recalls write-back below it. */
   SETS_QUOTA,
   /** Brings the rows that it reads onto the heap, as does every command with a heap limit. */
   LOADS_ROWS,

@@ -303,10 +303,11 @@ public final class Names {
 
   private Inode withAnotherName(Inode file, Tree.Place place) {
     file.requireWritable();
-    int project = place.directory().project();
-    if (file.links() > 0 && file.project() != project) {
+    ProjectWalk projects = new ProjectWalk(namespace);
+    if (file.links() > 0 && projects.projectOf(file) != projects.projectOf(place.directory())) {
       throw ProjectMove.hardLinkAcrossProjects();
     }
+    int project = file.links() > 0 ? file.project() : place.directory().project();
     Inode named =
         file.withLinks(file.links() + 1, nowMs()).tagged(file.bits() & Inode.CLONED, project);
     boolean moves = file.links() == 0 && namespace.level.includes(FeatureLevel.ACCOUNTS);
@@ -321,6 +322,9 @@ public final class Names {
     tree.inodes.put(file.id(), named);
     namespace.orphans.remove(file.id());
     link(place, named);
+    if (file.links() > 0) {
+      new ProjectWalk(namespace).named(place);
+    }
     tree.touch(place.directory().id(), 0, nowMs());
   }
 

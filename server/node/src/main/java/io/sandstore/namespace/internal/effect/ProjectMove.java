@@ -26,6 +26,9 @@ final class ProjectMove {
   private final Tree tree;
   private final QuotaTable quotas;
   private final QuotaDemand demand;
+  private final ProjectWalk walk;
+  private final int entriesMax;
+  private final List<Tree.Place> named = new ArrayList<>();
   private final List<Moved> moved = new ArrayList<>();
   private final Map<Long, Nested> nested = new TreeMap<>();
 
@@ -33,6 +36,12 @@ final class ProjectMove {
   private final Map<Long, Integer> namesLeft = new HashMap<>();
 
   ProjectMove(NamespaceState state) {
+    this(state, state.tree.walkLimit);
+  }
+
+  ProjectMove(NamespaceState state, int entriesMax) {
+    this.entriesMax = entriesMax;
+    this.walk = new ProjectWalk(state);
     this.tree = state.tree;
     this.quotas = state.quotas;
     this.demand = new QuotaDemand(quotas);
@@ -44,8 +53,9 @@ final class ProjectMove {
 
   /** Adds a rename. EXDEV makes programs such as {@code mv} copy the files instead. */
   ProjectMove rename(Tree.Place from, Tree.Place to) {
-    int project = to.directory().project();
-    if (from.directory().project() != project) {
+    int project = walk.projectOf(to.directory());
+    named.add(to);
+    if (walk.projectOf(from.directory()) != project) {
       Inode top = from.require();
       if (!addNested(top, project) && !addTree(top, project)) {
         throw new Refused(Errno.EXDEV, Reason.QUOTA_MOVE_TOO_LARGE, tree.walkLimit);
@@ -74,21 +84,28 @@ final class ProjectMove {
     }
   }
 
-  /** Adds an inode and what is below it in the same project. Returns false if that is too much. */
+  /**
+   * Adds an inode and what is below it in the same project. Returns false if that is too much, or
+   * includes a directory whose quota is being set.
+   */
   boolean addTree(Inode top, int project) {
     ArrayDeque<Inode> pending = new ArrayDeque<>(List.of(top));
+    int former = walk.projectOf(top);
     int entries = 0;
     while (!pending.isEmpty()) {
       Inode inode = pending.removeFirst();
+      if (walk.awaitsQuota(inode.id())) {
+        return false;
+      }
       addInode(inode, project);
       for (long id : inode.isDirectory() ? tree.entries(inode.id()).values() : List.<Long>of()) {
-        if (++entries > tree.walkLimit) {
+        if (++entries > entriesMax || walk.awaitsQuota(id)) {
           return false;
         }
         Inode child = tree.inode(id);
         if (!child.has(Inode.EXEMPT)
             && !addNested(child, project)
-            && child.project() == top.project()) {
+            && walk.belongsTo(child, former)) {
           pending.add(child);
         }
       }
@@ -105,10 +122,10 @@ final class ProjectMove {
     }
   }
 
-  /** Moves a project as a whole. Returns false if the inode is not the top of one. */
+  /** Moves a project as a whole. Returns false if the inode is not the top of a complete one. */
   private boolean addNested(Inode inode, int parent) {
     QuotaRecord project = quotas.projectAt(inode).orElse(null);
-    if (project == null) {
+    if (project == null || walk.awaitsQuota(inode.id())) {
       return false;
     }
     nested.put(project.getId(), new Nested(project, parent));
@@ -130,5 +147,6 @@ final class ProjectMove {
       tree.inodes.put(each.inode, tree.inode(each.inode).inProject(each.project));
     }
     nested.values().forEach(each -> quotas.setParent(each.project, each.parent));
+    named.forEach(walk::named);
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -8,26 +9,32 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.wire.AdvanceQuotas;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.ListQuotas;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.QuotaMove;
 import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.QuotaUsage;
 import io.sandstore.wire.SetQuota;
 import io.sandstore.wire.StatFs;
 import java.util.List;
+import java.util.Objects;
 
 /** Sets and reports quotas. */
 public final class QuotaCommands {
   private static final int PAGE = 200;
+  private static final Outcome DONE = Outcome.getDefaultInstance();
 
   private final NamespaceState state;
   private final QuotaTable quotas;
+  private final ProjectWalk walk;
 
   public QuotaCommands(NamespaceState state) {
     this.state = state;
     this.quotas = state.quotas;
+    this.walk = new ProjectWalk(state);
   }
 
   public Outcome set(SetQuota op) {
@@ -38,39 +45,111 @@ public final class QuotaCommands {
     if (op.hasDirectory()) {
       Inode directory = TreeWalk.directory(state, op.getDirectory(), state.caller);
       directory.requireWritable();
-      setForDirectory(
-          directory, quota.setDirectory(directory.id()).setPath(op.getDirectory().getPath()));
-    } else if (QuotaTable.isLimited(quota.build())) {
+      quota.setDirectory(directory.id()).setPath(op.getDirectory().getPath());
+      return setForDirectory(directory, quota, isInSteps(state, op));
+    }
+    if (QuotaTable.isLimited(quota.build())) {
       quotas.records.put(user, quota.setId(user).build());
     } else {
       quotas.records.remove(user);
     }
-    return Outcome.getDefaultInstance();
+    return DONE;
   }
 
-  private void setForDirectory(Inode directory, QuotaRecord.Builder quota) {
+  /** Returns true if a large tree is left to {@link #advance}. */
+  public static boolean isInSteps(NamespaceState state, SetQuota op) {
+    return op.getInSteps() && state.level.includes(FeatureLevel.RELEASE_0_4);
+  }
+
+  private Outcome setForDirectory(Inode directory, QuotaRecord.Builder quota, boolean inSteps) {
     QuotaRecord former = quotas.projectAt(directory).orElse(null);
-    boolean limited = QuotaTable.isLimited(quota.build());
-    ProjectMove move = new ProjectMove(state);
-    if (former != null) {
-      // A project that is too large to dissolve remains, without limits.
-      boolean dissolves = !limited && move.addTree(directory, former.getParent());
-      quotas.records.put(
-          former.getId(), quota.setId(former.getId()).setParent(former.getParent()).build());
-      if (dissolves) {
-        move.apply();
-      }
-    } else if (limited) {
-      int project = quotas.unusedProject(0);
-      if (!move.addTree(directory, project)) {
-        throw new Refused(Errno.E2BIG, Reason.QUOTA_TREE_TOO_LARGE, state.tree.walkLimit);
-      }
-      move.requireNoSplitLinks();
-      move.requireOutside(directory.project());
-      quotas.records.put(
-          (long) project, quota.setId(project).setParent(directory.project()).build());
-      move.apply();
+    ProjectMove move = new ProjectMove(state, inSteps ? walk.stepEntries() : state.tree.walkLimit);
+    if (former == null) {
+      return QuotaTable.isLimited(quota.build()) ? create(directory, quota, move, inSteps) : DONE;
     }
+    QuotaRecord changed = quota.setId(former.getId()).setParent(former.getParent()).build();
+    if (walk.awaitsQuota(directory.id())) {
+      if (!inSteps) {
+        throw tooLarge();
+      }
+      if (QuotaTable.isLimited(changed)) {
+        return postponed();
+      }
+    } else if (QuotaTable.isLimited(changed)) {
+      quotas.records.put(changed.getId(), changed);
+      return DONE;
+    } else {
+      boolean small = move.addTree(directory, quotas.undissolved(former.getParent()));
+      if (small || !inSteps) {
+        // Without steps, a project that is too large to dissolve remains, without limits.
+        quotas.records.put(changed.getId(), changed);
+        if (small) {
+          move.apply();
+        }
+        return DONE;
+      }
+      if (quotas.move() != null) {
+        return postponed();
+      }
+    }
+    walk.dissolve(changed);
+    return Outcomes.value(directory.id());
+  }
+
+  private Outcome create(
+      Inode directory, QuotaRecord.Builder quota, ProjectMove move, boolean inSteps) {
+    int project = quotas.unusedProject(0);
+    QuotaRecord created = quota.setId(project).setParent(walk.projectOf(directory)).build();
+    if (move.addTree(directory, project)) {
+      move.requireNoSplitLinks();
+      move.requireOutside(created.getParent());
+      quotas.records.put(created.getId(), created);
+      move.apply();
+      return DONE;
+    }
+    if (!inSteps) {
+      throw tooLarge();
+    }
+    if (quotas.move() != null) {
+      return postponed();
+    }
+    walk.create(directory, created);
+    return Outcomes.value(directory.id());
+  }
+
+  private Refused tooLarge() {
+    return new Refused(Errno.E2BIG, Reason.QUOTA_TREE_TOO_LARGE, state.tree.walkLimit);
+  }
+
+  private Outcome postponed() {
+    long other = Objects.requireNonNull(quotas.move()).getDirectory();
+    return Outcome.newBuilder().setValue(other).setPostponed(true).build();
+  }
+
+  /** Takes the next step in setting or removing the quota of a large tree. */
+  public Outcome advance(AdvanceQuotas op) {
+    requireRoot(state.caller);
+    QuotaMove move = quotas.move();
+    boolean due =
+        move != null && (op.getDirectory() == 0 || op.getDirectory() == move.getDirectory());
+    if (!due && op.getLimited()) {
+      Inode directory = state.tree.open(op.getDirectory());
+      if (quotas.projectAt(directory).filter(QuotaTable::isLimited).isEmpty()) {
+        throw new Refused(Errno.EXDEV, Reason.QUOTA_NOT_SET);
+      }
+    }
+    quotas.reservations.removeIf(row -> row.getExpiresAgeMs() <= state.time.ageMs());
+    if (due) {
+      walk.step();
+    }
+    return Outcomes.value(due ? 1 : 0);
+  }
+
+  /** Returns true if {@link #advance} would have an effect at a cluster age. */
+  public static boolean isDue(NamespaceState state, long ageMs) {
+    return state.quotas.move() != null
+        || state.quotas.reservations.rows.live.values().stream()
+            .anyMatch(row -> row.getExpiresAgeMs() <= ageMs);
   }
 
   /** Returns the quotas that limit the caller at a file. */

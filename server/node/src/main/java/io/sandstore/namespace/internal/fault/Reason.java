@@ -143,6 +143,14 @@ public enum Reason {
   QUOTA_INTO_ITSELF(104, "cannot move a directory quota into itself"),
   QUOTA_MOVE_TOO_LARGE(
       105, "cannot move more than {} entries across the boundary of a directory quota"),
+  QUOTA_NOT_SET(
+      201,
+      "the quota was not set: a file in the directory also has a name outside it, or the"
+          + " quota was removed meanwhile"),
+  QUOTA_RESERVED(
+      200,
+      "quota of {} exceeded: write-back mounts have reserved {} bytes and {} files of it;"
+          + " retry when they are idle"),
   QUOTA_TREE_TOO_LARGE(
       106, "cannot count more than {} entries at once: set quotas on large subdirectories first"),
   RANGES_OVERLAP(107, "the source and destination ranges overlap in the same file"),

@@ -56,15 +56,55 @@ public final class QuotaDemand {
     changes.merge(id, change, (sum, more) -> sum.plus(more).saturated());
   }
 
-  /** Rejects growth beyond a limit (EDQUOT). Usage that is above one already may stay or shrink. */
+  /**
+   * Rejects growth beyond a limit, or into reserved space (EDQUOT). Usage that is above a limit
+   * already may stay or shrink.
+   */
   public void require() {
     changes.forEach(
         (id, change) -> {
           QuotaRecord quota = quotas.records.get(id);
           if (quota != null) {
             require(quota, quotas.usage(id), change);
+            requireUnreserved(quota, change);
           }
         });
+  }
+
+  private void requireUnreserved(QuotaRecord quota, Usage change) {
+    Usage reserved = quotas.reservations.in(quota.getId());
+    if (!reserved.equals(Usage.NONE) && !fits(change, unreserved(quotas, quota))) {
+      throw new Refused(
+          Errno.EDQUOT,
+          Reason.QUOTA_RESERVED,
+          QuotaTable.name(quota),
+          reserved.bytes(),
+          reserved.files());
+    }
+  }
+
+  private static boolean fits(Usage change, Usage free) {
+    return change.bytes() <= free.bytes()
+        && change.files() <= free.files()
+        && change.heldBytes() <= free.heldBytes()
+        && change.heldFiles() <= free.heldFiles();
+  }
+
+  /** Returns the space that is neither used nor reserved; {@code Long.MAX_VALUE} if unlimited. */
+  public static Usage unreserved(QuotaTable quotas, QuotaRecord quota) {
+    Usage taken = quotas.usage(quota.getId()).plus(quotas.reservations.in(quota.getId()));
+    return new Usage(
+        free(taken.bytes(), quota.getBytesMax()),
+        free(taken.files(), quota.getFilesMax()),
+        free(taken.heldBytes(), heldMax(quota.getBytesMax(), DELETED_BYTES_MIN)),
+        free(taken.heldFiles(), heldMax(quota.getFilesMax(), DELETED_FILES_MIN)));
+  }
+
+  private static long free(long taken, long limit) {
+    if (limit == 0) {
+      return Long.MAX_VALUE;
+    }
+    return taken < 0 ? 0 : Math.max(0, limit - taken);
   }
 
   /** Rejects growth beyond twice a byte limit. */

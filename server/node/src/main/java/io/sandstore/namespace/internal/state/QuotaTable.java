@@ -6,7 +6,9 @@ import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.QuotaMove;
 import io.sandstore.wire.QuotaRecord;
+import io.sandstore.wire.QuotaVisit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -31,7 +33,43 @@ public final class QuotaTable {
   /** By the same IDs. That of a project includes the projects inside it. */
   public final Map<Long, Usage> usage = new HashMap<>();
 
+  public final QuotaReservations reservations = new QuotaReservations();
+
+  /** The move in progress, if any, by its project. It ends at the latest with that project. */
+  public final FrozenMap<Long, QuotaMove> moves = new FrozenMap<>(Weights::message);
+
+  /** The remaining work of that move, by position. */
+  public final FrozenMap<Long, QuotaVisit> visits = new FrozenMap<>(Weights::message);
+
   private boolean suspended;
+
+  /** Empties the stored tables before a snapshot is loaded. */
+  public void clear() {
+    records.clear();
+    reservations.clear();
+    moves.clear();
+    visits.clear();
+  }
+
+  public @Nullable QuotaMove move() {
+    return moves.live.isEmpty() ? null : moves.live.firstEntry().getValue();
+  }
+
+  public void endMove() {
+    List.copyOf(moves.live.keySet()).forEach(moves::remove);
+    List.copyOf(visits.live.keySet()).forEach(visits::remove);
+  }
+
+  /** Returns the project itself or, if it is dissolved, the one that took its place. */
+  public int undissolved(int project) {
+    int at = project;
+    for (QuotaRecord record = records.get((long) at);
+        record != null && record.getDissolved();
+        record = records.get((long) at)) {
+      at = record.getParent();
+    }
+    return at;
+  }
 
   public static long idOfUser(int uid) {
     return FIRST_USER + Integer.toUnsignedLong(uid);
@@ -148,6 +186,11 @@ public final class QuotaTable {
   }
 
   public void setParent(QuotaRecord project, int parent) {
+    if (undissolved(project.getParent()) != undissolved(parent)) {
+      // Nothing is reserved in the quotas that now surround it.
+      reservations.removeIf(
+          row -> projects(row.getProject()).stream().anyMatch(at -> at.getId() == project.getId()));
+    }
     records.put(project.getId(), project.toBuilder().setParent(parent).build());
     countInProjects(parent, usage(project.getId()));
     countInProjects(project.getParent(), usage(project.getId()).negated());
@@ -179,6 +222,11 @@ public final class QuotaTable {
     add(record.getId(), change);
     if (!usage.containsKey(record.getId())) {
       records.remove(record.getId());
+      // The number is free for another project.
+      reservations.removeIf(row -> row.getProject() == record.getId());
+      if (moves.get(record.getId()) != null) {
+        endMove();
+      }
     }
   }
 

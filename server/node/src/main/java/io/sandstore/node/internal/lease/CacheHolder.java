@@ -50,7 +50,10 @@ final class CacheHolder {
   /** The newest tenure of exclusive leases that the client has named. */
   long tenure;
 
-  /** The session of the client's last command, by which its lock delegations are recalled. */
+  /** See {@code CacheRequest.knows_terms}. */
+  boolean knowsTerms;
+
+  /** The session of the client's last command. Delegations and reservations are recalled by it. */
   long session;
 
   private final long grant;

@@ -429,6 +429,19 @@ public final class CacheLeaseTable {
         owners.recall(owners.directories().stream().filter(matches::test).sorted().toList(), 0, at);
   }
 
+  /** Like {@link #recallWhere}, for the clients that cannot write back under a quota. */
+  synchronized void recallWithoutTerms(LongPredicate matches, long at) {
+    List<Long> owned = owners.directoriesOf(holder -> !holder.knowsTerms);
+    var _ = owners.recall(owned.stream().filter(matches::test).toList(), 0, at);
+  }
+
+  /** Recalls the exclusive leases of sessions, which then also return their reservations. */
+  synchronized Optional<CacheHolder.Wait> recallSessions(Set<Long> sessions, long at) {
+    return sessions.isEmpty()
+        ? Optional.empty()
+        : owners.recall(owners.directoriesOf(holder -> sessions.contains(holder.session)), 0, at);
+  }
+
   /** See {@link DirectoryOwners#recall(Collection, long, long)}. */
   synchronized Optional<CacheHolder.Wait> recall(
       Collection<Long> directories, CacheRequest from, long at) {

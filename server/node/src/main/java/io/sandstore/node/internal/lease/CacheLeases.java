@@ -99,14 +99,12 @@ public final class CacheLeases {
         Optional.of(ask.getCredentials()).filter(_ -> ask.hasCredentials());
     Optional<CacheUpdate.Builder> update = grant(ask.getCache(), caller, ticket, inodes, names);
     boolean mayOwn = !answer.hasFault() && update.filter(u -> u.getInodesCount() > 0).isPresent();
-    Optional<Credentials> writer =
+    Optional<ExclusiveLease.Builder> lease =
         ask.getCache().getExclusive() && mayOwn ? own(ask) : Optional.empty();
-    if (writer.isPresent()) {
+    if (lease.isPresent()) {
       // Again, to include the invalidation of any command that began before the exclusive lease.
       update = grant(ask.getCache(), caller, leases.ticket(), inodes, names);
-      ExclusiveLease.Builder lease =
-          ExclusiveLease.newBuilder().setWriter(writer.get()).setNowMs(clock.millis());
-      update.ifPresent(granted -> granted.setExclusive(lease));
+      update.ifPresent(granted -> granted.setExclusive(lease.get().setNowMs(clock.millis())));
     }
     return with(Header.newBuilder().setAnswer(answer), update);
   }
@@ -136,8 +134,8 @@ public final class CacheLeases {
         .build();
   }
 
-  /** Grants an exclusive lease if possible, and returns the identity that applies to the caller. */
-  private Optional<Credentials> own(Ask ask) {
+  /** Grants an exclusive lease if possible. */
+  private Optional<ExclusiveLease.Builder> own(Ask ask) {
     Access access = ask.getQuery().getAccess();
     boolean possible =
         answersAllQueries
@@ -146,7 +144,12 @@ public final class CacheLeases {
             && access.getMask() == WRITE_AND_SEARCH;
     return namespace
         .identity(ask.getCredentials())
-        .filter(ids -> possible && leases.own(ask.getCache(), access.getInode(), ids.getUid()));
+        .filter(_ -> possible)
+        .flatMap(
+            ids ->
+                leases
+                    .own(ask.getCache(), access.getInode(), ids.getUid())
+                    .map(terms -> ExclusiveLease.newBuilder().setWriter(ids).setTerms(terms)));
   }
 
   private boolean acceptsCompounds() {

@@ -14,6 +14,7 @@ import java.util.OptionalLong;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 
 /**
  * The exclusive leases on directories, under which a client changes them locally (decision 56).
@@ -68,6 +69,14 @@ final class DirectoryOwners {
     return owners.keySet();
   }
 
+  /** Returns the directories of the matching holders. */
+  List<Long> directoriesOf(Predicate<CacheHolder> matches) {
+    return tenures.values().stream()
+        .filter(tenure -> matches.test(tenure.holder))
+        .flatMap(tenure -> tenure.directories.stream())
+        .toList();
+  }
+
   boolean isForeign(long directory, long client) {
     Tenure owner = owners.get(directory);
     return owner != null && owner.holder.id.client() != client;
@@ -99,6 +108,7 @@ final class DirectoryOwners {
 
   /** Ends the tenure that a request returns. */
   void receive(CacheHolder holder, CacheRequest request) {
+    holder.knowsTerms |= request.getKnowsTerms();
     if (request.getTenure() > holder.tenure) {
       holder.tenure = request.getTenure();
       end(holder);

@@ -20,6 +20,7 @@ import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.WriteBackTerms;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -179,7 +180,7 @@ public final class Leases {
       Outcome outcome = log.propose(command, deadline);
       over = true;
       if (begun.cached.moves() && Operations.of(command).has(Trait.MOVES_NAMES)) {
-        cacheTable.recallWhere(namespace::isUnderQuota, clock.nanos());
+        cacheTable.recallWithoutTerms(namespace::isUnderQuota, clock.nanos());
       }
       return outcome;
     } catch (PosixException e) {
@@ -240,7 +241,11 @@ public final class Leases {
                   && touched.wholeDirectories().isEmpty()
                   && !command.getCredentials().getUser().isEmpty()
                   && !Operations.of(command).has(Trait.GLOBAL);
-          recalled = guessed ? Optional.empty() : recallFor(command, touched, from.getCache(), at);
+          recalled =
+              guessed
+                  ? Optional.empty()
+                  : recallFor(command, touched, from.getCache(), at)
+                      .or(() -> recallReservations(from, at));
           if (onTree) { // A recalled client must be able to commit its changes.
             fence = recalled.isPresent() ? Set.of() : touched.wholeDirectories();
             settingQuota = Operations.of(command).has(Trait.SETS_QUOTA);
@@ -288,6 +293,13 @@ public final class Leases {
     trees.addAll(redefinedTrees(command, touched));
     return cacheTable.recall(
         touched, cacheTable.withOwnedIn(trees, namespace.consulted(command)), from, at);
+  }
+
+  /** Recalls the exclusive leases of all clients, the sender too, that reserve space it needs. */
+  private Optional<CacheHolder.Wait> recallReservations(Mutate from, long at) {
+    return cacheTable.hasOtherOwners(CacheRequest.getDefaultInstance())
+        ? cacheTable.recallSessions(namespace.reservationsInTheWay(from), at)
+        : Optional.empty();
   }
 
   /** Returns the directories below which a command may change the quotas or the access rights. */
@@ -447,16 +459,23 @@ public final class Leases {
     }
   }
 
-  /** Grants an exclusive lease on a directory in which no other client has cached anything. */
-  boolean own(CacheRequest request, long directory, int uid) {
+  /**
+   * Grants an exclusive lease on a directory in which no other client has cached anything, and
+   * returns its terms.
+   */
+  Optional<WriteBackTerms> own(CacheRequest request, long directory, int uid) {
     lock.lock();
     try {
       long at = clock.nanos();
-      return !settingQuota
-          && (redefining.isEmpty()
-              || Collections.disjoint(redefining, namespace.scopes(directory, Integer.MAX_VALUE)))
-          && namespace.allowsWriteBack(directory, uid)
-          && cacheTable.own(request, directory, at);
+      boolean possible =
+          !settingQuota
+              && (redefining.isEmpty()
+                  || Collections.disjoint(
+                      redefining, namespace.scopes(directory, Integer.MAX_VALUE)))
+              && (request.getKnowsTerms() || namespace.allowsWriteBack(directory, uid));
+      Optional<WriteBackTerms> terms =
+          possible ? namespace.writeBackTerms(directory, uid) : Optional.empty();
+      return terms.isPresent() && cacheTable.own(request, directory, at) ? terms : Optional.empty();
     } finally {
       lock.unlock();
     }

@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.AdvanceQuotas;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.DeleteSnapshot;
@@ -95,6 +96,7 @@ public final class Housekeeping extends PeriodicJob {
       expireLocks();
       level.step();
       expireSnapshots();
+      advanceQuotas();
     } else {
       samples.clear();
       level.forget();
@@ -140,6 +142,15 @@ public final class Housekeeping extends PeriodicJob {
         return; // The other tasks are due.
       }
       propose(Command.newBuilder().setDeleteSnapshot(expired));
+    }
+  }
+
+  /** Continues where a client that was setting a quota, or held a reservation, has vanished. */
+  private void advanceQuotas() throws IOException, InterruptedException {
+    Deadline budget = clock.deadline(EVERY);
+    boolean more = namespace.anyQuotaWorkAt(age.millis());
+    while (more && !budget.passed()) {
+      more = propose(Command.newBuilder().setAdvanceQuotas(AdvanceQuotas.getDefaultInstance())) > 0;
     }
   }
 

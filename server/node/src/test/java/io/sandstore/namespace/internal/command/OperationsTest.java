@@ -44,7 +44,9 @@ class OperationsTest {
 
   @Test
   void privilegedCommandsNeedTheirRoles() {
-    assertOnly(op -> op.roles().equals(Operation.ADMINS), "SET_ACCOUNT COPY_TREE SET_QUOTA");
+    assertOnly(
+        op -> op.roles().equals(Operation.ADMINS),
+        "SET_ACCOUNT COPY_TREE SET_QUOTA ADVANCE_QUOTAS");
     assertOnly(
         op -> op.roles().equals(Operation.NODES),
         "ALLOCATE_BLOCKS RAISE_BLOCK_FLOOR ADD_HOLDER MOVE_HOLDER EXPIRE_SESSIONS EXPIRE_LOCKS"

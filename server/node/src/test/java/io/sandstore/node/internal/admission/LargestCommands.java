@@ -67,6 +67,15 @@ final class LargestCommands {
       case DELETE_SNAPSHOT ->
           small(MKDIR, SNAPSHOT, "delete_snapshot { directory { path: '/a' } name: 's' }");
       case SET_QUOTA -> List.of(tree(MKDIR, INTO_A, QUOTA));
+      case ADVANCE_QUOTAS ->
+          List.of(
+              tree(
+                  MKDIR,
+                  INTO_A,
+                  "set_quota { directory { path: '/a' } files_max: 1000000 in_steps: true }",
+                  "advance_quotas {}"));
+      case RESERVE_QUOTA ->
+          small("set_quota { files_max: 1000000 }", "reserve_quota { directory: 1 }");
       case RENAME -> List.of(tree(MKDIR, QUOTA, INTO_A));
       case EXCHANGE ->
           List.of(

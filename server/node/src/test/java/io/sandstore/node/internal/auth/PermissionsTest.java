@@ -112,6 +112,8 @@ class PermissionsTest {
       mutate.discard_clone        x      x      x       -        -     x      -      -
       mutate.copy_tree            x      x      x       -        -     -      -      -
       mutate.set_account          x      x      x       -        -     -      -      -
+      mutate.reserve_quota        x      x      x       -        -     x      -      -
+      mutate.advance_quotas       x      x      x       -        -     -      -      -
       mutate.set_quota            x      x      x       -        -     -      -      -
       ask.get_accounts            x      x      x       -        -     -      -      -
 
