@@ -13,7 +13,7 @@ import io.sandstore.namespace.internal.command.AffectedRows;
 import io.sandstore.namespace.internal.command.Operation;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.command.SavingCost;
-import io.sandstore.namespace.internal.command.QuotaForecast;
+import io.sandstore.namespace.internal.command.ReservationConflicts;
 import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
@@ -461,7 +461,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
 
   /** Returns the sessions whose reservations could make a quota reject a request. */
   public Set<Long> reservationsInTheWay(Mutate request) {
-    return reading(n -> QuotaForecast.sessionsInTheWay(n, request));
+    return reading(n -> ReservationConflicts.sessions(n, request));
   }
 
   @Override

@@ -1,26 +1,15 @@
 package io.sandstore.namespace.internal.command;
 
 import io.sandstore.namespace.internal.auth.Callers;
-import io.sandstore.namespace.internal.effect.WriteBackQuotas;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
-import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
-import io.sandstore.wire.Command;
-import io.sandstore.wire.CopyRange;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.MutateOrBuilder;
-import io.sandstore.wire.QuotaRecord;
-import io.sandstore.wire.QuotaReservation;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.function.Consumer;
 
 /**
@@ -28,11 +17,7 @@ import java.util.function.Consumer;
  * evicted and which reservations are recalled beforehand; {@code QuotaDemand} enforces the limits.
  */
 public final class QuotaForecast {
-  public record Growth(int project, int uid, long bytes, long files) {
-    Growth plus(Growth other) {
-      return new Growth(project, uid, Usage.saturate(bytes + other.bytes), files + other.files);
-    }
-  }
+  public record Growth(int project, int uid, long bytes, long files) {}
 
   final Access caller;
   private final Tree tree;
@@ -54,51 +39,6 @@ public final class QuotaForecast {
       // The rest is rejected as well, or depends on an earlier step.
     }
     return all;
-  }
-
-  /** Returns the sessions whose reservations could make a quota reject a request. */
-  public static Set<Long> sessionsInTheWay(NamespaceState state, MutateOrBuilder request) {
-    Command command = request.getCommand();
-    Collection<QuotaReservation> rows = state.quotas.reservations.rows.live.values();
-    if (rows.isEmpty() || command.getCompound().getReserved()) {
-      return Set.of();
-    }
-    Map<QuotaRecord, Growth> sums = new HashMap<>();
-    for (Growth growth : forReservations(state, request)) {
-      if (growth.bytes > 0 || growth.files > 0) {
-        state
-            .quotas
-            .limits(growth.project, growth.uid)
-            .forEach(quota -> sums.merge(quota, growth, Growth::plus));
-      }
-    }
-    Set<Long> sessions = new HashSet<>();
-    sums.forEach(
-        (quota, sum) -> {
-          if (new WriteBackQuotas(state).isCrowded(quota, sum.bytes, sum.files)) {
-            rows.stream()
-                .filter(row -> row.getQuotasList().contains(quota.getId()))
-                .forEach(row -> sessions.add(row.getSession()));
-          }
-        });
-    return sessions;
-  }
-
-  /** Includes a copied range, which {@code cp} creates, but for which nothing is evicted. */
-  private static List<Growth> forReservations(NamespaceState state, MutateOrBuilder request) {
-    if (!request.getCommand().hasCopyRange()) {
-      return Operations.of(request.getCommand()).quotaGrowth(state, request);
-    }
-    CopyRange op = request.getCommand().getCopyRange();
-    return collect(
-        state,
-        request,
-        quotas -> {
-          Operations.of(request.getCommand()).forecastInScope(quotas, 0);
-          long available = state.tree.open(op.getSource()).size() - op.getSourceOffset();
-          quotas.extended(
-              op.getTarget(), op.getTargetOffset() + Math.min(available, op.getLength()), false);
-        });
   }
 
   void named(Location location, long bytes) {
