@@ -1,12 +1,15 @@
 package io.sandstore.namespace;
 
+import static io.sandstore.namespace.TestTrees.cloneOf;
 import static io.sandstore.namespace.TestTrees.command;
 import static io.sandstore.namespace.TestTrees.link;
 import static io.sandstore.namespace.TestTrees.mkdir;
 import static io.sandstore.namespace.TestTrees.put;
 import static io.sandstore.namespace.TestTrees.quota;
 import static io.sandstore.namespace.TestTrees.rename;
+import static io.sandstore.namespace.TestTrees.restore;
 import static io.sandstore.namespace.TestTrees.rmdir;
+import static io.sandstore.namespace.TestTrees.snapshot;
 import static io.sandstore.namespace.TestTrees.unlink;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -139,7 +142,11 @@ class QuotaStepsTest {
       Random random = new Random(seed);
       for (int i = 0; i < 500; i++) {
         boolean moving = trees.state.quotas.move() != null;
-        boolean applied = !trees.apply(next(random, i < 60)).hasFault();
+        Command command = next(random, i < 60);
+        boolean applied = !trees.apply(command).hasFault();
+        if (command.hasRestoreSnapshot()) {
+          trees.reap(); // A large tree that it removed counts until then.
+        }
         duringMoves += moving && applied ? 1 : 0;
         assertRecount(trees.state, seed);
         if (random.nextInt(50) == 0) {
@@ -183,7 +190,7 @@ class QuotaStepsTest {
     String high = directories.get(random.nextInt(Math.min(4, directories.size()))) + "/";
     String file = files.get(random.nextInt(files.size()));
     String name = directories.get(random.nextInt(directories.size())) + "/" + random.nextInt(9);
-    return switch (random.nextInt(grows ? 4 : 20)) {
+    return switch (random.nextInt(grows ? 4 : 24)) {
       case 0, 1 -> mkdir(name);
       case 2, 3, 4 -> put(name, "x".repeat(random.nextInt(9)));
       case 5 -> link(file, random.nextBoolean() ? name : file + "l");
@@ -198,6 +205,9 @@ class QuotaStepsTest {
               : command("reap_orphans { unused_since_ms: 9999999999999 }");
       case 15, 16 ->
           inSteps(random.nextBoolean() ? high : directory + "/", 1000L * random.nextInt(2));
+      case 17 -> snapshot(high, "s" + random.nextInt(3));
+      case 18 -> restore(high, "s" + random.nextInt(3));
+      case 19 -> cloneOf(directory + "/", name);
       default -> ADVANCE;
     };
   }
@@ -209,8 +219,10 @@ class QuotaStepsTest {
         .entries(directory)
         .forEach(
             (key, id) -> {
-              all.put(path + "/" + key.name(), state.tree.inode(id));
-              all.putAll(below(state, id, path + "/" + key.name()));
+              if (!state.tree.inode(id).has(Inode.EXEMPT)) {
+                all.put(path + "/" + key.name(), state.tree.inode(id));
+                all.putAll(below(state, id, path + "/" + key.name()));
+              }
             });
     return all;
   }

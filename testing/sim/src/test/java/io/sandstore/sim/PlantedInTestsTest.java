@@ -162,7 +162,7 @@ class PlantedInTestsTest {
             "node", "node/internal/lease/Leases", "namespace.consultedTrees(command)", "Set.of()")),
     A_RESTORE_DOES_NOT_FENCE_ITS_TREE(
         "sim.WorkspaceTest#changeInsideATreeWaitsForARestoreThatIsRecallingLeases",
-        edit("node", "node/internal/lease/Leases", "touched.wholeDirectories()", "Set.of()")),
+        edit("node", "node/internal/lease/Leases", ": touched.wholeDirectories()", ": Set.of()")),
 
     A_REFUSED_BATCH_CREATES_ITS_OTHER_FILES(
         "sim.BatchWriteTest",
