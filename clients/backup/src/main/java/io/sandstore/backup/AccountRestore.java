@@ -12,8 +12,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.LongUnaryOperator;
-import java.util.stream.IntStream;
 
 /**
  * Adds the groups, users and S3 keys of a backup to a cluster, never with more access than before.
@@ -28,27 +26,63 @@ final class AccountRestore {
 
   private static final String PROBE_GROUP = "sandstore-restore-probe";
 
+  private record Directory(long inode, TreePath path) {}
+
   private final AccountBook book;
-  private final Manifest manifest;
-  private final String target;
   private final boolean overwrite;
   private final RestoreLog log;
   private final List<Account> accounts;
   private final Map<String, Account> existing = new HashMap<>();
+  private final Set<Long> granted = new HashSet<>();
+
+  /** The restored directories that have a grant, by their inode in the backup. */
+  private final Map<Long, Directory> directories = new HashMap<>();
+
+  /** The accounts of the cluster that the backup does not have, by their {@link #id}. */
+  private final Map<String, String> takenIds = new HashMap<>();
+
+  private int highestId;
 
   /** Reads the cluster's accounts, which fails unless the caller is an admin. */
-  AccountRestore(
-      AccountBook book, Manifest manifest, String target, boolean overwrite, RestoreLog log)
+  AccountRestore(AccountBook book, Manifest manifest, boolean overwrite, RestoreLog log)
       throws IOException {
     this.book = book;
-    this.manifest = manifest;
-    this.target = target;
     this.overwrite = overwrite;
     this.log = log;
     this.accounts = manifest.tree().getAccounts().getAccountsList();
     for (KindCase kind : List.of(KindCase.GROUP, KindCase.USER, KindCase.KEY)) {
       book.list(kind).forEach(account -> existing.put(label(account), account));
     }
+    for (Account account : accounts) {
+      account.getUser().getTreesList().forEach(grant -> granted.add(grant.getDirectory()));
+      addId(account.getUser().getUid());
+      addId(account.getUser().getGid());
+      addId(account.getGroup().getGid());
+    }
+  }
+
+  /** Records the owner and group of an entry. */
+  void found(Entry entry) {
+    addId(entry.metadata().getAttributes().getUid());
+    addId(entry.metadata().getAttributes().getGid());
+  }
+
+  private void addId(int id) {
+    if (id <= ASSIGNED_MAX) {
+      highestId = Math.max(highestId, id);
+    }
+  }
+
+  /** Records where a directory of the backup was restored. */
+  void created(Entry directory, long inode, TreePath path) {
+    if (granted.contains(directory.inode())) {
+      directories.put(directory.inode(), new Directory(inode, path));
+    }
+  }
+
+  /** Returns true, after {@link #run}, if a uid belongs to a user that is not the backup's. */
+  boolean isForeign(int uid) {
+    return takenIds.containsKey("uid " + Integer.toUnsignedString(uid));
   }
 
   private static String label(Account account) {
@@ -65,16 +99,11 @@ final class AccountRestore {
         : label(account);
   }
 
-  /**
-   * Restores the accounts and returns how many now match the backup.
-   *
-   * @param directories maps a directory of the backup to its restored inode, or to 0
-   */
-  int run(LongUnaryOperator directories) throws IOException {
+  /** Restores the accounts and returns how many now match the backup. */
+  int run() throws IOException {
     skipUsedIds();
     Set<String> inBackup = new HashSet<>();
     accounts.forEach(account -> inBackup.add(label(account) + " " + id(account)));
-    Map<String, String> takenIds = new HashMap<>();
     existing.forEach(
         (label, account) -> {
           if (!inBackup.contains(label + " " + id(account))) {
@@ -89,7 +118,7 @@ final class AccountRestore {
           throw new PosixException(Errno.EEXIST, id(stored) + " belongs to " + owner);
         }
         requireDependencies(stored, restored);
-        add(stored.hasUser() ? withRestoredGrants(stored, directories) : stored);
+        add(stored.hasUser() ? withRestoredGrants(stored) : stored);
         restored.add(label(stored));
       } catch (PosixException e) {
         log.failOrThrow(label(stored), e);
@@ -116,13 +145,15 @@ final class AccountRestore {
    * Points a user's grants at the restored directories. A grant without a directory stays, with
    * inode 0: a user without any grant would have access to the whole cluster.
    */
-  private Account withRestoredGrants(Account user, LongUnaryOperator directories) {
+  private Account withRestoredGrants(Account user) {
     Account current = existing.getOrDefault(label(user), Account.getDefaultInstance());
     Account.Builder mapped = user.toBuilder();
     for (Account.Grant.Builder grant : mapped.getUserBuilder().getTreesBuilderList()) {
-      long inode = directories.applyAsLong(grant.getDirectory());
-      if (inode != 0) {
-        grant.setPath(Manifest.below(target, manifest.path(grant.getDirectory())));
+      Directory restored = directories.get(grant.getDirectory());
+      long inode;
+      if (restored != null) {
+        inode = restored.inode;
+        grant.setPath(restored.path.toString());
       } else {
         inode =
             current.getUser().getTreesList().stream()
@@ -166,20 +197,8 @@ final class AccountRestore {
    * sequence is to draw from it.
    */
   private void skipUsedIds() throws IOException {
-    IntStream ofAccounts =
-        accounts.stream()
-            .flatMapToInt(
-                a ->
-                    IntStream.of(
-                        a.getUser().getUid(), a.getUser().getGid(), a.getGroup().getGid()));
-    IntStream ofFiles =
-        manifest.tree().getEntriesList().stream()
-            .map(entry -> entry.getEntry().getAttributes())
-            .flatMapToInt(a -> IntStream.of(a.getUid(), a.getGid()));
-    int highest =
-        IntStream.concat(ofAccounts, ofFiles).filter(id -> id <= ASSIGNED_MAX).max().orElse(0);
     int drawn = ASSIGNED_ABOVE;
-    while (drawn < highest) {
+    while (drawn < highestId) {
       book.addGroup(PROBE_GROUP, 0);
       drawn = book.find(KindCase.GROUP, PROBE_GROUP).map(a -> a.getGroup().getGid()).orElse(drawn);
       book.revoke(KindCase.GROUP, PROBE_GROUP);

@@ -22,8 +22,10 @@ import java.util.zip.CRC32C;
  * What the files of a backup end with: a message, and behind it 16 bytes, big endian.
  *
  * <pre>
- *   length of the message | its CRC32C | "SANDBAK" | version 1
+ *   length of the message | its CRC32C | "SANDBAK" | version
  * </pre>
+ *
+ * <p>The version is 2 for a manifest with pages, and otherwise 1.
  *
  * <p>So a file that is cut off does not pass for a whole one. Files never change; their names begin
  * with the time when they were made, or of the moment that they show.
@@ -33,11 +35,13 @@ final class BackupFiles {
   static final String TREES = "trees";
   static final String SPARE_TREES = "spare-trees";
   static final String PACKS = "packs";
+  static final String PAGES = "pages";
+  static final String SPARE_PAGES = "spare-pages";
   static final String SUSPECT_PACKS = "suspect-packs";
 
   static final int END_BYTES = 16;
   private static final long FORMAT =
-      ByteBuffer.wrap("SANDBAK\1".getBytes(StandardCharsets.ISO_8859_1)).getLong();
+      ByteBuffer.wrap("SANDBAK\0".getBytes(StandardCharsets.ISO_8859_1)).getLong();
   private static final long VERSION_MASK = 0xFF;
 
   private static final DateTimeFormatter TIME =
@@ -63,8 +67,30 @@ final class BackupFiles {
         .put(bytes)
         .putInt(bytes.length)
         .putInt(crc(bytes, 0, bytes.length))
-        .putLong(FORMAT)
+        .putLong(FORMAT | version(message))
         .array();
+  }
+
+  private static int version(MessageLite message) {
+    return message instanceof BackupTree tree && tree.hasTop() ? 2 : 1;
+  }
+
+  /** Returns the name of the second copy of a manifest or page file. */
+  static String spareOf(String file) {
+    return "spare-" + file;
+  }
+
+  /** Returns true if a name cannot lead out of a directory. */
+  static boolean isPlain(String name) {
+    return !name.isEmpty()
+        && name.indexOf('/') < 0
+        && name.indexOf('\0') < 0
+        && !name.equals(".")
+        && !name.equals("..");
+  }
+
+  static boolean isIn(String folder, String file) {
+    return file.startsWith(folder + "/") && isPlain(file.substring(folder.length() + 1));
   }
 
   static BackupTree tree(BackupPlace place, String name, long size) throws IOException {
@@ -82,8 +108,8 @@ final class BackupFiles {
     return read(place, name, size, BackupPack.parser());
   }
 
-  private static <T> T read(BackupPlace place, String name, long size, Parser<T> parser)
-      throws IOException {
+  private static <T extends MessageLite> T read(
+      BackupPlace place, String name, long size, Parser<T> parser) throws IOException {
     if (size < END_BYTES) {
       throw new DamagedBackupException(name, "is truncated");
     }
@@ -94,11 +120,12 @@ final class BackupFiles {
     if ((format | VERSION_MASK) != (FORMAT | VERSION_MASK)) {
       throw new DamagedBackupException(name, "is truncated or is not a backup file");
     }
-    if (format != FORMAT) {
+    long version = format & VERSION_MASK;
+    if (version != 1 && version != 2) {
       throw new DamagedBackupException(
           name,
-          "is corrupt or from a later release: its format version is %d, not 1"
-              .formatted(format & VERSION_MASK));
+          "is corrupt or from a later release: its format version is %d, not 1 or 2"
+              .formatted(version));
     }
     if (length < 0 || length > size - END_BYTES) {
       throw new DamagedBackupException(name, "has a corrupt footer");
@@ -108,7 +135,11 @@ final class BackupFiles {
       throw new DamagedBackupException(name, "has a corrupt index");
     }
     try {
-      return parser.parseFrom(message);
+      T parsed = parser.parseFrom(message);
+      if (version(parsed) != version) {
+        throw new DamagedBackupException(name, "has a corrupt footer");
+      }
+      return parsed;
     } catch (InvalidProtocolBufferException e) {
       throw new DamagedBackupException(name, "has an index that cannot be parsed");
     }

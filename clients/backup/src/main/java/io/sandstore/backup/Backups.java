@@ -2,6 +2,7 @@ package io.sandstore.backup;
 
 import io.sandstore.wire.BackupTree;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -45,7 +46,7 @@ public final class Backups {
       if (manifest.isPresent()) {
         BackupTree tree = manifest.get().tree();
         Instant time = Instant.ofEpochMilli(tree.getTimeMs());
-        all.add(new Summary(name, tree.getSource(), time, tree.getEntriesCount()));
+        all.add(new Summary(name, tree.getSource(), time, manifest.get().names()));
       }
     }
     return all;
@@ -63,6 +64,11 @@ public final class Backups {
    * @throws NoSuchFileException if it has no backups, for example because its disk is not mounted
    */
   public static Verification verify(BackupPlace place, Progress progress) throws IOException {
-    return new RepositoryCheck(place).run(progress);
+    try (RepositoryCheck check = new RepositoryCheck(place)) {
+      return check.run(progress);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("the check was interrupted");
+    }
   }
 }

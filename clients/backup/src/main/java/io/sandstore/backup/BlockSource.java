@@ -1,17 +1,18 @@
 package io.sandstore.backup;
 
-import io.sandstore.client.FrozenTree;
+import io.sandstore.client.TreeReader;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.function.Predicate;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Decides for each live range whether a backup reuses it or copies it. Thread-safe. */
@@ -21,17 +22,16 @@ final class BlockSource {
   sealed interface Decision {}
 
   /**
-   * The repository has the range.
+   * The repository has the range, possibly as a part of a larger one.
    *
    * @param lostInCluster the repository has the only readable copy
    */
-  record Reuse(LiveBlock.Range range, StoredRange stored, boolean lostInCluster)
-      implements Decision {}
+  record Reuse(StoredRange stored, boolean lostInCluster) implements Decision {}
 
   /**
    * The range must be written.
    *
-   * @param again the repository has a copy that is corrupt or differs from the cluster's
+   * @param again the repository has a copy that is suspect or differs from the cluster's
    */
   @SuppressWarnings("ArrayRecordComponent")
   record Copy(LiveBlock.Range range, byte[] bytes, boolean again) implements Decision {}
@@ -39,123 +39,150 @@ final class BlockSource {
   /** Neither the cluster nor the repository can supply the range. */
   record Lost() implements Decision {}
 
-  private final FrozenTree tree;
+  private final TreeReader tree;
   private final SuspectPacks repository;
   private final ReusableRanges reusable;
-  private final Predicate<String> trusted;
+  private final boolean verify;
+  private final boolean salvage;
 
   /**
-   * @param trusted selects the packs whose ranges are reused, without being read, if their recorded
-   *     checksum equals the cluster's
+   * @param verify compare reused bytes with the cluster's, instead of their checksums
+   * @param salvage use the repository's copy of a range that the cluster cannot read
    */
   BlockSource(
-      FrozenTree tree,
+      TreeReader tree,
       SuspectPacks repository,
       ReusableRanges reusable,
-      Predicate<String> trusted) {
+      boolean verify,
+      boolean salvage) {
     this.tree = tree;
     this.repository = repository;
     this.reusable = reusable;
-    this.trusted = trusted;
+    this.verify = verify;
+    this.salvage = salvage;
   }
 
+  /** Returns one decision for each of the block's ranges, in their order. */
   List<Decision> decide(LiveBlock block) throws IOException {
-    long id = block.sample().getBlock();
-    List<Decision> decisions = new ArrayList<>();
-    List<LiveBlock.Range> toRead = new ArrayList<>();
-    boolean lost = false;
-    for (LiveBlock.Range range : block.ranges()) {
-      StoredRange match = null;
-      try {
-        match = lost ? null : findByChecksum(block, range);
-      } catch (PosixException e) {
-        if (e.errno() != Errno.EIO) {
-          throw e;
-        }
-        lost = true;
-      }
-      if (match != null) {
-        decisions.add(new Reuse(range, match, false));
-      } else {
-        toRead.add(range);
-      }
+    return new Reading(block).decide();
+  }
+
+  /** The work for one block, which reads each stored range and checksum once at most. */
+  private final class Reading {
+    private final LiveBlock block;
+    private final Map<StoredRange, Boolean> matches = new HashMap<>();
+    private final Map<StoredRange, Optional<byte[]>> contents = new HashMap<>();
+    private boolean lost;
+
+    Reading(LiveBlock block) {
+      this.block = block;
     }
-    if (toRead.isEmpty()) {
+
+    List<Decision> decide() throws IOException {
+      List<LiveBlock.Range> ranges = block.ranges();
+      List<Decision> decisions = new ArrayList<>(Collections.nCopies(ranges.size(), new Lost()));
+      NavigableMap<Integer, List<StoredRange>> toRead = new TreeMap<>();
+      for (int i = 0; i < ranges.size(); i++) {
+        List<StoredRange> candidates = reusable.covering(block.sample().getBlock(), ranges.get(i));
+        StoredRange match = findWithoutReading(candidates);
+        if (match == null) {
+          toRead.put(i, candidates);
+        } else {
+          decisions.set(i, new Reuse(match, false));
+        }
+      }
+      if (toRead.isEmpty()) {
+        return decisions;
+      }
+      int start = ranges.get(toRead.firstKey()).start();
+      byte @Nullable [] span = readCluster(start, ranges.get(toRead.lastKey()).end());
+      for (Map.Entry<Integer, List<StoredRange>> open : toRead.entrySet()) {
+        LiveBlock.Range range = ranges.get(open.getKey());
+        decisions.set(
+            open.getKey(),
+            span == null
+                ? findIntact(open.getValue())
+                : compare(range, slice(span, range.start() - start, range), open.getValue()));
+      }
       return decisions;
     }
-    int start = toRead.getFirst().start();
-    byte @Nullable [] span = lost ? null : readCluster(block, start, toRead.getLast().end());
-    Map<StoredRange, Optional<byte[]>> cache = new HashMap<>();
-    for (LiveBlock.Range range : toRead) {
-      byte @Nullable [] current = span == null ? null : slice(span, range.start() - start, range);
-      decisions.add(decide(id, range, current, cache));
-    }
-    return decisions;
-  }
 
-  private @Nullable StoredRange findByChecksum(LiveBlock block, LiveBlock.Range range)
-      throws IOException {
-    List<StoredRange> candidates =
-        reusable.covering(block.sample().getBlock(), range).stream()
-            .filter(stored -> stored.length() == range.length() && trusted.test(stored.pack()))
-            .toList();
-    if (candidates.isEmpty()) {
+    private @Nullable StoredRange findWithoutReading(List<StoredRange> candidates)
+        throws IOException {
+      for (StoredRange candidate : candidates) {
+        if (reusable.isWritten(candidate)
+            || (!verify && reusable.isSound(candidate) && hasClusterChecksum(candidate))) {
+          return candidate;
+        }
+      }
       return null;
     }
-    int crc = tree.checksum(block.sample(), range.start(), range.length());
-    return candidates.stream().filter(stored -> stored.crc() == crc).findFirst().orElse(null);
-  }
 
-  private Decision decide(
-      long block,
-      LiveBlock.Range range,
-      byte @Nullable [] current,
-      Map<StoredRange, Optional<byte[]>> cache)
-      throws IOException {
-    List<StoredRange> candidates = reusable.covering(block, range);
-    for (StoredRange candidate : candidates) {
-      Optional<byte[]> intact = cache.get(candidate);
-      if (intact == null) {
-        intact = readRepository(candidate);
-        cache.put(candidate, intact);
+    /** Block IDs repeat if a cluster's disks are rolled back, so the ID alone is not enough. */
+    private boolean hasClusterChecksum(StoredRange stored) throws IOException {
+      if (lost || stored.start() + stored.length() > block.sample().getBlockLength()) {
+        return false;
       }
-      if (intact.isEmpty()) {
-        continue;
+      Boolean equal = matches.get(stored);
+      if (equal == null) {
+        Optional<Integer> crc =
+            Attempts.get(
+                () -> tree.checksum(block.sample(), stored.start(), stored.length()), Errno.EIO);
+        lost = crc.isEmpty();
+        equal = crc.equals(Optional.of(stored.crc()));
+        matches.put(stored, equal);
       }
-      int skipped = range.start() - candidate.start();
-      byte[] stored = slice(intact.get(), skipped, range);
-      if (current == null || Arrays.equals(stored, current)) {
-        StoredRange part =
-            new StoredRange(
-                block,
-                range.start(),
-                range.length(),
-                candidate.pack(),
-                candidate.offset() + skipped,
-                BackupFiles.crc(stored, 0, stored.length));
-        return new Reuse(range, part, current == null);
-      }
+      return equal;
     }
-    return current == null ? new Lost() : new Copy(range, current, !candidates.isEmpty());
+
+    private Decision compare(LiveBlock.Range range, byte[] current, List<StoredRange> candidates)
+        throws IOException {
+      for (StoredRange candidate : candidates) {
+        if (reusable.isSound(candidate)
+            && readRepository(candidate)
+                .map(stored -> slice(stored, range.start() - candidate.start(), range))
+                .filter(stored -> Arrays.equals(stored, current))
+                .isPresent()) {
+          return new Reuse(candidate, false);
+        }
+      }
+      return new Copy(range, current, !candidates.isEmpty());
+    }
+
+    private Decision findIntact(List<StoredRange> candidates) throws IOException {
+      for (StoredRange candidate : candidates) {
+        if (salvage && readRepository(candidate).isPresent()) {
+          return new Reuse(candidate, true);
+        }
+      }
+      return new Lost();
+    }
+
+    /** Returns null if the cluster cannot read the block. */
+    private byte @Nullable [] readCluster(int start, int end) throws IOException {
+      return lost
+          ? null
+          : Attempts.get(() -> tree.read(block.sample(), start, end - start), Errno.EIO)
+              .orElse(null);
+    }
+
+    private Optional<byte[]> readRepository(StoredRange range) throws IOException {
+      Optional<byte[]> intact = contents.get(range);
+      if (intact == null) {
+        try {
+          intact = Optional.of(repository.read(range));
+        } catch (DamagedBackupException e) {
+          intact = Optional.empty();
+        }
+        contents.put(range, intact);
+      }
+      return intact;
+    }
   }
 
   private static byte[] slice(byte[] bytes, int from, LiveBlock.Range range) {
     return range.length() == bytes.length
         ? bytes
         : Arrays.copyOfRange(bytes, from, from + range.length());
-  }
-
-  /** Returns null if the cluster has lost the block. */
-  private byte @Nullable [] readCluster(LiveBlock block, int start, int end) throws IOException {
-    return Attempts.get(() -> tree.read(block.sample(), start, end - start), Errno.EIO)
-        .orElse(null);
-  }
-
-  private Optional<byte[]> readRepository(StoredRange range) throws IOException {
-    try {
-      return Optional.of(repository.read(range));
-    } catch (DamagedBackupException e) {
-      return Optional.empty();
-    }
   }
 }

@@ -39,7 +39,7 @@ final class Catalog {
   }
 
   private static String spareOf(String name) {
-    return BackupFiles.SPARE_TREES + "/" + name;
+    return BackupFiles.spareOf(fileOf(name));
   }
 
   /** Stores both copies of a manifest, which completes the backup. */

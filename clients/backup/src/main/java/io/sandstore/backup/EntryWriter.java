@@ -107,11 +107,10 @@ final class EntryWriter {
    * Reads a small file for a batch, which creates it without its attributes. Returns null if the
    * entry exists or needs {@link #create}.
    */
-  @Nullable NewFile readForBatch(Location at, DirectoryEntry entry, FileData data)
-      throws IOException {
+  @Nullable NewFile readForBatch(Location at, Entry entry, FileData data) throws IOException {
     // With keepExisting, the next run would report each file of an interrupted batch as a conflict.
     if (keepExisting
-        || entry.getAttributes().getType() != FileType.REGULAR
+        || entry.metadata().getAttributes().getType() != FileType.REGULAR
         || !data.isSmall(entry, RestoreBatches.FILE_BYTES_MAX)) {
       return null;
     }
@@ -124,11 +123,12 @@ final class EntryWriter {
   }
 
   /** Creates anything but a directory, without its attributes. */
-  FileStat create(Location at, DirectoryEntry entry, FileData data) throws IOException {
+  FileStat create(Location at, Entry stored, FileData data) throws IOException {
+    DirectoryEntry entry = stored.metadata();
     Attributes attributes = entry.getAttributes();
     FileStat.Type type = stat(entry).type();
     if (type == FileStat.Type.FILE) {
-      return createFile(at, entry, data);
+      return createFile(at, stored, data);
     }
     return replace(
         at,
@@ -139,7 +139,7 @@ final class EntryWriter {
                 : at.directory.makeNode(name, type, 0600, attributes.getDevice()));
   }
 
-  private FileStat createFile(Location at, DirectoryEntry entry, FileData data) throws IOException {
+  private FileStat createFile(Location at, Entry entry, FileData data) throws IOException {
     if (keepExisting && existing(at) != null) {
       requireReplaceable();
     }
@@ -158,11 +158,11 @@ final class EntryWriter {
     }
   }
 
-  private void prepareToReplace(Location at, DirectoryEntry entry) throws IOException {
+  private void prepareToReplace(Location at, Entry entry) throws IOException {
     FileStat old = existing(at);
     displaceIfDirectory(at, old);
     if (old != null && old.isFile()) {
-      reportIfWider(at.path, old, entry.getAttributes());
+      reportIfWider(at.path, old, entry.metadata().getAttributes());
     }
   }
 

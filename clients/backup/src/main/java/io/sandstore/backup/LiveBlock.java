@@ -7,13 +7,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.LongSupplier;
 
-/** A block of the cluster, with the ranges of it that the files of one backup use. */
+/** A block of the cluster, with the ranges of it that some files use. */
 final class LiveBlock {
 
   /**
    * A range of the block.
    *
-   * @param id the block ID that extents in the manifest use for it
+   * @param id the block ID that the index of a pack has for it
    */
   record Range(long id, int start, int end) {
     int length() {
@@ -73,7 +73,7 @@ final class LiveBlock {
     }
   }
 
-  boolean isWhole() {
+  private boolean isWhole() {
     return ranges.getFirst().length() == sample.getBlockLength();
   }
 
@@ -86,15 +86,10 @@ final class LiveBlock {
     return ranges.stream().mapToLong(Range::length).sum();
   }
 
-  /** Returns an extent of this block that refers to its merged range instead. */
-  Extent relocate(Extent extent) {
+  /** Returns the position in {@link #ranges} of the range that contains an extent. */
+  int indexOf(Extent extent) {
     int found =
         Collections.binarySearch(ranges, new Range(0, extent.getBlockOffset(), 0), BY_START);
-    Range range = ranges.get(found >= 0 ? found : -found - 2);
-    return extent.toBuilder()
-        .setBlock(range.id)
-        .setBlockOffset(extent.getBlockOffset() - range.start)
-        .setBlockLength(range.length())
-        .build();
+    return found >= 0 ? found : -found - 2;
   }
 }

@@ -4,23 +4,58 @@ import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupEntry;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.Extent;
-import io.sandstore.wire.FileType;
+import java.io.IOException;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.function.LongPredicate;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The validated metadata of one backup, indexed by directory and block. Immutable. */
+/** The validated manifest of one backup, of either format, and the walk of its tree. Immutable. */
 final class Manifest {
 
   /** The largest block that a cluster stores. */
-  private static final int BLOCK_BYTES_MAX = 4 << 20;
+  static final int BLOCK_BYTES_MAX = 4 << 20;
+
+  /** The entries of a directory in name order. */
+  interface Listing {
+    /**
+     * Returns the next entry, or null at the end.
+     *
+     * @throws DamagedBackupException for a corrupt page; the next call continues after it
+     */
+    @Nullable Entry next() throws IOException;
+  }
+
+  /**
+   * Receives the entries of a tree depth first.
+   *
+   * @param <D> the visitor's state for a directory
+   */
+  interface Visitor<D> {
+    /** Returns null to skip the directory's contents. */
+    @Nullable D enter(D parent, Entry directory) throws IOException;
+
+    void file(D parent, Entry file) throws IOException, InterruptedException;
+
+    /** Follows the contents of each directory that was entered, and of the top one. */
+    void leave(D directory, Entry entry) throws IOException, InterruptedException;
+
+    /** Reports that some entries of a directory are lost. */
+    void damaged(D directory, DamagedBackupException error) throws IOException;
+  }
+
+  private record Open<D>(D state, Entry entry, Listing listing) {}
 
   private final BackupTree tree;
-  private final Map<Long, BackupEntry> directories = new HashMap<>();
-  private final Map<Long, BackupBlock> blocks = new HashMap<>();
+  private final Entry root;
+
+  /** In format 1, the entries of each directory by its inode. */
+  private final Map<Long, List<Entry>> directories = new HashMap<>();
 
   /**
    * Validates a manifest. Anyone who can write to the repository can compute checksums, so names
@@ -30,117 +65,114 @@ final class Manifest {
    */
   Manifest(String file, BackupTree tree) throws DamagedBackupException {
     this.tree = tree;
-    String folder = BackupFiles.PACKS + "/";
-    if (!tree.getEntriesList().stream().allMatch(entry -> isPlain(entry.getEntry().getName()))
-        || !tree.getPacksList().stream()
-            .allMatch(
-                pack -> pack.startsWith(folder) && isPlain(pack.substring(folder.length())))) {
-      throw new DamagedBackupException(file, "contains unsafe path names");
-    }
-    if (!indexBlocks() || !indexEntries()) {
-      throw new DamagedBackupException(file, "has an invalid block location or directory");
+    if (!tree.hasTop()) {
+      root = new Entry(tree.getRoot(), List.of());
+      indexFormat1(file);
+    } else if (tree.getTop().getItemsCount() == 1) {
+      root = Pages.entry(file, tree.getTop(), tree.getTop().getItems(0));
+    } else {
+      throw invalid(file);
     }
   }
 
-  private static boolean isPlain(String name) {
-    return !name.isEmpty()
-        && name.indexOf('/') < 0
-        && name.indexOf('\0') < 0
-        && !name.equals(".")
-        && !name.equals("..");
-  }
-
-  private boolean indexBlocks() {
+  private void indexFormat1(String file) throws DamagedBackupException {
+    if (!tree.getEntriesList().stream().allMatch(e -> BackupFiles.isPlain(e.getEntry().getName()))
+        || !tree.getPacksList().stream().allMatch(p -> BackupFiles.isIn(BackupFiles.PACKS, p))) {
+      throw unsafe(file);
+    }
+    Map<Long, StoredRange> blocks = new HashMap<>();
     for (BackupBlock block : tree.getBlocksList()) {
       if (!fits(block.getPack(), 1, tree.getPacksCount())
           || !fits(0, block.getLength(), BLOCK_BYTES_MAX)) {
-        return false;
+        throw invalid(file);
       }
-      blocks.put(block.getBlock(), block);
+      blocks.put(block.getBlock(), StoredRange.of(tree.getPacks(block.getPack()), block));
     }
-    return true;
-  }
-
-  private boolean indexEntries() {
-    for (BackupEntry entry : tree.getEntriesList()) {
-      if (entry.getDirectory() != root() && !directories.containsKey(entry.getDirectory())) {
-        return false;
-      }
-      if (isDirectory(entry)
-          && (inode(entry) == root() || directories.put(inode(entry), entry) != null)) {
-        return false;
-      }
-      for (Extent extent : entry.getEntry().getExtentsList()) {
-        BackupBlock block = blocks.get(extent.getBlock());
-        if (block != null
-            && !fits(extent.getBlockOffset(), extent.getLength(), block.getLength())) {
-          return false;
+    directories.put(root.inode(), new ArrayList<>());
+    for (BackupEntry stored : tree.getEntriesList()) {
+      List<Entry.Piece> pieces = new ArrayList<>(stored.getEntry().getExtentsCount());
+      for (Extent extent : stored.getEntry().getExtentsList()) {
+        StoredRange range = blocks.get(extent.getBlock());
+        if (range != null && !fits(extent.getBlockOffset(), extent.getLength(), range.length())) {
+          throw invalid(file);
         }
+        pieces.add(
+            new Entry.Piece(
+                extent.getOffset(), extent.getLength(), range, extent.getBlockOffset()));
       }
+      Entry entry = new Entry(stored.getEntry(), pieces);
+      List<Entry> siblings = directories.get(stored.getDirectory());
+      if (siblings == null
+          || (entry.isDirectory() && directories.put(entry.inode(), new ArrayList<>()) != null)) {
+        throw invalid(file);
+      }
+      siblings.add(entry);
     }
-    return true;
   }
 
-  private static boolean fits(int offset, int length, int size) {
-    return offset >= 0 && length >= 0 && (long) offset + length <= size;
+  static boolean fits(long offset, int length, long size) {
+    return offset >= 0 && length >= 0 && length <= size && offset <= size - length;
   }
 
-  static long inode(BackupEntry entry) {
-    return entry.getEntry().getAttributes().getInode();
+  static DamagedBackupException unsafe(String file) {
+    return new DamagedBackupException(file, "contains unsafe path names");
   }
 
-  static boolean isDirectory(BackupEntry entry) {
-    return entry.getEntry().getAttributes().getType() == FileType.DIRECTORY;
+  static DamagedBackupException invalid(String file) {
+    return new DamagedBackupException(file, "has an invalid block location or directory");
   }
 
   BackupTree tree() {
     return tree;
   }
 
-  /** Returns the inode of the top directory. */
-  long root() {
-    return tree.getRoot().getAttributes().getInode();
+  /** Returns the top directory. */
+  Entry root() {
+    return root;
   }
 
-  /** Returns a block's location, or null if the cluster had lost the block before the backup. */
-  @Nullable StoredRange locate(long block) {
-    BackupBlock location = blocks.get(block);
-    return location == null ? null : locate(location);
+  /** Returns the number of entries below the top directory. */
+  long names() {
+    return tree.hasTop() ? root.below().names() : tree.getEntriesCount();
   }
 
-  StoredRange locate(BackupBlock block) {
-    return StoredRange.of(tree.getPacks(block.getPack()), block);
-  }
-
-  /** Returns an entry's path below the top directory, with a leading slash. */
-  String path(BackupEntry entry) {
-    ArrayDeque<String> names = new ArrayDeque<>();
-    for (BackupEntry at = entry; at != null; at = directories.get(at.getDirectory())) {
-      names.addFirst(at.getEntry().getName());
+  /** Walks the tree, with one page in memory for each directory on the current path. */
+  <D> void walk(SuspectPacks repository, D top, Visitor<D> visitor)
+      throws IOException, InterruptedException {
+    ArrayDeque<Open<D>> path = new ArrayDeque<>();
+    Set<StoredRange> ancestors = new HashSet<>();
+    path.push(new Open<>(top, root, list(repository, root)));
+    while (!path.isEmpty()) {
+      Open<D> at = path.getFirst();
+      Entry entry;
+      try {
+        entry = at.listing.next();
+      } catch (DamagedBackupException e) {
+        visitor.damaged(at.state, e);
+        continue;
+      }
+      if (entry == null) {
+        ancestors.remove(path.pop().entry.contents());
+        visitor.leave(at.state, at.entry);
+      } else if (!entry.isDirectory()) {
+        visitor.file(at.state, entry);
+      } else if (entry.contents() != null && ancestors.contains(entry.contents())) {
+        visitor.damaged(at.state, invalid(entry.contents().pack())); // It contains itself.
+      } else {
+        D state = visitor.enter(at.state, entry);
+        if (state != null) {
+          ancestors.add(entry.contents());
+          path.push(new Open<>(state, entry, list(repository, entry)));
+        }
+      }
     }
-    return "/" + String.join("/", names);
   }
 
-  /** Returns the path of a directory like {@link #path(BackupEntry)}; empty for the top one. */
-  String path(long directory) {
-    BackupEntry entry = directories.get(directory);
-    return entry == null ? "" : path(entry);
-  }
-
-  /** Returns the paths of the files that use any of the selected blocks. */
-  List<String> filesUsing(LongPredicate selected) {
-    return tree.getEntriesList().stream()
-        .filter(
-            entry ->
-                entry.getEntry().getExtentsList().stream()
-                    .mapToLong(Extent::getBlock)
-                    .anyMatch(selected))
-        .map(this::path)
-        .toList();
-  }
-
-  /** Appends a path with a leading slash, or an empty one, to an absolute path. */
-  static String below(String directory, String path) {
-    return directory.equals("/") && !path.isEmpty() ? path : directory + path;
+  private Listing list(SuspectPacks repository, Entry directory) {
+    if (tree.hasTop()) {
+      return new PageReader(repository, directory.contents());
+    }
+    Iterator<Entry> entries = directories.getOrDefault(directory.inode(), List.of()).iterator();
+    return () -> entries.hasNext() ? entries.next() : null;
   }
 }

@@ -5,10 +5,18 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.function.Supplier;
 
-/** Collects ranges into packs, so that many small blocks do not become as many files. */
+/** Collects ranges or pages into larger files, so that each does not become a file of its own. */
 final class PackWriter {
 
-  private final BackupPlace place;
+  /** Stores a complete file. */
+  interface Sink {
+    void put(String name, byte[] bytes, int length, BackupPack index) throws IOException;
+  }
+
+  /** Bounds the index, which is on the heap. */
+  private static final int RANGES_MAX = 32_768;
+
+  private final Sink sink;
   private final int packBytes;
   private final Supplier<String> names;
   private final BackupPack.Builder index = BackupPack.newBuilder();
@@ -16,8 +24,8 @@ final class PackWriter {
   private byte[] buffer = new byte[0];
   private int length;
 
-  PackWriter(BackupPlace place, String cluster, int packBytes, Supplier<String> names) {
-    this.place = place;
+  PackWriter(String cluster, int packBytes, Supplier<String> names, Sink sink) {
+    this.sink = sink;
     this.packBytes = packBytes;
     this.names = names;
     index.setClusterId(cluster);
@@ -32,7 +40,7 @@ final class PackWriter {
     StoredRange stored = new StoredRange(block, range.start(), bytes.length, name, length, crc);
     index.addBlocks(stored.toRecord(range.id()));
     append(bytes);
-    if (length >= packBytes) {
+    if (length >= packBytes || index.getBlocksCount() == RANGES_MAX) {
       flush();
     }
     return stored;
@@ -40,7 +48,8 @@ final class PackWriter {
 
   private void append(byte[] bytes) {
     if (length + bytes.length > buffer.length) {
-      buffer = Arrays.copyOf(buffer, Math.max(length + bytes.length, 2 * buffer.length));
+      long doubled = Math.min(2L * buffer.length, packBytes + packBytes / 8L);
+      buffer = Arrays.copyOf(buffer, (int) Math.max(length + bytes.length, doubled));
     }
     System.arraycopy(bytes, 0, buffer, length, bytes.length);
     length += bytes.length;
@@ -48,8 +57,9 @@ final class PackWriter {
 
   void flush() throws IOException {
     if (index.getBlocksCount() > 0) {
-      append(BackupFiles.end(index.build()));
-      place.put(name, buffer, length);
+      BackupPack complete = index.build();
+      append(BackupFiles.end(complete));
+      sink.put(name, buffer, length, complete);
       index.clearBlocks();
       length = 0;
     }

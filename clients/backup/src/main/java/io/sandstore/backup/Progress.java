@@ -6,6 +6,9 @@ public interface Progress {
   /** Before anything else: what there is to do. */
   void begins(long bytes, long files);
 
+  /** Adds to the totals of {@link #begins}, for work that is discovered while it runs. */
+  default void grows(long bytes, long files) {}
+
   void bytes(long more);
 
   void file();

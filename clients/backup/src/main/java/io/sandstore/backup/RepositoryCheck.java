@@ -1,9 +1,12 @@
 package io.sandstore.backup;
 
+import static io.sandstore.backup.internal.ScratchTable.pair;
+
+import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.wire.BackupBlock;
+import io.sandstore.wire.BackupFile;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -12,116 +15,198 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
-/** One verification of all manifests and packs of a repository. */
-final class RepositoryCheck {
+/**
+ * One verification of a repository. It reads every pack and page file, and then walks each backup.
+ * A subtree that several backups share is walked once.
+ */
+final class RepositoryCheck implements AutoCloseable {
 
   /** The number of incomplete files that are named for each backup. */
   private static final int NAMES_MAX = 20;
 
+  private static final long UNKNOWN = 0;
+  private static final long INTACT = 1;
+  private static final long CORRUPT = 2;
+
   private final BackupPlace place;
   private final SuspectPacks suspects;
   private final Set<String> problems = new LinkedHashSet<>();
-  private final Map<String, Set<StoredRange>> referenced = new TreeMap<>();
-  private final Set<StoredRange> corrupt = new HashSet<>();
+  private final NavigableMap<String, Long> files = new TreeMap<>();
+  private final Map<String, Integer> fileNumbers = new HashMap<>();
+  private final Set<String> reportedFiles = new HashSet<>();
+
+  /** The state of each range of a pack. For a directory's top page, that of the whole subtree. */
+  private final ScratchTable states = new ScratchTable(1);
 
   RepositoryCheck(BackupPlace place) {
     this.place = place;
     this.suspects = new SuspectPacks(place);
   }
 
-  Backups.Verification run(Progress progress) throws IOException {
-    // A concurrent backup writes its packs before its manifest, so list the manifests first.
+  Backups.Verification run(Progress progress) throws IOException, InterruptedException {
+    // A concurrent backup writes its manifest last, so list the manifests first.
     Catalog catalog = new Catalog(place);
     catalog.requireBackups();
     NavigableMap<String, Long> packs = BackupFiles.list(place, BackupFiles.PACKS);
-    long bytes = packs.values().stream().mapToLong(Long::longValue).sum();
-    progress.begins(bytes, packs.size());
+    files.putAll(packs);
+    files.putAll(BackupFiles.list(place, BackupFiles.PAGES));
+    files.putAll(BackupFiles.list(place, BackupFiles.SPARE_PAGES));
+    progress.begins(total(files), files.size());
+    for (Map.Entry<String, Long> file : files.entrySet()) {
+      checkFile(file.getKey(), file.getValue());
+      progress.bytes(file.getValue());
+      progress.file();
+    }
 
-    List<String> readable = new ArrayList<>();
-    Set<String> withLostBlocks = new HashSet<>();
+    int restorable = 0;
     for (String name : catalog.names()) {
       Optional<Manifest> manifest = catalog.tryRead(name, problems::add);
       catalog.checkSpare(name, problems::add);
-      if (manifest.isPresent()) {
-        readable.add(name);
-        addReferences(manifest.get());
-        if (!incompleteFiles(manifest.get()).isEmpty()) {
-          withLostBlocks.add(name);
-        }
+      if (manifest.isPresent() && checkBackup(name, manifest.get())) {
+        restorable++;
       }
-    }
-    for (Map.Entry<String, Long> pack : packs.entrySet()) {
-      checkPack(pack.getKey(), pack.getValue());
-      progress.bytes(pack.getValue());
-      progress.file();
     }
     suspects.markFound(problems::add);
-    referenced.forEach(
-        (pack, ranges) -> {
-          if (!packs.containsKey(pack)) {
-            problems.add(pack + ": is missing");
-            corrupt.addAll(ranges);
-          }
-        });
-
-    int restorable = 0;
-    for (String name : readable) {
-      boolean suspect = !corrupt.isEmpty() || withLostBlocks.contains(name);
-      List<String> files = suspect ? incompleteFiles(catalog.read(name, problems::add)) : List.of();
-      if (files.isEmpty()) {
-        restorable++;
-      } else {
-        problems.add(Catalog.fileOf(name) + ": incomplete files: " + abbreviate(files));
-      }
-    }
     return new Backups.Verification(
-        catalog.names().size(), restorable, packs.size(), bytes, List.copyOf(problems));
+        catalog.names().size(), restorable, packs.size(), total(packs), List.copyOf(problems));
   }
 
-  private void addReferences(Manifest manifest) {
-    for (BackupBlock block : manifest.tree().getBlocksList()) {
-      StoredRange range = manifest.locate(block);
-      referenced.computeIfAbsent(range.pack(), pack -> new HashSet<>()).add(range);
-    }
+  private static long total(Map<String, Long> sizes) {
+    return sizes.values().stream().mapToLong(Long::longValue).sum();
   }
 
-  private void checkPack(String pack, long size) throws IOException {
-    Set<StoredRange> ranges = new HashSet<>(referenced.getOrDefault(pack, Set.of()));
+  private void checkFile(String file, long size) throws IOException {
+    List<BackupBlock> index;
     try {
-      BackupFiles.pack(place, pack, size)
-          .getBlocksList()
-          .forEach(block -> ranges.add(StoredRange.of(pack, block)));
+      index = BackupFiles.pack(place, file, size).getBlocksList();
     } catch (DamagedBackupException e) {
-      problems.add(String.valueOf(e.getMessage())); // Manifests locate blocks without the index.
+      problems.add(String.valueOf(e.getMessage())); // Backups locate their data without the index.
+      return;
     }
+    boolean pack = BackupFiles.isIn(BackupFiles.PACKS, file);
     int failed = 0;
-    for (StoredRange range :
-        ranges.stream().sorted(Comparator.comparingLong(StoredRange::offset)).toList()) {
-      try {
-        suspects.read(range);
-      } catch (DamagedBackupException e) {
-        failed++;
-        corrupt.add(range);
+    for (BackupBlock block : index) {
+      StoredRange range = StoredRange.of(file, block);
+      boolean intact = Manifest.fits(range.offset(), range.length(), size) && verify(range);
+      failed += intact ? 0 : 1;
+      if (pack && range.length() >= 0) {
+        states.set(row(range), 0, intact ? INTACT : CORRUPT);
       }
     }
     if (failed > 0) {
-      problems.add("%s: %d of %d blocks are corrupt".formatted(pack, failed, ranges.size()));
+      String unit = pack ? "blocks" : "pages";
+      report(file, "%d of %d %s are corrupt".formatted(failed, index.size(), unit));
     }
   }
 
-  private List<String> incompleteFiles(Manifest manifest) {
-    return manifest.filesUsing(
-        block -> {
-          StoredRange range = manifest.locate(block);
-          return range == null || corrupt.contains(range);
-        });
+  private boolean verify(StoredRange range) throws IOException {
+    try {
+      suspects.read(range);
+      return true;
+    } catch (DamagedBackupException e) {
+      return false;
+    }
   }
 
-  private static String abbreviate(List<String> files) {
-    String first = String.join(", ", files.subList(0, Math.min(NAMES_MAX, files.size())));
-    return files.size() > NAMES_MAX
-        ? "%s and %d more".formatted(first, files.size() - NAMES_MAX)
-        : first;
+  private long row(StoredRange range) throws IOException {
+    int file = fileNumbers.computeIfAbsent(range.pack(), _ -> fileNumbers.size());
+    return states.findOrAdd(pair(file, (int) range.offset()), pair(range.length(), range.crc()));
+  }
+
+  private void report(String file, String problem) {
+    if (reportedFiles.add(file)) {
+      problems.add(file + ": " + problem);
+    }
+  }
+
+  private boolean isIntact(@Nullable StoredRange range) throws IOException {
+    if (range == null) {
+      return false;
+    }
+    if (!files.containsKey(range.pack())) {
+      report(range.pack(), "is missing");
+      return false;
+    }
+    long row = row(range);
+    if (states.get(row, 0) == UNKNOWN) {
+      states.set(row, 0, verify(range) ? INTACT : CORRUPT);
+    }
+    if (states.get(row, 0) == CORRUPT) {
+      report(range.pack(), "has corrupt blocks");
+    }
+    return states.get(row, 0) == INTACT;
+  }
+
+  /** Returns true if the backup can be restored completely. */
+  private boolean checkBackup(String name, Manifest manifest)
+      throws IOException, InterruptedException {
+    for (BackupFile file : manifest.tree().getFilesList()) {
+      if (BackupFiles.isIn(BackupFiles.PAGES, file.getName())) {
+        for (String copy : List.of(file.getName(), BackupFiles.spareOf(file.getName()))) {
+          if (!files.containsKey(copy)) {
+            report(copy, "is missing");
+          }
+        }
+      }
+    }
+    Walk walk = new Walk();
+    manifest.walk(suspects, new Directory(new TreePath("/"), 0), walk);
+    if (walk.incomplete.count() > 0) {
+      problems.add(
+          "%s: incomplete files: %s"
+              .formatted(Catalog.fileOf(name), String.join(", ", walk.incomplete.toList())));
+    }
+    return walk.incomplete.count() == 0;
+  }
+
+  /**
+   * @param incompleteBefore the number of incomplete files when the walk entered it
+   */
+  private record Directory(TreePath path, long incompleteBefore) {}
+
+  private final class Walk implements Manifest.Visitor<Directory> {
+    final PathSample incomplete = new PathSample(NAMES_MAX);
+
+    @Override
+    public @Nullable Directory enter(Directory parent, Entry directory) throws IOException {
+      StoredRange page = directory.contents();
+      return page != null && states.get(row(page), 0) == INTACT
+          ? null
+          : new Directory(parent.path.resolve(directory.name()), incomplete.count());
+    }
+
+    @Override
+    public void file(Directory parent, Entry file) throws IOException {
+      boolean intact = true;
+      for (Entry.Piece piece : file.pieces()) {
+        intact &= isIntact(piece.range());
+      }
+      if (!intact) {
+        incomplete.add(parent.path.resolve(file.name()));
+      }
+    }
+
+    @Override
+    public void leave(Directory directory, Entry entry) throws IOException {
+      StoredRange page = entry.contents();
+      if (page != null && incomplete.count() == directory.incompleteBefore) {
+        states.set(row(page), 0, INTACT);
+      }
+    }
+
+    @Override
+    public void damaged(Directory directory, DamagedBackupException error) {
+      if (incomplete.count() < NAMES_MAX) {
+        problems.add(String.valueOf(error.getMessage()));
+      }
+      incomplete.add(directory.path.resolve("*"));
+    }
+  }
+
+  @Override
+  public void close() {
+    states.close();
   }
 }

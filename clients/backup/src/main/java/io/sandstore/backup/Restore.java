@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Restores a backup into a directory of any cluster. An entry that is corrupt or cannot be created
@@ -24,7 +25,7 @@ public final class Restore {
   public enum Option {
     /** Allow a non-empty target, and replace conflicting entries and accounts. */
     OVERWRITE,
-    /** Also restore the users, groups and S3 keys. */
+    /** Also restore the users, groups and S3 keys, and the quotas of users. */
     ACCOUNTS
   }
 
@@ -47,6 +48,7 @@ public final class Restore {
    * @param files the number of restored entries other than directories
    * @param bytes their data, counted once for hard links
    * @param accounts the number of restored users, groups and keys
+   * @param failures at most 10,000, and then one that stands for the others
    */
   public record Report(
       String name,
@@ -128,9 +130,12 @@ public final class Restore {
         throw new IllegalArgumentException(
             "backup " + name + " has no accounts, because it was made without --accounts");
       }
-      accounts = new AccountRestore(new AccountBook(client), manifest, target, overwrite, log);
+      accounts = new AccountRestore(new AccountBook(client), manifest, overwrite, log);
     } else if (manifest.tree().hasAccounts()) {
       log.warn("this backup also has users, groups and keys; --accounts restores them");
+    }
+    if (manifest.tree().getLive()) {
+      log.warn("this backup was read from the live tree, so it may not show one point in time");
     }
 
     client.mkdirs(target);
@@ -151,16 +156,43 @@ public final class Restore {
     EntryWriter writer =
         new EntryWriter(
             client, empty, keepExisting, resumed.isPresent() ? startMs : Long.MAX_VALUE, log);
-    TreeRestore tree = new TreeRestore(client, manifest, target, writer, log, parallel, progress);
-    tree.run(place);
-    int restoredAccounts = accounts == null ? 0 : accounts.run(tree::restoredInode);
-    if (log.failures().isEmpty()) {
-      xattrs.remove(RestoreMarker.XATTR);
-    } else {
-      new RestoreMarker(name, startMs, true).write(xattrs);
+    QuotaRestore quotas = new QuotaRestore(client, manifest, log);
+    try (TreeRestore tree =
+        new TreeRestore(client, place, target, writer, log, parallel, progress)) {
+      tree.run(manifest, new Bindings(quotas, accounts));
+      quotas.finishDirectories();
+      int restoredAccounts = 0;
+      if (accounts != null) {
+        restoredAccounts = accounts.run();
+        quotas.finishUsers(accounts::isForeign);
+      }
+      if (log.failures().isEmpty()) {
+        xattrs.remove(RestoreMarker.XATTR);
+      } else {
+        new RestoreMarker(name, startMs, true).write(xattrs);
+      }
+      return new Report(
+          name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
     }
-    return new Report(
-        name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
+  }
+
+  /** Connects quotas and grants to the restored directories. */
+  private record Bindings(QuotaRestore quotas, @Nullable AccountRestore accounts)
+      implements TreeRestore.Listener {
+    @Override
+    public void found(Entry entry) {
+      if (accounts != null) {
+        accounts.found(entry);
+      }
+    }
+
+    @Override
+    public void created(Entry directory, long inode, TreePath path) throws IOException {
+      quotas.created(directory, inode, path);
+      if (accounts != null) {
+        accounts.created(directory, inode, path);
+      }
+    }
   }
 
   /** Returns the time by the clock that dates the restored files. */

@@ -9,6 +9,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Collects the problems of a restore that affect single entries. Thread-safe. */
 final class RestoreLog {
@@ -25,15 +26,22 @@ final class RestoreLog {
           Errno.ENOTEMPTY,
           Errno.ESTALE,
           Errno.EMLINK,
+          Errno.EXDEV,
           Errno.EINVAL,
           Errno.ENAMETOOLONG,
           Errno.EOPNOTSUPP);
 
   private static final int WIDENED_PATHS_MAX = 100;
+  private static final int MESSAGES_MAX = 10_000;
 
   private final List<Restore.Failure> failures = new ArrayList<>();
   private final List<String> warnings = new ArrayList<>();
   private long widened;
+  private long unlistedFailures;
+  private long unlistedWarnings;
+
+  /** Stands for the failures that are not listed. */
+  private @Nullable IOException unlistedError;
 
   static boolean affectsOneEntry(IOException error) {
     return error instanceof DamagedBackupException
@@ -45,11 +53,23 @@ final class RestoreLog {
     if (!affectsOneEntry(error)) {
       throw error;
     }
-    failures.add(new Restore.Failure(what, error));
+    fail(what, error);
+  }
+
+  synchronized void fail(String what, IOException error) {
+    if (failures.size() < MESSAGES_MAX) {
+      failures.add(new Restore.Failure(what, error));
+    } else if (unlistedFailures++ == 0 || error instanceof DamagedBackupException) {
+      unlistedError = error;
+    }
   }
 
   synchronized void warn(String message) {
-    warnings.add(message);
+    if (warnings.size() < MESSAGES_MAX) {
+      warnings.add(message);
+    } else {
+      unlistedWarnings++;
+    }
   }
 
   synchronized void widened(Supplier<String> path) {
@@ -61,10 +81,20 @@ final class RestoreLog {
   }
 
   synchronized List<Restore.Failure> failures() {
-    return failures.stream().sorted(Comparator.comparing(Restore.Failure::what)).toList();
+    List<Restore.Failure> all = new ArrayList<>(failures);
+    all.sort(Comparator.comparing(Restore.Failure::what));
+    if (unlistedError != null) {
+      all.add(new Restore.Failure(unlistedFailures + " more entries", unlistedError));
+    }
+    return List.copyOf(all);
   }
 
   synchronized List<String> warnings() {
-    return warnings.stream().sorted().toList();
+    List<String> all = new ArrayList<>(warnings);
+    all.sort(Comparator.naturalOrder());
+    if (unlistedWarnings > 0) {
+      all.add(unlistedWarnings + " more warnings are not listed");
+    }
+    return List.copyOf(all);
   }
 }

@@ -1,82 +1,209 @@
 package io.sandstore.backup;
 
+import static io.sandstore.backup.internal.ScratchTable.high;
+import static io.sandstore.backup.internal.ScratchTable.pair;
+
+import io.sandstore.backup.internal.ScratchTable;
+import io.sandstore.wire.BackupBlock;
+import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.BackupPack;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Set;
+import java.util.TreeMap;
 
 /**
- * The data of one cluster that a repository already has, according to its manifests and indexes.
+ * Finds the data of one cluster that a repository already has. A manifest records the lowest and
+ * highest block ID of each pack, so an index is read only if it may have a wanted block.
+ * Thread-safe.
+ *
+ * <p>A range of up to 2^n bytes is stored under its block, n, and its start divided by 2^n. A range
+ * that contains a given one is then under one of two keys for each n.
  */
-final class ReusableRanges {
+final class ReusableRanges implements AutoCloseable {
 
-  /** The number of backups of other paths that are examined. */
-  private static final int MANIFESTS_MAX = 16;
+  // The values of a row.
+  private static final int START_AND_LENGTH = 0;
+  private static final int PACK_AND_OFFSET = 1;
+  private static final int CRC = 2;
 
-  private final Map<Long, List<StoredRange>> byBlock = new HashMap<>();
+  private final BackupPlace place;
+  private final String cluster;
+  private final ScratchTable table = new ScratchTable(3);
+  private final List<String> packNames = new ArrayList<>();
+  private final Map<String, Integer> packNumbers = new HashMap<>();
+  private final Map<String, BackupFile> packs = new TreeMap<>();
+  private final Set<String> written = new HashSet<>();
+
+  /** The packs whose index has not been read, by descending last block. */
+  private final List<BackupFile> unread = new ArrayList<>();
+
+  /** Bit n is set if the table has a range of that order. */
+  private int orders;
+
+  ReusableRanges(BackupPlace place, String cluster) {
+    this.place = place;
+    this.cluster = cluster;
+  }
 
   /**
-   * Reads the latest manifests back to the last backup of the same path, and the indexes of later
-   * packs, such as those of an interrupted backup. Skips corrupt files.
+   * Adds the packs of the repository. Reads the indexes of those that are not known, such as those
+   * of an interrupted backup, and skips a pack if that fails.
+   *
+   * @param present the size of each pack
+   * @param known the files in a manifest of this cluster
+   * @param marked see {@link SuspectPacks#marked}
    */
-  static ReusableRanges load(BackupPlace place, String cluster, String path) throws IOException {
-    ReusableRanges reusable = new ReusableRanges();
-    Catalog catalog = new Catalog(place);
-    NavigableMap<String, Long> packs = BackupFiles.list(place, BackupFiles.PACKS);
-    String since = BackupFiles.PACKS + "/";
-    Set<String> indexed = new HashSet<>();
-    int examined = 0;
-    for (String name : catalog.names().descendingSet()) {
-      Manifest manifest = catalog.tryRead(name, damage -> {}).orElse(null);
-      if (manifest == null || !manifest.tree().getClusterId().equals(cluster)) {
-        continue;
-      }
-      manifest.tree().getBlocksList().stream()
-          .map(manifest::locate)
-          .filter(range -> packs.getOrDefault(range.pack(), 0L) >= range.offset() + range.length())
-          .forEach(reusable::add);
-      indexed.addAll(manifest.tree().getPacksList());
-      if (manifest.tree().getSource().equals(path) || ++examined == MANIFESTS_MAX) {
-        since += name;
-        break;
-      }
-    }
-    for (Map.Entry<String, Long> pack : packs.tailMap(since, false).entrySet()) {
-      if (!indexed.contains(pack.getKey())) {
-        reusable.addIndex(place, cluster, pack.getKey(), pack.getValue());
-      }
-    }
-    return reusable;
-  }
-
-  private void addIndex(BackupPlace place, String cluster, String pack, long size)
+  synchronized void addPacks(Map<String, Long> present, List<BackupFile> known, Set<String> marked)
       throws IOException {
-    try {
-      BackupPack index = BackupFiles.pack(place, pack, size);
-      if (index.getClusterId().equals(cluster)) {
-        index.getBlocksList().forEach(block -> add(StoredRange.of(pack, block)));
+    for (BackupFile pack : known) {
+      if (present.getOrDefault(pack.getName(), -1L) == pack.getSize()) {
+        packs.put(pack.getName(), pack);
       }
+    }
+    unread.addAll(packs.values());
+    unread.sort(Comparator.comparingLong(BackupFile::getLastBlock).reversed());
+    for (Map.Entry<String, Long> pack : present.entrySet()) {
+      if (!packs.containsKey(pack.getKey())) {
+        readIndex(pack.getKey(), pack.getValue());
+      }
+    }
+    packs.replaceAll(
+        (name, pack) -> pack.toBuilder().setSuspect(marked.contains(Catalog.nameOf(name))).build());
+  }
+
+  private void readIndex(String pack, long size) throws IOException {
+    BackupPack index;
+    try {
+      index = BackupFiles.pack(place, pack, size);
     } catch (DamagedBackupException e) {
-      // Its blocks are copied again.
+      return; // Its blocks are copied again.
     }
+    List<BackupBlock> own =
+        index.getClusterId().equals(cluster) ? index.getBlocksList() : List.of();
+    for (BackupBlock block : own) {
+      if (Manifest.fits(block.getSourceOffset(), block.getLength(), Manifest.BLOCK_BYTES_MAX)) {
+        add(StoredRange.of(pack, block));
+      }
+    }
+    packs.putIfAbsent(pack, describe(pack, size, own));
   }
 
-  private void add(StoredRange range) {
-    List<StoredRange> known = byBlock.computeIfAbsent(range.block(), id -> new ArrayList<>(1));
-    if (!known.contains(range)) {
-      known.add(range);
-    }
+  private static BackupFile describe(String pack, long size, List<BackupBlock> blocks) {
+    BackupFile.Builder file = BackupFile.newBuilder().setName(pack).setSize(size);
+    LongSummaryStatistics ids =
+        blocks.stream().mapToLong(b -> StoredRange.of(pack, b).block()).summaryStatistics();
+    return blocks.isEmpty()
+        ? file.build()
+        : file.setFirstBlock(ids.getMin()).setLastBlock(ids.getMax()).build();
   }
 
-  /** Returns the stored ranges that contain a range of a block, those of later backups first. */
-  List<StoredRange> covering(long block, LiveBlock.Range range) {
-    return byBlock.getOrDefault(block, List.of()).stream()
-        .filter(s -> s.start() <= range.start() && range.end() <= s.start() + s.length())
-        .toList();
+  /** Records a pack that this backup has stored. */
+  synchronized void addWrittenPack(String pack, long size, BackupPack index) {
+    packs.put(pack, describe(pack, size, index.getBlocksList()));
+  }
+
+  /** Adds a range that this backup has copied. */
+  synchronized void addWritten(StoredRange range) throws IOException {
+    written.add(range.pack());
+    add(range);
+  }
+
+  synchronized void add(StoredRange range) throws IOException {
+    int order = order(range.length());
+    if (find(range.block(), order, range.start() >> order).contains(range)) {
+      return;
+    }
+    int pack = packNumbers.computeIfAbsent(range.pack(), _ -> packNames.size());
+    if (pack == packNames.size()) {
+      packNames.add(range.pack());
+    }
+    long row = table.add(range.block(), pair(order, range.start() >> order));
+    table.set(row, START_AND_LENGTH, pair(range.start(), range.length()));
+    table.set(row, PACK_AND_OFFSET, pair(pack, (int) range.offset()));
+    table.set(row, CRC, range.crc());
+    orders |= 1 << order;
+  }
+
+  private static int order(int length) {
+    return Integer.SIZE - Integer.numberOfLeadingZeros(Math.max(1, length) - 1);
+  }
+
+  /** Returns true if this backup has copied the range, so that it needs no verification. */
+  synchronized boolean isWritten(StoredRange range) {
+    return written.contains(range.pack());
+  }
+
+  /** Returns true unless the range's pack is marked as corrupt, missing or unknown. */
+  synchronized boolean isSound(StoredRange range) {
+    BackupFile pack = packs.get(range.pack());
+    return pack == null ? isWritten(range) : !pack.getSuspect();
+  }
+
+  /** Returns all known packs, for the manifest. */
+  synchronized List<BackupFile> packs() {
+    return List.copyOf(packs.values());
+  }
+
+  /** Returns stored ranges that contain a range of a block, those of later packs first. */
+  synchronized List<StoredRange> covering(long block, LiveBlock.Range range) throws IOException {
+    List<StoredRange> found = search(block, range);
+    int next = 0;
+    while (found.stream().noneMatch(this::isSound)
+        && next < unread.size()
+        && unread.get(next).getLastBlock() >= block) {
+      if (unread.get(next).getFirstBlock() > block) {
+        next++;
+      } else {
+        BackupFile pack = unread.remove(next);
+        readIndex(pack.getName(), pack.getSize());
+        found = search(block, range);
+      }
+    }
+    found.sort(Comparator.comparing(StoredRange::pack).reversed());
+    return found;
+  }
+
+  private List<StoredRange> search(long block, LiveBlock.Range range) {
+    List<StoredRange> found = new ArrayList<>();
+    for (int order = order(range.length()); orders >> order != 0; order++) {
+      if ((orders >> order & 1) != 0) {
+        int cell = range.start() >> order;
+        found.addAll(find(block, order, cell));
+        found.addAll(cell == 0 ? List.of() : find(block, order, cell - 1));
+      }
+    }
+    found.removeIf(s -> s.start() > range.start() || s.start() + s.length() < range.end());
+    return found;
+  }
+
+  private List<StoredRange> find(long block, int order, int cell) {
+    List<StoredRange> found = new ArrayList<>();
+    for (long row = table.find(block, pair(order, cell));
+        row != ScratchTable.NONE;
+        row = table.next(row)) {
+      long range = table.get(row, START_AND_LENGTH);
+      long location = table.get(row, PACK_AND_OFFSET);
+      found.add(
+          new StoredRange(
+              block,
+              high(range),
+              (int) range,
+              packNames.get(high(location)),
+              Integer.toUnsignedLong((int) location),
+              (int) table.get(row, CRC)));
+    }
+    return found;
+  }
+
+  @Override
+  public synchronized void close() {
+    table.close();
   }
 }

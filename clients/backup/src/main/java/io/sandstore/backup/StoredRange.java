@@ -3,7 +3,7 @@ package io.sandstore.backup;
 import io.sandstore.wire.BackupBlock;
 
 /**
- * A range of a cluster's block, and its location in a pack.
+ * A range of a cluster's block, and its location in a pack. A page has block 0.
  *
  * @param block the cluster's block ID
  * @param start the offset in that block
@@ -20,6 +20,11 @@ record StoredRange(long block, int start, int length, String pack, long offset, 
         pack,
         Integer.toUnsignedLong(record.getOffset()),
         record.getCrc());
+  }
+
+  /** Returns the same range in a copy of its file. */
+  StoredRange in(String file) {
+    return new StoredRange(block, start, length, file, offset, crc);
   }
 
   /** Returns the record of this range under the ID that its extents use. */

@@ -4,18 +4,19 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
- * The packs in which a check, a restore or a backup found corrupt data. The repository has a marker
- * file for each, and backups verify whatever they reuse from a marked pack. Thread-safe.
+ * Reads packs and page files, and tracks those with corrupt data. The repository has a marker file
+ * for each. A backup uses a marked file only for data that the cluster has lost. Thread-safe.
  */
 final class SuspectPacks {
 
   private static final byte[] MARKER =
-      "The pack of this name had corrupt data. Backups verify it before reuse.\n".getBytes(UTF_8);
+      "The pack or page file of this name had corrupt data.\n".getBytes(UTF_8);
 
   private final BackupPlace place;
   private final Set<String> found = ConcurrentHashMap.newKeySet();
@@ -24,11 +25,11 @@ final class SuspectPacks {
     this.place = place;
   }
 
-  /** Returns the names of the packs that are marked in the repository. */
+  /** Returns the names, without a folder, of the files that are marked in the repository. */
   Set<String> marked() throws IOException {
     Set<String> packs = new HashSet<>();
     for (String marker : BackupFiles.list(place, BackupFiles.SUSPECT_PACKS).keySet()) {
-      packs.add(BackupFiles.PACKS + "/" + Catalog.nameOf(marker));
+      packs.add(Catalog.nameOf(marker));
     }
     return packs;
   }
@@ -48,6 +49,20 @@ final class SuspectPacks {
     }
   }
 
+  /** Reads a page like {@link #read}, from its spare copy if necessary. */
+  byte[] readPage(StoredRange page) throws IOException {
+    try {
+      return read(page);
+    } catch (DamagedBackupException e) {
+      return read(page.in(BackupFiles.spareOf(page.pack())));
+    }
+  }
+
+  /** Returns the page files that {@link #read} found corrupt, without their spare copies. */
+  List<String> corruptPageFiles() {
+    return found.stream().filter(f -> BackupFiles.isIn(BackupFiles.PAGES, f)).sorted().toList();
+  }
+
   /**
    * Marks the packs that {@link #read} found corrupt.
    *
@@ -60,7 +75,7 @@ final class SuspectPacks {
     try {
       Set<String> marked = marked();
       for (String pack : found.stream().sorted().toList()) {
-        if (!marked.contains(pack)) {
+        if (marked.add(Catalog.nameOf(pack))) {
           place.put(BackupFiles.SUSPECT_PACKS + "/" + Catalog.nameOf(pack), MARKER, MARKER.length);
         }
       }

@@ -1,80 +1,125 @@
 package io.sandstore.backup;
 
+import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.wire.BackupEntry;
-import io.sandstore.wire.DirectoryEntry;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/** Restores the entries of a backup in order: directories, files, then directory attributes. */
-final class TreeRestore {
+/**
+ * Restores the entries of a backup in two walks. The first finds the totals and the shared ranges.
+ * The second creates the directories, and collects the files in a bounded window that is restored
+ * in parallel. A directory gets its attributes after its contents.
+ */
+final class TreeRestore implements Closeable {
+
+  private static final int WINDOW_ENTRIES = 8192;
+  private static final int WINDOW_WEIGHT = 4 << 20;
+
+  /** Learns of the restored entries. */
+  interface Listener {
+    /** Receives each entry of the backup, before anything is restored. */
+    void found(Entry entry);
+
+    /** Receives a directory before its contents are restored. */
+    void created(Entry directory, long inode, TreePath path) throws IOException;
+  }
+
+  private record Directory(SandDirectory handle, TreePath path) {}
+
+  private record Finished(Directory directory, Entry entry) {}
+
+  /** The names that one file has in the window. */
+  private final class File implements SharedRanges.Candidate {
+    final Entry entry;
+    final List<EntryWriter.Location> names = new ArrayList<>(1);
+
+    /** The restored file, or 0. */
+    volatile long inode;
+
+    File(Entry entry) {
+      this.entry = entry;
+    }
+
+    @Override
+    public Entry entry() {
+      return entry;
+    }
+
+    @Override
+    public @Nullable FileStat findRestored() throws IOException {
+      return writer.findRestored(names.getFirst(), entry.metadata());
+    }
+  }
 
   private final SandstoreClient client;
-  private final Manifest manifest;
-  private final String target;
+  private final SuspectPacks repository;
+  private final Directory top;
   private final EntryWriter writer;
   private final RestoreLog log;
   private final int parallel;
   private final Progress progress;
+  private final SharedRanges shared;
+  private final FileData data;
 
-  /** The restored directories by their inode in the backup. */
-  private final Map<Long, SandDirectory> directories = new HashMap<>();
+  /** For each file with hard links, its restored inode or 0. */
+  private final ScratchTable linked = new ScratchTable(1);
+
+  private final List<File> window = new ArrayList<>();
+  private final Map<Long, File> linkedInWindow = new HashMap<>();
+  private final List<Finished> finished = new ArrayList<>();
+  private int windowEntries;
+  private long windowWeight;
 
   private final AtomicLong files = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
 
   TreeRestore(
       SandstoreClient client,
-      Manifest manifest,
+      BackupPlace place,
       String target,
       EntryWriter writer,
       RestoreLog log,
       int parallel,
-      Progress progress) {
+      Progress progress)
+      throws IOException {
     this.client = client;
-    this.manifest = manifest;
-    this.target = target;
+    this.repository = new SuspectPacks(place);
+    this.top = new Directory(client.openDirectory(target), new TreePath(target));
     this.writer = writer;
     this.log = log;
     this.parallel = parallel;
     this.progress = progress;
+    this.shared = new SharedRanges(client, repository, top.handle);
+    this.data = new FileData(repository, shared, progress);
   }
 
-  void run(BackupPlace place) throws IOException, InterruptedException {
-    SandDirectory root = client.openDirectory(target);
-    directories.put(manifest.root(), root);
+  void run(Manifest manifest, Listener listener) throws IOException, InterruptedException {
     writer.reportIfWider(
-        () -> target, client.stat(target), manifest.tree().getRoot().getAttributes());
-    List<BackupEntry> created = createDirectories();
-    List<List<BackupEntry>> inodes = groupByInode();
-    progress.begins(
-        inodes.stream().mapToLong(names -> FileData.bytes(names.getFirst().getEntry())).sum(),
-        inodes.stream().mapToLong(List::size).sum());
-    SuspectPacks suspects = new SuspectPacks(place);
-    try (FileData data = new FileData(client, suspects, manifest, progress)) {
-      data.stageSharedRanges(
-          root,
-          inodes.stream().map(List::getFirst).toList(),
-          entry -> writer.findRestored(location(entry), entry.getEntry()),
-          parallel);
-      restoreInodes(inodes, data);
+        top.path::toString,
+        client.inode(top.handle.inode()).stat(),
+        manifest.root().metadata().getAttributes());
+    try {
+      Survey survey = new Survey(listener);
+      manifest.walk(repository, top, survey);
+      progress.begins(survey.totalBytes, survey.totalFiles);
+      listener.created(manifest.root(), top.handle.inode(), top.path);
+      manifest.walk(repository, top, new Creation(listener));
+      flush();
     } finally {
-      suspects.markFound(log::warn);
+      repository.markFound(log::warn);
     }
-    Parallel.untilFailure(
-        parallel,
-        created.reversed(),
-        entry -> setAttributes(Manifest.inode(entry), entry.getEntry()));
-    setAttributes(manifest.root(), manifest.tree().getRoot());
+    for (String file : repository.corruptPageFiles()) {
+      log.warn(file + ": is corrupt or missing; read its spare copy instead");
+    }
   }
 
   long files() {
@@ -85,82 +130,143 @@ final class TreeRestore {
     return bytes.get();
   }
 
-  /** Returns the inode of the directory that was restored for one of the backup, or 0. */
-  long restoredInode(long directory) {
-    SandDirectory restored = directories.get(directory);
-    return restored == null ? 0 : restored.inode();
+  private final class Survey implements Manifest.Visitor<Directory> {
+    private final Listener listener;
+    long totalFiles;
+    long totalBytes;
+
+    Survey(Listener listener) {
+      this.listener = listener;
+    }
+
+    @Override
+    public Directory enter(Directory parent, Entry directory) {
+      return parent;
+    }
+
+    @Override
+    public void file(Directory parent, Entry file) throws IOException {
+      listener.found(file);
+      totalFiles++;
+      if (file.isLinked()) {
+        if (linked.find(file.inode(), 0) != ScratchTable.NONE) {
+          return;
+        }
+        linked.add(file.inode(), 0);
+      }
+      totalBytes += file.bytes();
+      shared.count(file);
+    }
+
+    @Override
+    public void leave(Directory directory, Entry entry) {
+      listener.found(entry);
+    }
+
+    @Override
+    public void damaged(Directory directory, DamagedBackupException error) {
+      // The second walk reports it.
+    }
   }
 
-  /** Returns the directories that now exist, parents first. */
-  private List<BackupEntry> createDirectories() throws IOException {
-    List<BackupEntry> created = new ArrayList<>();
-    for (BackupEntry entry : manifest.tree().getEntriesList()) {
-      if (Manifest.isDirectory(entry) && directories.containsKey(entry.getDirectory())) {
-        try {
-          directories.put(
-              Manifest.inode(entry),
-              writer.createDirectory(location(entry), entry.getEntry().getAttributes()));
-          created.add(entry);
-        } catch (IOException e) {
-          log.failOrThrow(path(entry) + " and its contents", e);
+  private final class Creation implements Manifest.Visitor<Directory> {
+    private final Listener listener;
+
+    Creation(Listener listener) {
+      this.listener = listener;
+    }
+
+    @Override
+    public @Nullable Directory enter(Directory parent, Entry entry) throws IOException {
+      TreePath path = parent.path.resolve(entry.name());
+      SandDirectory created;
+      try {
+        created = writer.createDirectory(location(parent, entry), entry.metadata().getAttributes());
+      } catch (IOException e) {
+        log.failOrThrow(path + " and its contents", e);
+        return null;
+      }
+      listener.created(entry, created.inode(), path);
+      return new Directory(created, path);
+    }
+
+    @Override
+    public void file(Directory parent, Entry entry) throws IOException, InterruptedException {
+      File file = entry.isLinked() ? linkedInWindow.get(entry.inode()) : null;
+      if (file == null) {
+        file = new File(entry);
+        window.add(file);
+        if (entry.isLinked()) {
+          file.inode = linked.get(linked.findOrAdd(entry.inode(), 0), 0);
+          linkedInWindow.put(entry.inode(), file);
         }
       }
+      file.names.add(location(parent, entry));
+      added(entry);
     }
-    return created;
+
+    @Override
+    public void leave(Directory directory, Entry entry) throws IOException, InterruptedException {
+      finished.add(new Finished(directory, entry));
+      added(entry);
+    }
+
+    @Override
+    public void damaged(Directory directory, DamagedBackupException error) throws IOException {
+      log.failOrThrow("some entries of " + directory.path, error);
+    }
   }
 
-  /** Returns the names of each file whose directory exists. */
-  private List<List<BackupEntry>> groupByInode() {
-    List<List<BackupEntry>> inodes = new ArrayList<>();
-    Map<Long, List<BackupEntry>> linked = new HashMap<>();
-    for (BackupEntry entry : manifest.tree().getEntriesList()) {
-      if (Manifest.isDirectory(entry) || !directories.containsKey(entry.getDirectory())) {
-        continue;
-      }
-      if (entry.getEntry().getAttributes().getLinks() <= 1) {
-        inodes.add(List.of(entry));
-        continue;
-      }
-      List<BackupEntry> names =
-          linked.computeIfAbsent(Manifest.inode(entry), i -> new ArrayList<>());
-      if (names.isEmpty()) {
-        inodes.add(names);
-      }
-      names.add(entry);
-    }
-    return inodes;
+  private static EntryWriter.Location location(Directory parent, Entry entry) {
+    TreePath path = parent.path.resolve(entry.name());
+    return new EntryWriter.Location(parent.handle, entry.name(), path::toString);
   }
 
-  private void restoreInodes(List<List<BackupEntry>> inodes, FileData data)
-      throws IOException, InterruptedException {
+  private void added(Entry entry) throws IOException, InterruptedException {
+    windowWeight += entry.weight();
+    if (++windowEntries >= WINDOW_ENTRIES || windowWeight >= WINDOW_WEIGHT) {
+      flush();
+    }
+  }
+
+  private void flush() throws IOException, InterruptedException {
+    shared.stage(window.stream().filter(file -> file.inode == 0).toList(), parallel);
     RestoreBatches batches = new RestoreBatches(client, parallel);
     try {
-      Parallel.untilFailure(parallel, inodes, names -> batchOrRestore(names, data, batches));
+      Parallel.untilFailure(parallel, window, file -> batchOrRestore(file, batches));
     } catch (IOException e) {
       batches.flushAfter(e);
       throw e;
     }
     batches.flush();
+    for (File file : linkedInWindow.values()) {
+      linked.set(linked.find(file.entry.inode(), 0), 0, file.inode);
+    }
+    Parallel.untilFailure(parallel, finished, this::setAttributes);
+    window.clear();
+    linkedInWindow.clear();
+    finished.clear();
+    windowEntries = 0;
+    windowWeight = 0;
   }
 
-  private void batchOrRestore(List<BackupEntry> names, FileData data, RestoreBatches batches)
-      throws IOException {
-    NewFile small = client.supportsBatches() ? readForBatch(names.getFirst(), data) : null;
+  private void batchOrRestore(File file, RestoreBatches batches) throws IOException {
+    NewFile small = file.inode == 0 && client.supportsBatches() ? readForBatch(file) : null;
     if (small == null) {
-      restoreInode(names, data, null);
+      restore(file, null);
     } else {
-      batches.add(small, created -> restoreInode(names, data, created));
+      batches.add(small, created -> restore(file, created));
     }
   }
 
-  private @Nullable NewFile readForBatch(BackupEntry name, FileData data) throws IOException {
+  private @Nullable NewFile readForBatch(File file) throws IOException {
     try {
-      return writer.readForBatch(location(name), name.getEntry(), data);
+      return writer.readForBatch(file.names.getFirst(), file.entry, data);
     } catch (IOException e) {
       if (!RestoreLog.affectsOneEntry(e)) {
         throw e;
       }
-      return null; // The error recurs in restoreInode, which reports it for each name.
+      return null; // The error recurs in restore, which reports it for each name.
     }
   }
 
@@ -169,61 +275,56 @@ final class TreeRestore {
    *
    * @param batched the file, if a batch has already created it under the first name
    */
-  private void restoreInode(List<BackupEntry> names, FileData data, @Nullable FileStat batched)
-      throws IOException {
-    FileStat file = null;
+  private void restore(File file, @Nullable FileStat batched) throws IOException {
     DamagedBackupException damage = null;
-    for (BackupEntry name : names) {
-      DirectoryEntry entry = name.getEntry();
-      EntryWriter.Location location = location(name);
+    for (EntryWriter.Location name : file.names) {
       try {
         if (damage != null) {
           throw damage;
         }
-        if (file != null) {
-          writer.link(file.inode(), location);
-        } else if (batched != null) {
-          file = batched;
-          progress.bytes(FileData.bytes(entry));
-          writer.setAttributes(file.inode(), entry);
-          bytes.addAndGet(FileData.bytes(entry));
+        if (file.inode != 0) {
+          writer.link(file.inode, name);
         } else {
-          file = writer.findRestored(location, entry);
-          if (file != null) {
-            progress.bytes(FileData.bytes(entry));
-          } else {
-            file = writer.create(location, entry, data);
-            writer.setAttributes(file.inode(), entry);
-          }
-          bytes.addAndGet(FileData.bytes(entry));
+          create(file, name, batched);
         }
         files.incrementAndGet();
         progress.file();
       } catch (DamagedBackupException e) {
         damage = e;
-        log.failOrThrow(path(name), e);
+        log.failOrThrow(name.path().get(), e);
       } catch (IOException e) {
-        log.failOrThrow(path(name), e);
+        log.failOrThrow(name.path().get(), e);
       }
     }
   }
 
-  private void setAttributes(long directory, DirectoryEntry entry) throws IOException {
+  private void create(File file, EntryWriter.Location name, @Nullable FileStat batched)
+      throws IOException {
+    Entry entry = file.entry;
+    FileStat present = batched != null ? batched : writer.findRestored(name, entry.metadata());
+    if (present == null) {
+      file.inode = writer.create(name, entry, data).inode();
+    } else {
+      file.inode = present.inode();
+      progress.bytes(entry.bytes());
+    }
+    if (present == null || batched != null) {
+      writer.setAttributes(file.inode, entry.metadata());
+    }
+    bytes.addAndGet(entry.bytes());
+  }
+
+  private void setAttributes(Finished done) throws IOException {
     try {
-      writer.setAttributes(restoredInode(directory), entry);
+      writer.setAttributes(done.directory.handle.inode(), done.entry.metadata());
     } catch (IOException e) {
-      log.failOrThrow(Manifest.below(target, manifest.path(directory)), e);
+      log.failOrThrow(done.directory.path.toString(), e);
     }
   }
 
-  private EntryWriter.Location location(BackupEntry entry) {
-    return new EntryWriter.Location(
-        Objects.requireNonNull(directories.get(entry.getDirectory())),
-        entry.getEntry().getName(),
-        () -> path(entry));
-  }
-
-  private String path(BackupEntry entry) {
-    return Manifest.below(target, manifest.path(entry));
+  @Override
+  public void close() throws IOException {
+    linked.close();
+    shared.close();
   }
 }

@@ -1,33 +1,21 @@
 package io.sandstore.client;
 
-import com.google.protobuf.ByteString;
-import io.sandstore.client.internal.io.HandleReader;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Clock;
-import io.sandstore.host.Deadline;
-import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.rpc.internal.Waits;
-import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
-import io.sandstore.wire.Layout;
 import io.sandstore.wire.Location;
-import io.sandstore.wire.Query;
-import io.sandstore.wire.ReadBlock;
-import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.Rmdir;
-import io.sandstore.wire.Xattr;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -37,9 +25,6 @@ import java.util.List;
  * minute loses it: then all calls fail with ESTALE. Thread-safe.
  */
 public final class FrozenTree implements Closeable {
-
-  private static final Duration RETRY = Duration.ofMillis(100);
-  private static final Duration RETRIES_AFTER_LOSS = Duration.ofSeconds(1);
 
   // Limits on the cluster heap that the copy may use: first attempt, default, and for a large tree.
   private static final long HEAP_BYTES_MIN = 4 << 20;
@@ -53,7 +38,7 @@ public final class FrozenTree implements Closeable {
   private final MetadataClient metadata;
   private final OpenFileKeeper keeper;
   private final Attributes attributes;
-  private volatile boolean blockWasLost;
+  private final TreeReader reader;
 
   /**
    * Some entries of a directory.
@@ -73,6 +58,7 @@ public final class FrozenTree implements Closeable {
     this.metadata = metadata;
     this.keeper = keeper;
     this.attributes = attributes;
+    this.reader = new TreeReader(clock, cluster, metadata, attributes.getInode(), true);
   }
 
   /** Implements {@link SandstoreClient#freeze}. */
@@ -111,13 +97,7 @@ public final class FrozenTree implements Closeable {
 
   /** The directory itself, with its extended attributes. */
   public DirectoryEntry root() throws IOException {
-    DirectoryEntry.Builder root = DirectoryEntry.newBuilder().setAttributes(attributes);
-    ExtendedAttributes xattrs = ExtendedAttributes.of(metadata, inode());
-    for (String name : xattrs.list()) {
-      root.addXattrs(
-          Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(xattrs.get(name))));
-    }
-    return root.build();
+    return reader.root();
   }
 
   /**
@@ -128,34 +108,7 @@ public final class FrozenTree implements Closeable {
    * @param after the last name of the page before; empty for the first
    */
   public Page list(long directory, String after) throws IOException {
-    ReadDirectory.Builder op =
-        ReadDirectory.newBuilder()
-            .setLocation(Location.newBuilder().setBase(directory))
-            .setAfter(after)
-            .setContents(true);
-    Answer answer = metadata.query(Query.newBuilder().setReadDirectory(op));
-    List<DirectoryEntry> entries = new ArrayList<>();
-    for (DirectoryEntry entry : answer.getEntriesList()) {
-      entries.add(entry.getMoreExtents() ? withAllExtents(entry) : entry);
-    }
-    return new Page(entries, answer.getMore());
-  }
-
-  private DirectoryEntry withAllExtents(DirectoryEntry entry) throws IOException {
-    DirectoryEntry.Builder whole = entry.toBuilder().clearMoreExtents();
-    boolean more = true;
-    while (more) {
-      Extent last = whole.getExtents(whole.getExtentsCount() - 1);
-      Layout.Builder rest =
-          Layout.newBuilder()
-              .setInode(entry.getAttributes().getInode())
-              .setOffset(last.getOffset() + last.getLength())
-              .setLength(Long.MAX_VALUE);
-      Answer answer = metadata.query(Query.newBuilder().setLayout(rest));
-      whole.addAllExtents(answer.getExtentsList());
-      more = answer.getMore();
-    }
-    return whole.build();
+    return reader.list(directory, after, 0);
   }
 
   /** Reads the whole block that contains an extent. See {@link #read}. */
@@ -163,74 +116,14 @@ public final class FrozenTree implements Closeable {
     return read(extent, 0, extent.getBlockLength());
   }
 
-  /**
-   * Reads and verifies a range of the block that contains an extent. If no node has the block, the
-   * read is retried until the client's timeout. After one such failure, reads retry for a second
-   * only, so that many lost blocks do not each cost a timeout.
-   *
-   * @param offset the start of the range in the block
-   * @throws PosixException EIO if the cluster responds but cannot supply the block
-   */
+  /** See {@link TreeReader#read}. */
   public byte[] read(Extent extent, int offset, int length) throws IOException {
-    return retrying(extent, deadline -> fetch(extent, offset, length, deadline));
+    return reader.read(extent, offset, length);
   }
 
-  /**
-   * Returns the CRC32C of the bytes that {@link #read} would return, and fails like it. Nodes since
-   * release 0.3.0 compute it without sending the bytes.
-   */
+  /** See {@link TreeReader#checksum}. */
   public int checksum(Extent extent, int offset, int length) throws IOException {
-    ReadBlock range = range(extent, offset, length).build();
-    return retrying(extent, deadline -> cluster.checksum(range, extent.getHoldersList(), deadline));
-  }
-
-  private interface BlockRequest<T> {
-    T send(Deadline deadline) throws IOException, InterruptedException;
-  }
-
-  private <T> T retrying(Extent extent, BlockRequest<T> request) throws IOException {
-    Deadline deadline = cluster.deadline();
-    Deadline retries = blockWasLost ? clock.deadline(RETRIES_AFTER_LOSS) : deadline;
-    try {
-      while (true) {
-        try {
-          return request.send(deadline);
-        } catch (PosixException e) {
-          if (e.errno() != Errno.ENOENT && e.errno() != Errno.ETIMEDOUT) {
-            throw e;
-          }
-          // Fails if the copy was released or the cluster is unreachable.
-          metadata.readdir(MetadataClient.location(inode()), "", 1);
-          if (retries.passed() || e.errno() == Errno.ETIMEDOUT) {
-            blockWasLost = true;
-            throw new PosixException(
-                Errno.EIO,
-                "cannot read block %d from any node: %s"
-                    .formatted(extent.getBlock(), e.getMessage()));
-          }
-          clock.sleep(RETRY);
-        }
-      }
-    } catch (InterruptedException e) {
-      throw Waits.interrupted(e);
-    }
-  }
-
-  private static ReadBlock.Builder range(Extent extent, int offset, int length) {
-    return ReadBlock.newBuilder().setBlock(extent.getBlock()).setOffset(offset).setLength(length);
-  }
-
-  private byte[] fetch(Extent extent, int offset, int length, Deadline deadline)
-      throws IOException, InterruptedException {
-    ReadBlock range =
-        range(extent, offset, length)
-            .setUnchecked(length >= HandleReader.CLIENT_VERIFIED_BYTES)
-            .build();
-    try (Frame answer = cluster.fetch(range, extent.getHoldersList(), deadline)) {
-      byte[] bytes = new byte[length];
-      ClusterClient.asked(answer, range).get(bytes);
-      return bytes;
-    }
+    return reader.checksum(extent, offset, length);
   }
 
   /** Deletes the copy immediately, or after half a minute if the cluster is unreachable. */

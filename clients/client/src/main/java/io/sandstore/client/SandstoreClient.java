@@ -526,6 +526,11 @@ public final class SandstoreClient implements Closeable {
     return level.includes(ClusterLevel.RELEASE_0_3);
   }
 
+  /** Returns true if snapshots are copy-on-write and of any size, which needs feature level 11. */
+  public boolean supportsLargeSnapshots() throws IOException {
+    return level.includesNow(ClusterLevel.RELEASE_0_4);
+  }
+
   /** Sends a request that does no work, to measure the cost of the network and the framing. */
   public void ping() throws IOException {
     cluster.call(Header.newBuilder().setPing(Ping.getDefaultInstance()));

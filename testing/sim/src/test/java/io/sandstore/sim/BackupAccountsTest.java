@@ -9,12 +9,16 @@ import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.BackupTree;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -23,6 +27,8 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Backups that include users, groups and keys. */
 class BackupAccountsTest {
@@ -110,6 +116,52 @@ class BackupAccountsTest {
 
           book.addUser("new", user());
           assertThat(user(book, "new").getUid()).isGreaterThan(original.getLast().getUid());
+        });
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"RELEASE_0_3", "RELEASE_0_4"})
+  void quotasGrantsAndBucketSettingsFollowTheirDirectories(FeatureLevel level) throws Exception {
+    byte[] policy = {'{', '}'};
+    Simulated.cluster(
+        new Build(level, Duration.ofHours(1)),
+        (host, client) -> {
+          Quotas quotas = new Quotas(client);
+          AccountBook book = new AccountBook(client);
+          client.mkdirs("/data/team/old");
+          client.mkdirs("/outside");
+          write(client, "/data/team/old/f", "more than the limit");
+          quotas.setForDirectory("/data/team/old", 5, 0);
+          quotas.setForDirectory("/data", 0, 100);
+          quotas.setForDirectory("/outside", 1, 1);
+          client.rename("/data/team/old", "/data/team/new");
+          client.xattrs("/data").set("trusted.s3.policy", policy);
+          client.xattrs("/data/team").set("trusted.s3.policy", policy);
+          backup(client);
+          // The subtree is unchanged from here on.
+          quotas.setForDirectory("/data/team/new", 6, 7);
+          book.addUser("ann", user().setUid(501).addTrees(book.tree("/data/team/new", true)));
+          quotas.setForUser(501, 8, 9);
+          backup(client, Backup.Option.ACCOUNTS);
+        });
+    Simulated.cluster(
+        (host, client) -> {
+          assertThat(restore(client, Restore.Option.ACCOUNTS).failures()).isEmpty();
+          Quotas quotas = new Quotas(client);
+          assertThat(quotas.list())
+              .map(q -> "%s %d %d %d".formatted(q.path(), q.uid(), q.bytesMax(), q.filesMax()))
+              .map(text -> text.replaceFirst("^/", ""))
+              .containsExactlyInAnyOrder("back 0 0 100", "back/team/new 0 6 7", " 501 8 9");
+          assertThat(quotas.at("/back/team/new").getFirst().bytes()).isEqualTo(19);
+          assertThat(user(new AccountBook(client), "ann").getTrees(0).getDirectory())
+              .isEqualTo(client.stat("/back/team/new").inode());
+          assertThat(client.xattrs("/back").get("trusted.s3.policy")).isEqualTo(policy);
+          assertThat(client.xattrs("/back/team").get("trusted.s3.policy")).isEqualTo(policy);
+
+          quotas.setForDirectory("/back/team/new", 1000, 0);
+          assertThat(restore(client, Restore.Option.OVERWRITE).warnings())
+              .anyMatch(warning -> warning.startsWith("/back/team/new: kept its quota"));
+          assertThat(quotas.at("/back/team/new").getFirst().bytesMax()).isEqualTo(1000);
         });
   }
 

@@ -90,7 +90,7 @@ class BackupFaultsTest {
   }
 
   /** Returns the total size of the blocks that the files of a directory use. */
-  private static long blockBytes(SandstoreClient client, String directory) throws IOException {
+  static long blockBytes(SandstoreClient client, String directory) throws IOException {
     Map<Long, Integer> blocks = new HashMap<>();
     extents(client, directory).forEach(e -> blocks.put(e.getBlock(), e.getBlockLength()));
     return blocks.values().stream().mapToLong(Integer::longValue).sum();
@@ -115,7 +115,7 @@ class BackupFaultsTest {
           restored.remove("");
           assertThat(restored).isEqualTo(expected);
 
-          assertThat(backup(client).bytes()).isBetween(10L, 10_000L); // also what was merged
+          assertThat(backup(client).bytes()).as("one pack").isBetween(10L, 200_000L);
           restore(client, "/back", true);
           assertThat(all(client, "/back")).isEqualTo(all(client, "/data"));
         });
@@ -190,7 +190,7 @@ class BackupFaultsTest {
             file.punchHole(64 << 10, 100); // leaves one aligned and one unaligned range
           }
           host.clock().sleep(Duration.ofSeconds(1));
-          backup(client);
+          backups(client).run("/data", Set.of(Backup.Option.RELEASE_SNAPSHOT), Progress.NONE);
           List<Boolean> withoutData = new ArrayList<>();
           cluster.observe(
               sent -> {
@@ -201,7 +201,14 @@ class BackupFaultsTest {
           int reads = place.reads;
           assertThat(backup(client).bytes()).isZero();
           assertThat(withoutData).containsExactly(true, true, true, true);
-          assertThat(place.reads - reads).as("only the manifest and its footer").isEqualTo(2);
+          assertThat(place.reads - reads)
+              .as("the manifest, two indexes and their footers")
+              .isLessThanOrEqualTo(8);
+          withoutData.clear();
+          reads = place.reads;
+          backup(client);
+          assertThat(withoutData).as("requests with the previous snapshot").isEmpty();
+          assertThat(place.reads - reads).as("the manifest, its footer and a page").isEqualTo(3);
         });
   }
 
@@ -217,15 +224,11 @@ class BackupFaultsTest {
             client.truncate("/data/" + i, 6);
           }
           NavigableMap<String, String> expected = all(client, "/data");
-          place.meanwhile = // after the snapshot
-              () -> {
-                try {
-                  host.clock().sleep(Duration.ofSeconds(20));
-                } catch (InterruptedException e) {
-                  throw new IllegalStateException(e);
-                }
-              };
-          backup(client);
+          backups(client)
+              .run(
+                  "/data",
+                  BackupIncrementalTest.afterListing(
+                      () -> host.clock().sleep(Duration.ofSeconds(40))));
           restore(client, "/during", false);
           assertThat(all(client, "/during")).isEqualTo(expected);
 
@@ -274,29 +277,56 @@ class BackupFaultsTest {
         });
   }
 
-  @Test
-  void largeBackupThatDoesNotFitTheHeapFailsWithARemedyAndWritesNothing() {
+  @ParameterizedTest
+  @ValueSource(strings = {"heap", "disk"})
+  void fullClusterIsBackedUpAndOneWithoutRoomForASnapshotFromItsLiveTree(String resource)
+      throws Exception {
     SimCluster cluster = new SimCluster(1, SimCluster.NAMES, name -> "raft");
     cluster.awaitWhole();
-    cluster.limitStates(96 << 10);
-    Backup.Settings large =
-        new Backup.Settings(
-            1, 1000, true, false, InstantSource.fixed(Instant.EPOCH), new Random(1));
+    if (resource.equals("heap")) {
+      cluster.limitStates(96 << 10);
+    } else {
+      cluster.disks.values().forEach(disk -> disk.capacityBytes = disk.used() + (2 << 20));
+    }
+    List<String> warnings = new ArrayList<>();
+    List<Integer> written = new ArrayList<>();
     cluster.inClient(
         () -> {
-          cluster.client.mkdir("/small", 0755);
-          for (int i = 0; i < 50; i++) {
-            cluster.client.symlink("t".repeat(1000), "/" + i);
-          }
-          Backup backup = new Backup(cluster.client, place, large);
-          assertThatThrownBy(() -> backup.run("/", Progress.NONE))
+          SandstoreClient client = cluster.client;
+          client.mkdir("/data", 0755);
+          assertThatThrownBy(
+                  () -> {
+                    for (int i = 0; ; i++) {
+                      write(client, "/data/" + i, bytes(i, resource.equals("heap") ? 1 : 50_000));
+                      written.add(i);
+                    }
+                  })
               .isInstanceOfSatisfying(
-                  PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC))
-              .hasMessageContainingAll("larger heap", "subdirectories")
-              .hasMessageNotContaining("--large");
-          assertThat(place.files).isEmpty();
-          backup.run("/small", Progress.NONE);
-          assertThat(Backups.list(place)).hasSize(1);
+                  PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
+          if (resource.equals("heap")) {
+            cluster.limitStates(90 << 10); // A snapshot is smaller than the file that did not fit.
+          }
+          try {
+            Backup.Report report = backups(client).run("/data", Set.of(), Progress.NONE);
+            report.requireComplete();
+            warnings.addAll(report.warnings());
+          } catch (InterruptedException e) {
+            throw new IllegalStateException(e);
+          }
+        });
+    if (resource.equals("heap")) {
+      assertThat(warnings).singleElement().asString().contains("heap", "reads the live tree");
+    }
+    Simulated.cluster(
+        (host, client) -> {
+          Restore.Report report =
+              new Restore(client, place, 1).run("", "/back", Set.of(), Progress.NONE);
+          assertThat(report.warnings()).hasSameSizeAs(warnings);
+          assertThat(written).isNotEmpty();
+          for (int i : written) {
+            assertThat(client.readAll("/back/" + i))
+                .isEqualTo(bytes(i, resource.equals("heap") ? 1 : 50_000));
+          }
         });
   }
 
@@ -385,6 +415,7 @@ class BackupFaultsTest {
           client.mkdirs("/data/lost");
           write(client, "/data/lost/saved", bytes(1, 50_000));
           backup(client);
+          client.rename("/data/lost/saved", "/data/lost/moved"); // so that it is examined again
           write(client, "/data/lost/new", bytes(2, 250_000));
           write(client, "/data/fine", bytes(3, 50_000));
           host.clock().sleep(Duration.ofSeconds(1));
@@ -398,7 +429,7 @@ class BackupFaultsTest {
               .isInstanceOf(DamagedBackupException.class)
               .hasMessageContaining("lost/new");
           assertThat(client.readAll("/back/fine")).isEqualTo(bytes(3, 50_000));
-          assertThat(client.readAll("/back/lost/saved")).isEqualTo(bytes(1, 50_000));
+          assertThat(client.readAll("/back/lost/moved")).isEqualTo(bytes(1, 50_000));
           assertThat(client.readdir("/back/lost")).hasSize(1);
           assertThat(Backups.check(place, Progress.NONE))
               .singleElement()

@@ -15,6 +15,7 @@ import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.BackupTree;
@@ -28,8 +29,10 @@ import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** The stored format of backups, and its compatibility with release 0.2.0. */
+/** The stored format of backups, and its compatibility with earlier releases. */
 class BackupFormatTest {
 
   private final BackupTest.Place place = new BackupTest.Place();
@@ -38,12 +41,13 @@ class BackupFormatTest {
     return new BackupDirectory(Path.of("src/test/resources/formats", name));
   }
 
-  private Backup.Done backup(SandstoreClient client, Backup.Option... options) throws Exception {
-    InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(place.puts));
-    return new Backup(
-            client, place, new Backup.Settings(1, 1000, false, false, clock, new Random(1)))
-        .run("/data", Set.of(options), Progress.NONE)
-        .done();
+  private void load(String name) throws IOException {
+    for (String folder : List.of("packs", "trees")) {
+      for (var file : fixture(name).list(folder).entrySet()) {
+        place.files.put(
+            file.getKey(), fixture(name).read(file.getKey(), 0, file.getValue().intValue()));
+      }
+    }
   }
 
   private BackupTree latestManifest() throws IOException {
@@ -51,72 +55,79 @@ class BackupFormatTest {
     return BackupTree.parseFrom(Arrays.copyOf(file, file.length - 16));
   }
 
-  /** Both fixtures have the same files. The first has whole blocks only, as 0.2.0 writes them. */
-  @Test
-  void fixturesRestore() throws Exception {
+  /** All fixtures have the same files. The first has whole blocks only, as 0.2.0 writes them. */
+  @ParameterizedTest
+  @ValueSource(strings = {"backup-v1", "backup-v1-ranges", "backup-v2"})
+  void fixturePassesTheCheckAndRestores(String name) throws Exception {
+    BackupPlace fixture = fixture(name);
+    assertThat(Backups.check(fixture, Progress.NONE)).isEmpty();
+    assertThat(Backups.list(fixture)).extracting(Backups.Summary::names).containsOnly(6L);
     Simulated.cluster(
         (host, client) -> {
-          for (String name : List.of("backup-v1", "backup-v1-ranges")) {
-            String top = "/" + name;
-            assertThat(Backups.check(fixture(name), Progress.NONE)).isEmpty();
-            new Restore(client, fixture(name), 1).run("", top, false, Progress.NONE);
-            assertThat(client.readAll(top + "/symlink")).asString().isEqualTo("content");
-            assertThat(client.readAll(top + "/truncated")).asString().isEqualTo("kept");
-            assertThat(client.readAll(top + "/copy")).asString().isEqualTo("\0\0tent");
-            assertThat(client.xattrs(top + "/dir/file").get("user.a")).containsExactly(1);
-            FileStat link = client.stat(top + "/link");
-            assertThat(List.of(link.links(), link.uid(), link.gid(), link.mode()))
-                .containsExactly(2, 7, 8, 0640);
+          new Restore(client, fixture, 1).run("", "/top", false, Progress.NONE);
+          assertThat(client.readAll("/top/symlink")).asString().isEqualTo("content");
+          assertThat(client.readAll("/top/truncated")).asString().isEqualTo("kept");
+          assertThat(client.readAll("/top/copy")).asString().isEqualTo("\0\0tent");
+          assertThat(client.xattrs("/top/dir/file").get("user.a")).containsExactly(1);
+          FileStat link = client.stat("/top/link");
+          assertThat(List.of(link.links(), link.uid(), link.gid(), link.mode()))
+              .containsExactly(2, 7, 8, 0640);
+          assertThat(new Quotas(client).at("/top"))
+              .extracting(Quotas.Quota::filesMax)
+              .isEqualTo(name.startsWith("backup-v1") ? List.of() : List.of(100L));
+          if (!name.equals("backup-v1")) {
+            new Restore(client, fixture, 1)
+                .run("", "/accounts", Set.of(Restore.Option.ACCOUNTS), Progress.NONE);
+            Account ann = new AccountBook(client).list(Account.KindCase.USER).getFirst();
+            assertThat(ann.getUser().getTrees(0).getPath()).isEqualTo("/accounts/dir");
           }
-          new Restore(client, fixture("backup-v1-ranges"), 1)
-              .run("", "/accounts", Set.of(Restore.Option.ACCOUNTS), Progress.NONE);
-          Account ann = new AccountBook(client).list(Account.KindCase.USER).getFirst();
-          assertThat(ann.getUser().getTrees(0).getPath()).isEqualTo("/accounts/dir");
         });
   }
 
   @Test
-  void backupOfWholeBlocksWithoutASpareManifestIsABaseForIncrementalOnes() throws Exception {
+  void repositoryOfFormat1IsExtendedAndPacksWithoutAManifestOfFormat2AreReused() throws Exception {
+    load("backup-v1");
     Simulated.cluster(
         (host, client) -> {
           client.mkdir("/data", 0755);
           write(client, "/data/a", bytes(1, 20_000));
           write(client, "/data/b", bytes(2, 20_000));
-          backup(client);
-          place.files.keySet().removeIf(name -> name.startsWith("spare-trees/"));
-          assertThat(latestManifest().getBlocksList())
-              .as("only the fields that 0.2.0 writes")
-              .allMatch(block -> block.getSourceBlock() == 0 && block.getBlock() > 0);
+          String first = backup(client).name();
+          assertThat(latestManifest().hasTop()).isTrue();
+          assertThat(place.files.lastEntry().getValue()).endsWith('K', 2);
+          place.files.keySet().removeIf(name -> name.endsWith(first) || name.contains("pages/"));
           client.truncate("/data/b", 100);
           assertThat(backup(client).bytes()).isZero();
-
-          int reads = place.reads;
-          assertThat(backup(client).bytes()).isZero();
-          assertThat(place.reads - reads).as("only the manifest and its footer").isEqualTo(2);
           new Restore(client, place, 1).run("", "/back", false, Progress.NONE);
           assertThat(all(client, "/back")).isEqualTo(all(client, "/data"));
-          assertThat(latestManifest().getBlocksList())
-              .as("0.2.0 must not take a range for the whole block")
-              .filteredOn(block -> block.getLength() == 100)
-              .singleElement()
-              .matches(block -> block.getBlock() < 0);
+          assertThat(Backups.verify(place, Progress.NONE).restorable()).isEqualTo(2);
         });
   }
 
+  private Backup.Done backup(SandstoreClient client) throws Exception {
+    InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(1_700_000_000 + place.puts));
+    return new Backup(
+            client, place, new Backup.Settings(1, 1000, false, false, clock, new Random(1)))
+        .run("/data", Progress.NONE);
+  }
+
   @Test
-  void inconsistentManifestIsRejectedBeforeAnythingIsCreated() throws Exception {
+  void unsafeOrInconsistentManifestOfFormat1IsRejectedBeforeAnythingIsCreated() throws Exception {
     List<Consumer<BackupTree.Builder>> defects =
         List.of(
+            tree -> tree.getEntriesBuilder(1).getEntryBuilder().setName("symlink/b"),
+            tree -> tree.getEntriesBuilder(1).getEntryBuilder().setName(".."),
+            tree -> tree.getEntriesBuilder(1).getEntryBuilder().setName(""),
+            tree -> tree.setPacks(0, "packs/../../secret"),
             tree -> tree.getBlocksBuilder(0).setPack(1),
             tree -> tree.getBlocksBuilder(0).setLength((4 << 20) + 1),
             tree -> tree.getBlocksBuilder(0).setLength(3),
             tree -> tree.getEntriesBuilder(0).setDirectory(12_345));
+    load("backup-v1");
+    BackupTree intact = latestManifest();
+    assertThat(BackupTest.file(intact)).isEqualTo(place.files.lastEntry().getValue());
     Simulated.cluster(
         (host, client) -> {
-          client.mkdir("/data", 0755);
-          write(client, "/data/a", "text");
-          backup(client);
-          BackupTree intact = latestManifest();
           for (Consumer<BackupTree.Builder> defect : defects) {
             BackupTree.Builder tree = intact.toBuilder();
             defect.accept(tree);
@@ -126,7 +137,7 @@ class BackupFormatTest {
                 .isInstanceOf(DamagedBackupException.class);
             assertThat(Backups.check(place, Progress.NONE)).hasSize(1);
           }
-          assertThat(client.readdir("/")).hasSize(1);
+          assertThat(client.readdir("/")).isEmpty();
         });
   }
 }

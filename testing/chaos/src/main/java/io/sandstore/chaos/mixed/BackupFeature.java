@@ -21,10 +21,13 @@ final class BackupFeature implements Feature {
   public void run(World world) throws Exception {
     CliClient cli = new CliClient(Actor.ADMIN, world.deployment);
     Path repository = world.deployment.directory.resolve("backups");
+    cli.run("backup", "-q", Tree.ROOT, repository.toString());
+    world.work(10);
     Tree expected = new Tree();
     expected.duplicate(world.model, Tree.ROOT, RESTORED);
-    cli.run("backup", "-q", Tree.ROOT, repository.toString());
-    world.work(20);
+    // A kept snapshot would hold the space that other features expect to free.
+    cli.run("backup", "-q", "--release-snapshot", Tree.ROOT, repository.toString());
+    world.work(10);
     world.journal.log("restore the backup");
     cli.run("restore", "-q", repository.toString(), RESTORED);
     world.requireEqual(expected, world.observe(RESTORED), RESTORED);

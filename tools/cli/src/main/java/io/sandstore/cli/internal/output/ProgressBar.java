@@ -51,6 +51,12 @@ public final class ProgressBar implements Progress, AutoCloseable {
   }
 
   @Override
+  public synchronized void grows(long moreBytes, long moreFiles) {
+    totalBytes += moreBytes;
+    totalFiles += moreFiles;
+  }
+
+  @Override
   public void bytes(long count) {
     bytes.addAndGet(count);
     draw(false);

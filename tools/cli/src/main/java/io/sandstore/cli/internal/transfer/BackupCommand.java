@@ -8,6 +8,7 @@ import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.text.Escapes;
 import java.io.IOException;
 import java.time.InstantSource;
@@ -29,7 +30,9 @@ import picocli.CommandLine.Parameters;
             + "PLACE, a local directory or s3://BUCKET/PREFIX. Clients can keep writing. Later "
             + "backups to the same PLACE add only what is new, or what --check found corrupt. "
             + "An interrupted backup resumes. "
-            + "Taking the snapshot pauses the cluster for about 4 ms per 1,000 files.")
+            + "It keeps the snapshot backup-NAME in SOURCE until the next backup, or for 8 days, "
+            + "to find what changes. If the cluster is too full for a snapshot, it reads the live "
+            + "tree and prints a warning.")
 public final class BackupCommand extends BackupPlaces {
 
   @Parameters(
@@ -51,9 +54,16 @@ public final class BackupCommand extends BackupPlaces {
   @Option(
       names = "--large",
       description =
-          "allow a tree of more than about 100,000 files, up to 800,000; can pause other "
-              + "clients for seconds; not for profile chain")
+          "no effect from feature level 11; below it, allow a tree of more than about 100,000 "
+              + "files, which can pause other clients for seconds; not for profile chain")
   boolean large;
+
+  @Option(
+      names = "--release-snapshot",
+      description =
+          "delete the snapshot afterwards, so that deleted data is freed and SOURCE can be "
+              + "removed; the next backup walks the whole tree")
+  boolean releaseSnapshot;
 
   @Option(names = "--anew", description = "copy every block again, even if PLACE already has it")
   boolean anew;
@@ -67,7 +77,9 @@ public final class BackupCommand extends BackupPlaces {
 
   @Option(
       names = "--accounts",
-      description = "include the users, groups and S3 keys; secrets and tokens are never included")
+      description =
+          "include the users with their grants and quotas, groups and S3 keys; secrets and tokens "
+              + "are never included")
   boolean accounts;
 
   @Override
@@ -160,17 +172,36 @@ public final class BackupCommand extends BackupPlaces {
     if (accounts) {
       options.add(Backup.Option.ACCOUNTS);
     }
+    if (releaseSnapshot) {
+      options.add(Backup.Option.RELEASE_SNAPSHOT);
+    }
     String source = absolute(paths.getFirst());
+    Backup backup = new Backup(client, place(paths.getLast()), settings);
     Backup.Report report;
-    try (ProgressBar bar = bar("backup")) {
-      report = new Backup(client, place(paths.getLast()), settings).run(source, options, bar);
+    try (ProgressBar bar = bar("backup");
+        var _ = new InterruptOnSignal()) {
+      report = backup.run(source, options, bar);
     }
     report.warnings().forEach(BackupPlaces::warn);
     report
         .incomplete()
         .forEach(file -> fail("not backed up: " + file + ": the cluster cannot read it"));
+    if (!quiet) {
+      mentionSnapshot(client, source, Backup.snapshotName(report.done().name()));
+    }
     summarize(source, report);
     report.requireComplete();
+  }
+
+  private static void mentionSnapshot(SandstoreClient client, String source, String snapshot) {
+    try {
+      client.stat(Snapshots.path(source, snapshot));
+      System.err.printf(
+          "kept the snapshot %s of %s for the next backup; it holds the space of deleted data%n",
+          snapshot, Escapes.value(source));
+    } catch (IOException e) {
+      // None was kept. The backup is complete, whatever the error.
+    }
   }
 
   void summarize(String source, Backup.Report report) throws IOException {

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
 /** Restores a backup into a cluster. */
 @Command(
     description =
-        "Restore a backup from PLACE into the directory TARGET, with all file metadata. "
+        "Restore a backup from PLACE into the directory TARGET, with all file metadata and quotas. "
             + "The cluster can have any profile. TARGET is created if it is missing. To resume "
             + "an interrupted restore, run the same command again. Files that cannot be "
             + "restored are listed, and all others are restored.")

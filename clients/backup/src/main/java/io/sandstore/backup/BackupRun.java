@@ -1,0 +1,215 @@
+package io.sandstore.backup;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.BackupFile;
+import io.sandstore.wire.BackupPack;
+import io.sandstore.wire.BackupTree;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.TreeRecord;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** One backup: takes the snapshot, chooses what to build on, and writes the manifest last. */
+final class BackupRun {
+
+  private static final int PAGE_FILE_BYTES = 4 << 20;
+
+  /** The number of manifests that are searched for a list of this cluster's packs. */
+  private static final int MANIFESTS_MAX = 16;
+
+  private final SandstoreClient client;
+  private final BackupPlace place;
+  private final Backup.Settings settings;
+  private final Set<Backup.Option> options;
+  private final SuspectPacks suspects;
+  private final List<String> warnings = new ArrayList<>();
+  private final BackupTree.Builder tree = BackupTree.newBuilder();
+
+  BackupRun(
+      SandstoreClient client,
+      BackupPlace place,
+      Backup.Settings settings,
+      Set<Backup.Option> options) {
+    this.client = client;
+    this.place = place;
+    this.settings = settings;
+    this.options = options;
+    this.suspects = new SuspectPacks(place);
+  }
+
+  Backup.Report run(String path, Progress progress) throws IOException, InterruptedException {
+    AccountBackup accounts =
+        new AccountBackup(client, options.contains(Backup.Option.ACCOUNTS), warnings::add);
+    // Named after the time of the snapshot, so that the latest backup has the latest data.
+    Instant time = settings.clock().instant();
+    String name = Catalog.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
+    try (BackupSource source = new BackupSource(client, path, warnings::add)) {
+      source.capture(name, settings.large(), accounts.directories());
+      tree.setClusterId(client.clusterId())
+          .setSource(path)
+          .setTimeMs(time.toEpochMilli())
+          .setLive(source.isLive());
+      accounts.addTo(tree, source::storedDirectory);
+      try (ReusableRanges reusable = new ReusableRanges(place, tree.getClusterId())) {
+        return write(name, source, reusable, progress);
+      } catch (PosixException e) {
+        throw e.errno() == Errno.ESTALE ? source.gone() : e;
+      }
+    }
+  }
+
+  private Backup.Report write(
+      String name, BackupSource source, ReusableRanges reusable, Progress progress)
+      throws IOException, InterruptedException {
+    TreeBackup.Base base = settings.anew() ? null : loadRepository(source, reusable);
+    PackWriter packs =
+        writer(
+            BackupFiles.PACKS,
+            settings.packBytes(),
+            (pack, bytes, length, index) -> {
+              place.put(pack, bytes, length);
+              reusable.addWrittenPack(pack, length, index);
+            });
+    PackWriter pages =
+        writer(BackupFiles.PAGES, Math.min(settings.packBytes(), PAGE_FILE_BYTES), this::putPages);
+    boolean verify = options.contains(Backup.Option.VERIFY);
+    DataCopy data =
+        new DataCopy(source, suspects, reusable, packs, verify, settings.parallel(), progress);
+    Entry root =
+        new TreeBackup(source, suspects, data, pages).run(new TreePath(tree.getSource()), base);
+    source.requirePresent();
+    packs.flush();
+    pages.flush();
+    suspects.markFound(warnings::add);
+
+    // The next backup must try the unconfirmed files again, so it cannot build on this one.
+    boolean isBase = source.snapshot().isPresent() && data.isConfirmed();
+    if (isBase) {
+      tree.setSnapshot(identity(source.snapshot().orElseThrow()));
+    }
+    tree.setTop(Pages.ofEntries(List.of(root))).addAllFiles(reusable.packs());
+    Catalog.add(place, name, tree.build());
+    deleteSnapshots(source, isBase && !options.contains(Backup.Option.RELEASE_SNAPSHOT));
+
+    data.warn(warnings::add);
+    for (String file : suspects.corruptPageFiles()) {
+      warnings.add(file + ": is corrupt; run the backup again to store all pages again");
+    }
+    return new Backup.Report(
+        new Backup.Done(name, root.below().files(), data.newBytes(), root.below().bytes()),
+        tree.getAccounts().getAccountsCount(),
+        data.incomplete(),
+        List.copyOf(warnings));
+  }
+
+  private PackWriter writer(String folder, int bytes, PackWriter.Sink sink) {
+    return new PackWriter(
+        tree.getClusterId(),
+        bytes,
+        () -> BackupFiles.name(folder, settings.clock().instant(), settings.random()),
+        sink);
+  }
+
+  private void putPages(String file, byte[] bytes, int length, BackupPack index)
+      throws IOException {
+    place.put(file, bytes, length);
+    place.put(BackupFiles.spareOf(file), bytes, length);
+    tree.addFiles(BackupFile.newBuilder().setName(file).setSize(length));
+  }
+
+  /** The backup is complete by now, so an error here must not report it as failed. */
+  private void deleteSnapshots(BackupSource source, boolean keepLatest) {
+    try {
+      source.deleteSnapshots(new Catalog(place).names(), keepLatest);
+    } catch (IOException e) {
+      warnings.add("cannot delete the snapshots of earlier backups: " + e.getMessage());
+    }
+  }
+
+  /** Anyone who can change the directory can create a snapshot with a backup's name. */
+  private static TreeRecord identity(TreeRecord snapshot) {
+    return TreeRecord.newBuilder()
+        .setRoot(snapshot.getRoot())
+        .setSource(snapshot.getSource())
+        .setCreatedMs(snapshot.getCreatedMs())
+        .build();
+  }
+
+  /** Makes the stored data available, and returns the backup to build on, if there is one. */
+  private TreeBackup.@Nullable Base loadRepository(BackupSource source, ReusableRanges reusable)
+      throws IOException {
+    Catalog catalog = new Catalog(place);
+    Map<String, Long> packs = BackupFiles.list(place, BackupFiles.PACKS);
+    Set<String> marked = suspects.marked();
+    Manifest previous = findPrevious(source, catalog);
+    reusable.addPacks(
+        packs, previous == null ? latestFiles(catalog) : previous.tree().getFilesList(), marked);
+    if (previous == null
+        || options.contains(Backup.Option.VERIFY)
+        || !hasSoundFiles(previous, packs, marked)) {
+      return null;
+    }
+    previous.tree().getFilesList().stream().filter(BackupRun::isPageFile).forEach(tree::addFiles);
+    return new TreeBackup.Base(previous.tree().getSnapshot().getRoot(), previous.root());
+  }
+
+  /** Returns the latest backup of this directory whose snapshot still exists. */
+  private @Nullable Manifest findPrevious(BackupSource source, Catalog catalog) throws IOException {
+    for (TreeRecord snapshot : source.earlierSnapshots(catalog.names())) {
+      Optional<Manifest> manifest =
+          readOwn(catalog, BackupSource.backupOf(snapshot))
+              .filter(found -> found.tree().getSnapshot().equals(identity(snapshot)));
+      if (manifest.isPresent()) {
+        return manifest.get();
+      }
+    }
+    return null;
+  }
+
+  private List<BackupFile> latestFiles(Catalog catalog) throws IOException {
+    for (String name : catalog.names().reversed().stream().limit(MANIFESTS_MAX).toList()) {
+      Optional<Manifest> manifest = readOwn(catalog, name);
+      if (manifest.isPresent()) {
+        return manifest.get().tree().getFilesList();
+      }
+    }
+    return List.of();
+  }
+
+  private Optional<Manifest> readOwn(Catalog catalog, String name) throws IOException {
+    return catalog
+        .tryRead(name, _ -> {})
+        .filter(manifest -> manifest.tree().getClusterId().equals(tree.getClusterId()));
+  }
+
+  /** A reused subtree is not read, so no file that it may use can be missing or marked. */
+  private boolean hasSoundFiles(Manifest manifest, Map<String, Long> packs, Set<String> marked)
+      throws IOException {
+    Map<String, Long> sizes = new HashMap<>(packs);
+    sizes.putAll(place.list(BackupFiles.PAGES));
+    sizes.putAll(place.list(BackupFiles.SPARE_PAGES));
+    for (BackupFile file : manifest.tree().getFilesList()) {
+      String name = file.getName();
+      String copy = isPageFile(file) ? BackupFiles.spareOf(name) : name;
+      if (!file.getSuspect()
+          && (marked.contains(Catalog.nameOf(name))
+              || sizes.getOrDefault(name, -1L) != file.getSize()
+              || sizes.getOrDefault(copy, -1L) != file.getSize())) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private static boolean isPageFile(BackupFile file) {
+    return BackupFiles.isIn(BackupFiles.PAGES, file.getName());
+  }
+}

@@ -1,0 +1,130 @@
+package io.sandstore.backup;
+
+import io.sandstore.client.Quotas;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.QuotaRecord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Restores quotas, and keeps those that exist. A directory gets a quota without an effective limit
+ * while it is still empty, which is cheap, and its real limits last, because it may exceed them.
+ */
+final class QuotaRestore {
+
+  /** One exbibyte. It also shows a resumed restore which quotas are its own. */
+  private static final long PLACEHOLDER_BYTES = 1L << 60;
+
+  private record Pending(String path, QuotaRecord quota) {}
+
+  private final Quotas quotas;
+  private final RestoreLog log;
+  private final Map<Long, QuotaRecord> ofDirectories = new HashMap<>();
+  private final List<QuotaRecord> ofUsers = new ArrayList<>();
+  private final List<Pending> pending = new ArrayList<>();
+
+  /** The cluster's quotas by inode, or by negated uid minus one; null if it allows none. */
+  private final @Nullable Map<Long, Quotas.Quota> existing;
+
+  QuotaRestore(SandstoreClient client, Manifest manifest, RestoreLog log) throws IOException {
+    this.quotas = new Quotas(client);
+    this.log = log;
+    for (QuotaRecord quota : manifest.tree().getQuotasList()) {
+      if (quota.getDirectory() == 0) {
+        ofUsers.add(quota);
+      } else {
+        ofDirectories.put(quota.getDirectory(), quota);
+      }
+    }
+    this.existing = manifest.tree().getQuotasCount() == 0 ? Map.of() : listExisting(quotas);
+  }
+
+  private static @Nullable Map<Long, Quotas.Quota> listExisting(Quotas quotas) throws IOException {
+    List<Quotas.Quota> all =
+        Attempts.get(quotas::list, Errno.EPERM, Errno.EACCES, Errno.EPROTO).orElse(null);
+    if (all == null) {
+      return null;
+    }
+    Map<Long, Quotas.Quota> byKey = new HashMap<>();
+    all.forEach(quota -> byKey.put(quota.isOfUser() ? key(quota.uid()) : quota.directory(), quota));
+    return byKey;
+  }
+
+  private static long key(int uid) {
+    return ~Integer.toUnsignedLong(uid);
+  }
+
+  /** Prepares the quota of a directory, if it had one. */
+  void created(Entry directory, long inode, TreePath at) throws IOException {
+    QuotaRecord quota = ofDirectories.get(directory.inode());
+    if (quota != null) {
+      String path = at.toString();
+      if (isFree(path, inode, quota)
+          && set(path, () -> quotas.setForDirectory(path, PLACEHOLDER_BYTES, Quotas.UNLIMITED))) {
+        pending.add(new Pending(path, quota));
+      }
+    }
+  }
+
+  /** Sets the limits of the directories. Call it after all files are restored. */
+  void finishDirectories() throws IOException {
+    for (Pending next : pending) {
+      set(
+          next.path,
+          () ->
+              quotas.setForDirectory(
+                  next.path, next.quota.getBytesMax(), next.quota.getFilesMax()));
+    }
+  }
+
+  /**
+   * Sets the limits of users.
+   *
+   * @param foreign selects the uids that belong to another user in this cluster
+   */
+  void finishUsers(IntPredicate foreign) throws IOException {
+    for (QuotaRecord quota : ofUsers) {
+      int uid = (int) quota.getId();
+      String user = "uid " + Integer.toUnsignedString(uid);
+      if (!foreign.test(uid) && isFree(user, key(uid), quota)) {
+        set(user, () -> quotas.setForUser(uid, quota.getBytesMax(), quota.getFilesMax()));
+      }
+    }
+  }
+
+  private boolean isFree(String subject, long key, QuotaRecord wanted) {
+    if (existing == null) {
+      log.warn(subject + ": its quota was not restored, which needs an admin and feature level 10");
+      return false;
+    }
+    Quotas.Quota present = existing.get(key);
+    if (present == null || present.bytesMax() == PLACEHOLDER_BYTES) {
+      return true;
+    }
+    if (present.bytesMax() != wanted.getBytesMax() || present.filesMax() != wanted.getFilesMax()) {
+      log.warn(subject + ": kept its quota, which differs from the backup's");
+    }
+    return false;
+  }
+
+  private boolean set(String subject, Attempts.Task change) throws IOException {
+    try {
+      change.run();
+      return true;
+    } catch (PosixException e) {
+      if (e.errno() == Errno.ETIMEDOUT) {
+        throw e;
+      }
+      log.fail("the quota of " + subject, e);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,212 @@
+package io.sandstore.backup;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.client.FrozenTree;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileType;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Walks a tree depth first and writes its pages. An entry that has not changed since the previous
+ * backup is taken from that, with everything below it.
+ *
+ * <p>A page needs the locations of its files' data and of its subdirectories' pages. Entries
+ * therefore wait in a bounded window, whose data is copied in parallel before they are written.
+ */
+final class TreeBackup {
+
+  private static final int WINDOW_ENTRIES = 4096;
+  private static final int WINDOW_WEIGHT = 4 << 20;
+  private static final int LIST_ATTEMPTS_MAX = 8;
+
+  private static final Comparator<ByteString> NAME_ORDER =
+      ByteString.unsignedLexicographicalComparator();
+
+  /**
+   * The previous backup of the same directory.
+   *
+   * @param snapshot the root inode of the snapshot that it was read from
+   */
+  record Base(long snapshot, Entry root) {}
+
+  /** An entry in the window. */
+  private sealed interface Step {}
+
+  private record Reused(PageWriter parent, Entry entry, PageReader.@Nullable Leaf page)
+      implements Step {}
+
+  private record Copied(PageWriter parent, DataCopy.File file) implements Step {}
+
+  private record Finished(PageWriter parent, PageWriter pages, DirectoryEntry metadata)
+      implements Step {}
+
+  private final BackupSource source;
+  private final SuspectPacks repository;
+  private final DataCopy data;
+  private final PackWriter pageFiles;
+  private final List<Step> window = new ArrayList<>();
+  private final List<DataCopy.File> files = new ArrayList<>();
+  private long weight;
+  private long since;
+
+  TreeBackup(BackupSource source, SuspectPacks repository, DataCopy data, PackWriter pageFiles) {
+    this.source = source;
+    this.repository = repository;
+    this.data = data;
+    this.pageFiles = pageFiles;
+  }
+
+  /** Returns the entry of the top directory. */
+  Entry run(TreePath path, @Nullable Base base) throws IOException, InterruptedException {
+    since = base == null ? 0 : base.snapshot;
+    Directory top = new Directory(path, source.reader().root(), base == null ? null : base.root);
+    ArrayDeque<Directory> open = new ArrayDeque<>(List.of(top));
+    while (!open.isEmpty()) {
+      Directory at = open.getFirst();
+      DirectoryEntry entry = at.next();
+      if (entry == null) {
+        open.pop();
+        if (!open.isEmpty()) {
+          add(new Finished(open.getFirst().pages, at.pages, at.metadata), at.metadata);
+        }
+        continue;
+      }
+      Entry previous = at.previous(entry);
+      if (previous != null && isUnchanged(entry, previous)) {
+        add(new Reused(at.pages, previous, at.stored.leaf()), entry);
+      } else if (entry.getAttributes().getType() == FileType.DIRECTORY) {
+        open.push(new Directory(at.path.resolve(entry.getName()), entry, previous));
+      } else {
+        if (previous != null) {
+          data.offer(previous);
+        }
+        files.add(new DataCopy.File(at.path.resolve(entry.getName()), entry));
+        add(new Copied(at.pages, files.getLast()), entry);
+      }
+    }
+    flush();
+    return top.pages.finish(top.metadata);
+  }
+
+  /** The metadata includes the inode: the unchanged file may have had another name. */
+  private boolean isUnchanged(DirectoryEntry entry, Entry previous) {
+    return entry.getUnchanged() && source.metadata(entry).equals(previous.metadata());
+  }
+
+  private void add(Step step, DirectoryEntry entry) throws IOException, InterruptedException {
+    window.add(step);
+    weight += entry.getSerializedSize();
+    if (window.size() >= WINDOW_ENTRIES || weight >= WINDOW_WEIGHT) {
+      flush();
+    }
+  }
+
+  private void flush() throws IOException, InterruptedException {
+    data.copy(files);
+    for (Step step : window) {
+      switch (step) {
+        case Reused reused -> reused.parent.add(reused.entry, reused.page);
+        case Finished done -> done.parent.add(done.pages.finish(done.metadata), null);
+        case Copied copied -> {
+          Entry stored = copied.file.stored();
+          if (stored != null) {
+            copied.parent.add(stored, null);
+          }
+        }
+      }
+    }
+    window.clear();
+    files.clear();
+    weight = 0;
+  }
+
+  /** A directory that is being listed, together with its version in the previous backup. */
+  private final class Directory {
+    final TreePath path;
+    final DirectoryEntry metadata;
+    final PageWriter pages;
+    final PageReader stored;
+    private final long inode;
+    private final ArrayDeque<DirectoryEntry> listed = new ArrayDeque<>();
+    private String after = "";
+    private boolean more = true;
+    private @Nullable Entry candidate;
+
+    Directory(TreePath path, DirectoryEntry entry, @Nullable Entry previous) {
+      this.path = path;
+      this.metadata = source.metadata(entry);
+      this.pages = new PageWriter(pageFiles, path);
+      this.stored = new PageReader(repository, previous == null ? null : previous.contents());
+      this.inode = entry.getAttributes().getInode();
+    }
+
+    @Nullable DirectoryEntry next() throws IOException {
+      while (listed.isEmpty() && more) {
+        FrozenTree.Page page = list();
+        listed.addAll(page.entries());
+        more = page.more();
+        after = listed.isEmpty() ? after : listed.getLast().getName();
+      }
+      return listed.pollFirst();
+    }
+
+    private FrozenTree.Page list() throws IOException {
+      while (true) {
+        Optional<FrozenTree.Page> page =
+            Attempts.get(
+                () -> source.reader().list(inode, after, since), Errno.ESTALE, Errno.ENOENT);
+        if (page.isPresent()) {
+          return page.get();
+        }
+        if (since != 0) {
+          since = 0; // The previous backup's snapshot may have been deleted.
+        } else if (source.isLive()) {
+          return listLiveAgain();
+        } else {
+          throw source.gone();
+        }
+      }
+    }
+
+    /** Either the directory was removed, or a file whose extents needed further queries. */
+    private FrozenTree.Page listLiveAgain() throws IOException {
+      for (int attempt = 0; attempt < LIST_ATTEMPTS_MAX; attempt++) {
+        Optional<FrozenTree.Page> page =
+            Attempts.get(() -> source.reader().list(inode, after, 0), Errno.ESTALE, Errno.ENOENT);
+        if (page.isPresent()) {
+          return page.get();
+        }
+        if (!source.exists(inode)) {
+          return new FrozenTree.Page(List.of(), false);
+        }
+      }
+      throw new PosixException(
+          Errno.EAGAIN, "cannot list %s: its files keep disappearing".formatted(path));
+    }
+
+    /** Returns the previous backup's entry of the same name. Call it in name order. */
+    @Nullable Entry previous(DirectoryEntry entry) throws IOException {
+      while (candidate == null
+          || NAME_ORDER.compare(candidate.metadata().getNameBytes(), entry.getNameBytes()) < 0) {
+        try {
+          candidate = stored.next();
+        } catch (DamagedBackupException e) {
+          continue; // The entries of that page are backed up again.
+        }
+        if (candidate == null) {
+          return null;
+        }
+      }
+      return candidate.name().equals(entry.getName()) ? candidate : null;
+    }
+  }
+}

@@ -1,0 +1,36 @@
+package io.sandstore.backup;
+
+import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
+
+/** A path that shares its ancestors, so that a deep tree takes memory only for its names. */
+final class TreePath {
+
+  private final @Nullable TreePath parent;
+  private final String name;
+
+  /**
+   * @param top an absolute path
+   */
+  TreePath(String top) {
+    this(null, top);
+  }
+
+  private TreePath(@Nullable TreePath parent, String name) {
+    this.parent = parent;
+    this.name = name;
+  }
+
+  TreePath resolve(String child) {
+    return new TreePath(this, child);
+  }
+
+  @Override
+  public String toString() {
+    ArrayDeque<String> names = new ArrayDeque<>();
+    for (TreePath at = this; at != null; at = at.parent) {
+      names.addFirst(at.name.equals("/") && at != this ? "" : at.name);
+    }
+    return String.join("/", names);
+  }
+}
