@@ -74,7 +74,7 @@ final class ControllerService {
     Arguments.requireKnownKeys(parameters, List.of("maxFiles"));
     long files =
         Arguments.limit(
-            parameters, "maxFiles", Units.COUNT, VolumeStore.DEFAULT_FILES, Integer.MAX_VALUE);
+            parameters, "maxFiles", Units.COUNT, Quotas.UNLIMITED, Integer.MAX_VALUE);
     CapacityRange range = request.getCapacityRange();
     long bytesMax = upperBound(range);
     long bytes =
@@ -90,9 +90,10 @@ final class ControllerService {
       requireSourceFits(source.get(), content.hasSnapshot(), bytes, files);
     }
     Quotas.Quota quota = store.current().create(path, source, bytes, files);
+    // Release 0.3.0 gave a volume without the parameter a file limit, and a retry may find that.
     if (quota.bytesMax() < range.getRequiredBytes()
         || quota.bytesMax() > bytesMax
-        || quota.filesMax() != files) {
+        || (files != Quotas.UNLIMITED && quota.filesMax() != files)) {
       throw Errors.of(
           Code.ALREADY_EXISTS,
           "volume %s exists with other limits: %d bytes and %d files",
@@ -129,15 +130,19 @@ final class ControllerService {
       bytes = volume.bytes();
       files = volume.files();
     }
-    if (bytes > bytesMax || files > filesMax) {
+    requireFits(source, "bytes", bytes, bytesMax);
+    requireFits(source, "files", files, filesMax);
+  }
+
+  private static void requireFits(String source, String unit, long count, long limit) {
+    if (limit != Quotas.UNLIMITED && count > limit) {
       throw Errors.of(
           Code.OUT_OF_RANGE,
-          "%s has %d bytes in %d files, but the new volume allows %d bytes in %d files",
+          "%s has %d %s, but the new volume allows %d",
           source,
-          bytes,
-          files,
-          bytesMax,
-          filesMax);
+          count,
+          unit,
+          limit);
     }
   }
 

@@ -70,8 +70,7 @@ final class InlineVolumes implements AutoCloseable {
     long bytes =
         Arguments.limit(attributes, "size", Units.BYTES, VolumeStore.DEFAULT_BYTES, limits.bytes());
     long files =
-        Arguments.limit(
-            attributes, "maxFiles", Units.COUNT, VolumeStore.DEFAULT_FILES, limits.files());
+        Arguments.limit(attributes, "maxFiles", Units.COUNT, limits.files(), limits.files());
     reserve(key);
     store.current().create(path(key), Optional.empty(), bytes, files);
   }

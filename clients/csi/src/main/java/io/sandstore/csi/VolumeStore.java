@@ -27,9 +27,6 @@ import org.slf4j.LoggerFactory;
 final class VolumeStore {
   static final long DEFAULT_BYTES = 1L << 30;
 
-  /** The size of the largest tree that can be cloned. */
-  static final long DEFAULT_FILES = 100_000;
-
   private static final Logger LOG = LoggerFactory.getLogger(VolumeStore.class);
 
   private final SandstoreClient client;

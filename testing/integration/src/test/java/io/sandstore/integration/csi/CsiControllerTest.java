@@ -6,11 +6,15 @@ import static io.sandstore.integration.csi.CsiPlugin.assertFails;
 import static io.sandstore.integration.csi.CsiPlugin.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.grpc.Status.Code;
+import io.sandstore.client.BatchWriter;
+import io.sandstore.client.NewFile;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Workspaces;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -35,6 +39,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -182,6 +187,35 @@ class CsiControllerTest {
     expand("few", 2000);
     write("few/a", 0);
     assertOverQuota("few/b", 0);
+  }
+
+  @Test
+  @Tag("slow")
+  void volumeOfMoreThan100000FilesIsSnapshottedRestoredAndDeleted() throws Exception {
+    plugin.create(volume("many", 1000));
+    client.mkdir(VOLUMES + "many/0", 0755);
+    BatchWriter batch = new BatchWriter(client);
+    for (int i = 0; i < 1000; i++) {
+      batch.add(NewFile.of(VOLUMES + "many/0/" + i, new byte[0]));
+    }
+    batch.commit();
+    for (int i = 1; i < 101; i++) {
+      new Workspaces(client).clone(VOLUMES + "many/0", VOLUMES + "many/" + i);
+    }
+
+    snapshot("many", "of-many");
+    var limited =
+        volume("small", 1000)
+            .putParameters("maxFiles", "100000")
+            .setVolumeContentSource(VolumeContentSource.newBuilder().setSnapshot(id("of-many")));
+    assertFails(Code.OUT_OF_RANGE, () -> plugin.create(limited));
+    restore("of-many", "as-many", 1000);
+    assertThat(new Quotas(client).at(VOLUMES + "as-many"))
+        .extracting(Quotas.Quota::files, Quotas.Quota::filesMax)
+        .containsExactly(tuple(1 + 101 * 1001L, Quotas.UNLIMITED));
+    delete("Snapshot", "of-many");
+    delete("Volume", "as-many");
+    assertThat(client.readdir("/.csi/trash")).isEmpty();
   }
 
   @Test

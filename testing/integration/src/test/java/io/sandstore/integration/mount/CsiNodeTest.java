@@ -100,7 +100,7 @@ class CsiNodeTest {
   }
 
   private Path publishWithFile(String id) throws IOException {
-    plugin.create(volume(id, 1 << 20));
+    plugin.create(volume(id, 1 << 20).putParameters("maxFiles", "100000"));
     Path target = publish(request(id, id));
     Files.writeString(target.resolve("file"), id);
     return target;
