@@ -9,6 +9,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.ContinueClone;
 import io.sandstore.wire.DescribeTree;
 import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.Errno;
@@ -27,8 +28,9 @@ import java.util.Optional;
  * Writable clones of directories, which can be compared with their source and then promoted or
  * discarded. A clone shares all blocks with its source.
  *
- * <p>Trees may have 100,000 entries and 64 MiB of metadata, or a tenth of that in an in-memory
- * cluster (E2BIG). Every method fails with EPROTO below feature level 10. Thread-safe.
+ * <p>A {@link #version}, and the changes of one promotion, may cover 100,000 entries and 64 MiB of
+ * metadata, or a tenth of that in an in-memory cluster (E2BIG). Below feature level 11 that is the
+ * limit for the whole tree. Every method fails with EPROTO below feature level 10. Thread-safe.
  */
 public final class Workspaces {
   /**
@@ -36,7 +38,8 @@ public final class Workspaces {
    *
    * @param source the path of the cloned directory; for a snapshot, of the directory it was taken
    *     of
-   * @param sourceVersion the {@link #version} of that directory
+   * @param sourceVersion the {@link #version} of that directory; empty if it was too large to have
+   *     one, or was a snapshot of more than 2,000 entries that is deleted
    * @param files the number of files and directories, including the top one
    */
   public record Origin(
@@ -55,16 +58,45 @@ public final class Workspaces {
    * the copies. Root preserves the owners. Snapshots, quotas and the extended attributes of the top
    * directory are not copied.
    *
+   * <p>From feature level 11 the tree may have any size. A large one is copied in many commands, as
+   * it was when the call began, and appears with the last one.
+   *
    * @throws PosixException EEXIST if the target exists; EDQUOT if the copy exceeds a quota
    */
   public void clone(String source, String target) throws IOException {
-    metadata.copyTree(Command.newBuilder().setCloneTree(cloneOf(source, target)));
+    create(cloneOf(source, target));
   }
 
   /** Creates a clone that belongs to another user. For root. */
   public void clone(String source, String target, int uid, int gid) throws IOException {
-    metadata.copyTree(
-        Command.newBuilder().setCloneTree(cloneOf(source, target).setUid(uid).setGid(gid)));
+    create(cloneOf(source, target).setUid(uid).setGid(gid));
+  }
+
+  private void create(CloneTree.Builder op) throws IOException {
+    long root =
+        metadata.copyTree(Command.newBuilder().setCloneTree(op.setInSteps(true))).getValue();
+    if (root == 0) {
+      return;
+    }
+    ContinueClone step = ContinueClone.newBuilder().setRoot(root).build();
+    try {
+      boolean more = true;
+      while (more) {
+        more = proceed(step.toBuilder());
+      }
+      proceed(step.toBuilder().setTarget(op.getTarget()));
+    } catch (PosixException e) {
+      try {
+        proceed(step.toBuilder().setAbandon(true));
+      } catch (IOException _) {
+        // The cluster has abandoned it already, or does so after the orphan grace period.
+      }
+      throw e;
+    }
+  }
+
+  private boolean proceed(ContinueClone.Builder step) throws IOException {
+    return metadata.mutate(Command.newBuilder().setContinueClone(step)).getValue() != 0;
   }
 
   private static CloneTree.Builder cloneOf(String source, String target) {
@@ -73,7 +105,7 @@ public final class Workspaces {
 
   /** Returns the origin of a clone, or empty for any other directory. */
   public Optional<Origin> origin(String workspace) throws IOException {
-    return cloneAt(workspace)
+    return cloneAt(workspace, true)
         .map(
             tree ->
                 new Origin(
@@ -92,7 +124,7 @@ public final class Workspaces {
    */
   public String source(String workspace) throws IOException {
     TreeRecord clone =
-        cloneAt(workspace)
+        cloneAt(workspace, false)
             .orElseThrow(() -> new PosixException(Errno.EINVAL, workspace + " is not a clone"));
     if (client.stat(clone.getSourcePath()).inode() != clone.getSource()) {
       throw new PosixException(
@@ -101,8 +133,10 @@ public final class Workspaces {
     return clone.getSourcePath();
   }
 
-  private Optional<TreeRecord> cloneAt(String workspace) throws IOException {
-    return describe(workspace, false).getTreesList().stream()
+  private Optional<TreeRecord> cloneAt(String workspace, boolean sourceVersion) throws IOException {
+    return describe(workspace, DescribeTree.newBuilder().setWithoutSourceVersion(!sourceVersion))
+        .getTreesList()
+        .stream()
         .filter(copy -> copy.getName().isEmpty())
         .findFirst();
   }
@@ -112,12 +146,11 @@ public final class Workspaces {
    * directory changes. Taking a snapshot does not change it.
    */
   public String version(String directory) throws IOException {
-    return hex(describe(directory, true).getValue());
+    return hex(describe(directory, DescribeTree.newBuilder().setVersion(true)).getValue());
   }
 
-  private Answer describe(String directory, boolean version) throws IOException {
-    var op = DescribeTree.newBuilder().setDirectory(location(directory)).setVersion(version);
-    return metadata.query(Query.newBuilder().setDescribeTree(op));
+  private Answer describe(String directory, DescribeTree.Builder op) throws IOException {
+    return metadata.query(Query.newBuilder().setDescribeTree(op.setDirectory(location(directory))));
   }
 
   private static String hex(ByteString bytes) {
@@ -198,7 +231,9 @@ public final class Workspaces {
   }
 
   /**
-   * Removes a clone with its snapshots. This is atomic unless it has grown beyond 100,000 entries.
+   * Removes a clone of any size with its snapshots. This is atomic, except for a clone that one
+   * command cannot check: above 100,000 entries below feature level 11, and otherwise above 500,000
+   * entries in directories with subdirectories, unless the caller is root.
    *
    * @throws PosixException EINVAL if the directory is not a clone
    */

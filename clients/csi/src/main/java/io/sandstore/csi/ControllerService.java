@@ -73,8 +73,7 @@ final class ControllerService {
     Map<String, String> parameters = request.getParametersMap();
     Arguments.requireKnownKeys(parameters, List.of("maxFiles"));
     long files =
-        Arguments.limit(
-            parameters, "maxFiles", Units.COUNT, Quotas.UNLIMITED, Integer.MAX_VALUE);
+        Arguments.limit(parameters, "maxFiles", Units.COUNT, Quotas.UNLIMITED, Integer.MAX_VALUE);
     CapacityRange range = request.getCapacityRange();
     long bytesMax = upperBound(range);
     long bytes =

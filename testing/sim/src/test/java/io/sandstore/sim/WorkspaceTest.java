@@ -404,7 +404,7 @@ class WorkspaceTest {
   }
 
   @Test
-  void inMemoryClusterRejectsATreeThatWouldOutlastItsLease() throws Exception {
+  void inMemoryClusterRejectsAWalkThatWouldOutlastItsLease() throws Exception {
     run(
         Map.of("SANDSTORE_PROFILE", "chain"),
         () -> {
@@ -415,8 +415,10 @@ class WorkspaceTest {
             workspaces.clone("/src/d", "/src/" + i);
           }
           workspaces.clone("/src", "/w");
+          assertThat(workspaces.origin("/w").orElseThrow().sourceVersion())
+              .isEqualTo(workspaces.version("/src"));
           write("/w/more", "");
-          assertFails(Errno.E2BIG, () -> workspaces.clone("/w", "/x"));
+          assertFails(Errno.E2BIG, () -> workspaces.version("/w"));
         });
   }
 

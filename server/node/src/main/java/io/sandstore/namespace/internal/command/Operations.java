@@ -31,6 +31,7 @@ public final class Operations {
       case CLONE_TREE -> new WorkspaceOperations.CloneTreeOp(c, c.getCloneTree());
       case PROMOTE_CLONE -> new WorkspaceOperations.PromoteCloneOp(c, c.getPromoteClone());
       case DISCARD_CLONE -> new WorkspaceOperations.DiscardCloneOp(c, c.getDiscardClone());
+      case CONTINUE_CLONE -> new ContinueCloneOp(c, c.getContinueClone());
       case SET_QUOTA -> new WorkspaceOperations.SetQuotaOp(c, c.getSetQuota());
       case RESERVE_QUOTA -> new QuotaOperations.ReserveQuotaOp(c, c.getReserveQuota());
       case ADVANCE_QUOTAS -> new QuotaOperations.AdvanceQuotasOp(c, c.getAdvanceQuotas());

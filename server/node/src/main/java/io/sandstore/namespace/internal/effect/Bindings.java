@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Bindings {
   /** The most that one snapshot or clone records: about 13,000 grants or 4,000 quotas. */
-  private static final int RECORDED_BYTES_MAX = 256 << 10;
+  static final int RECORDED_BYTES_MAX = 256 << 10;
 
   private final NamespaceState state;
   private @Nullable Set<Long> granted;

@@ -20,6 +20,10 @@ import java.util.List;
 
 /** Creates and discards writable clones of directories (decision 59). */
 public final class CloneCommands {
+  // The largest tree that one command copies, if its client can continue a clone in steps.
+  private static final int AT_ONCE_ENTRIES_MAX = 2000;
+  private static final long AT_ONCE_BYTES_MAX = 1 << 20;
+
   private final NamespaceState state;
   private final Tree tree;
   private final Names names;
@@ -40,12 +44,37 @@ public final class CloneCommands {
     if (op.hasUid() && !state.caller.isRoot()) {
       throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_CLONE_OWNER);
     }
-    CopyRules rules =
-        op.hasUid()
-            ? new CopyRules(
-                CopyRules.Owner.USER, new Access.Checked(op.getUid(), op.getGid(), List.of()))
-            : CopyRules.of(state.caller);
+    if (!op.getInSteps() || !state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      return copy(op, source, place, heapBytesMax);
+    }
+    if (TreeWalk.count(tree, source, AT_ONCE_ENTRIES_MAX) <= AT_ONCE_ENTRIES_MAX) {
+      try {
+        return copy(op, source, place, Math.min(heapBytesMax, AT_ONCE_BYTES_MAX));
+      } catch (Refused refused) {
+        // With less free heap than that, no step would be admitted either.
+        if (refused.fault().getErrno() != Errno.E2BIG || heapBytesMax < AT_ONCE_BYTES_MAX) {
+          throw refused;
+        }
+      }
+    }
+    return new SteppedClones(state, names)
+        .start(op, source, place.directory(), origin(source, op.getSource()), heapBytesMax);
+  }
 
+  static CopyRules rules(CloneTree op, Access caller) {
+    return op.hasUid()
+        ? new CopyRules(
+            CopyRules.Owner.USER, new Access.Checked(op.getUid(), op.getGid(), List.of()))
+        : CopyRules.of(caller);
+  }
+
+  /** Returns false for an attribute that configures the source, such as the policy of a bucket. */
+  static boolean isKeptOnTop(String xattr) {
+    return xattr.startsWith("system.") || xattr.equals(Keys.CACHE_MARK);
+  }
+
+  private Outcome copy(CloneTree op, Inode source, Tree.Place place, long heapBytesMax) {
+    CopyRules rules = rules(op, state.caller);
     TreeSync sync = new TreeSync(state, names, rules, heapBytesMax, tree.nextInode);
     TreeRecord clone =
         sync.planCopy(source, place.directory(), place.name())
@@ -60,12 +89,9 @@ public final class CloneCommands {
       bases.requireRoom(place.directory());
     }
     sync.apply();
-    // Such as the public policy of a bucket.
     state
         .xattrs
-        .matching(
-            clone.getRoot(),
-            (name, _) -> !name.startsWith("system.") && !name.equals(Keys.CACHE_MARK))
+        .matching(clone.getRoot(), (name, _) -> !isKeptOnTop(name))
         .keySet()
         .forEach(name -> state.xattrs.drop(new Keys.Xattr(clone.getRoot(), name)));
     state.copies.put(clone.getRoot(), tracked ? bases.finish(clone) : clone);

@@ -94,6 +94,11 @@ public final class TreeReaper {
     long reaped = 0;
     for (UnnamedTree deleted : due(unusedSinceMs)) {
       long root = deleted.getRoot();
+      if (deleted.hasClone()) {
+        SteppedClones.abandon(state, deleted);
+        continue;
+      }
+      budget -= tree.unnamed.forgetCopiedFiles(root, budget);
       if (budget <= 0) {
         break;
       }

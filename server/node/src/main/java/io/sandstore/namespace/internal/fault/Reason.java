@@ -50,8 +50,14 @@ public enum Reason {
   BLOCK_LISTED_TWICE(26, "block {} is listed twice"),
   BLOCK_LOST(27, "all replicas of block {} were lost: write it again"),
   BLOCK_UNREPLICATED(28, "block {} has no replicas"),
+  CLONE_ABANDONED(
+      191, "the clone was abandoned because its client paused for too long: start it again"),
+  CLONE_INCOMPLETE(192, "the clone cannot get its name before all of it is copied"),
   CLONE_INTO_ITSELF(29, "a directory cannot be cloned into itself"),
   CLONE_NESTED(30, "a clone and its source must not contain each other"),
+  CLONE_SOURCE_DELETED(193, "cannot clone: the snapshot was deleted during the copy"),
+  CLONE_TARGET_CHANGED(
+      194, "cannot clone: the target's directory or its quota changed during the copy; try again"),
   COMPACT_IN_PLACE(31, "cannot move bytes within block {}"),
   COMPACT_UNREPLICATED(32, "block {} has no replica"),
   COUNT_OUT_OF_RANGE(33, "{}: {}, must be {} to {}"),

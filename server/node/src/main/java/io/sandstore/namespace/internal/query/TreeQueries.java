@@ -59,12 +59,23 @@ public final class TreeQueries {
     Inode directory = readable(state, op.getDirectory(), caller);
     Answer.Builder answer = Answer.newBuilder();
     Optional.ofNullable(state.copies.get(directory.id()))
+        .map(record -> op.getWithoutSourceVersion() ? record : withSourceVersion(state, record))
         .map(record -> forClients(state, record))
         .ifPresent(answer::addTrees);
     if (op.getVersion()) {
       answer.setValue(TreeVersion.of(state, directory, caller));
     }
     return answer.build();
+  }
+
+  /** A clone that was copied in steps has a snapshot of its source instead of that version. */
+  private static TreeRecord withSourceVersion(NamespaceState state, TreeRecord record) {
+    Inode base = state.tree.inodes.get(record.getBase());
+    return base == null || record.getFiles() - 1 > state.tree.walkLimit
+        ? record
+        : record.toBuilder()
+            .setSourceVersion(TreeVersion.of(state, base, Access.unchecked()))
+            .build();
   }
 
   private static TreeRecord.Builder forClients(NamespaceState state, TreeRecord record) {

@@ -55,6 +55,10 @@ public final class UnnamedTrees {
     return Optional.ofNullable(at).map(top -> records.get(top.id()));
   }
 
+  public boolean hasCopiedFiles(long root) {
+    return copiedFiles.first(new Original(root, 0), new Original(root + 1, 0)) != null;
+  }
+
   /** Removes up to this many of a clone's {@link #copiedFiles}, and returns their number. */
   public int forgetCopiedFiles(long root, int atMost) {
     var some =

@@ -63,6 +63,7 @@ final class LargestCommands {
                   COPY + "restore_snapshot { directory { path: '/a' } name: 's' }"));
       case PROMOTE_CLONE ->
           List.of(tree(MKDIR, CLONE, INTO_A, PROMOTE), tree(MKDIR, CLONE, INTO_B, PROMOTE));
+      case CONTINUE_CLONE -> List.of(new Entry(Fixture.TREE, LargestCommands::cloneStep));
       case DISCARD_CLONE -> List.of(tree(MKDIR, CLONE, INTO_B, DISCARD));
       case DELETE_SNAPSHOT ->
           small(MKDIR, SNAPSHOT, "delete_snapshot { directory { path: '/a' } name: 's' }");
@@ -274,6 +275,12 @@ final class LargestCommands {
     }
     node.checkpoint();
     return SmallHeapNode.parse(REAP);
+  }
+
+  private static Command cloneStep(SmallHeapNode node) {
+    String start = "clone_tree { source { path: '/tree' } target { path: '/b' } in_steps: true }";
+    long root = node.ok(SmallHeapNode.parse(COPY + start)).getValue();
+    return SmallHeapNode.parse("continue_clone { root: " + root + " }");
   }
 
   private static Command retain(SmallHeapNode node) {

@@ -110,6 +110,7 @@ class PermissionsTest {
       mutate.clone_tree           x      x      x       -        -     x      -      -
       mutate.promote_clone        x      x      x       -        -     x      -      -
       mutate.discard_clone        x      x      x       -        -     x      -      -
+      mutate.continue_clone       x      x      x       -        -     x      -      -
       mutate.copy_tree            x      x      x       -        -     -      -      -
       mutate.set_account          x      x      x       -        -     -      -      -
       mutate.reserve_quota        x      x      x       -        -     x      -      -

@@ -29,8 +29,8 @@ public final class WorkspaceCommands {
 
   @Command(
       description = {
-        "The copy is atomic and shares all blocks with its source, which may have up to",
-        "100,000 entries. See docs/guides/snapshots.md."
+        "The copy is atomic and shares all blocks with its source, which may have any size.",
+        "See docs/guides/snapshots.md."
       })
   public static final class Clone extends FileCommand {
     @Parameters(index = "0", paramLabel = "SRC", description = "directory or snapshot to copy")

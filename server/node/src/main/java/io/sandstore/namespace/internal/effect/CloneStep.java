@@ -1,0 +1,240 @@
+package io.sandstore.namespace.internal.effect;
+
+import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.state.UnnamedTrees;
+import io.sandstore.namespace.internal.state.Usage;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.wire.Binding;
+import io.sandstore.wire.CloneProgress;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.TreeRecord;
+import io.sandstore.wire.UnnamedTree;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * Copies the next part of a clone, for one command. The position has a constant size, because the
+ * parents of the original and of the copy lead back up in parallel.
+ */
+final class CloneStep {
+  /** A step ends after this many entries, extents and extended attributes. */
+  static final int ROWS_MAX = 2000;
+
+  /** It also ends after this much heap. */
+  private static final long BYTES_MAX = 512 << 10;
+
+  /** Adds the last file's extended attributes (1.3 MB at most) and extents, and all bindings. */
+  static final long HEAP_BYTES_MAX = 3 << 20;
+
+  private final NamespaceState state;
+  private final Tree tree;
+  private final long root;
+  private final CloneProgress.Builder progress;
+  private final TreeRecord.Builder record;
+  private final CopyRules rules;
+
+  /** The originals of the new directories, by the inode number of their copy. */
+  private final Map<Long, Inode> subdirectories = new LinkedHashMap<>();
+
+  /** The directory that is being filled. */
+  private Inode target;
+
+  private int rows;
+  private long heapBytes;
+
+  CloneStep(NamespaceState state, UnnamedTree clone) {
+    this.state = state;
+    this.tree = state.tree;
+    this.root = clone.getRoot();
+    this.progress = clone.getClone().toBuilder();
+    this.record = progress.getRecord().toBuilder();
+    this.rules = CloneCommands.rules(progress.getRequest(), state.caller);
+    this.target = tree.inode(clone.getDirectory());
+  }
+
+  /**
+   * Returns the new position.
+   *
+   * @throws Refused after a part of the step, so the clone cannot continue
+   */
+  UnnamedTree run() {
+    if (progress.getDirectory() != 0) {
+      requireSource();
+    }
+    while (progress.getDirectory() != 0 && rows < ROWS_MAX && heapBytes < BYTES_MAX) {
+      if (progress.getOffset() == 0) {
+        visitNextName();
+      } else {
+        copyExtents(lastVisited(progress.getDirectory()), lastVisited(target.id()).id());
+      }
+    }
+    if (progress.getDirectory() == 0) {
+      var _ = tree.unnamed.forgetCopiedFiles(root, ROWS_MAX);
+    }
+    recordBindings();
+    return UnnamedTree.newBuilder()
+        .setRoot(root)
+        .setDirectory(target.id())
+        .setClone(progress.setRecord(record))
+        .build();
+  }
+
+  /** Only a snapshot with a name can be deleted meanwhile. */
+  private void requireSource() {
+    long directory = progress.getDirectory();
+    if (progress.getSnapshot() == 0
+        && (tree.inodes.get(directory) == null || new TreeCopies(state).isInCopy(directory))) {
+      throw new Refused(Errno.ESTALE, Reason.CLONE_SOURCE_DELETED);
+    }
+  }
+
+  private Inode lastVisited(long directory) {
+    return tree.child(directory, progress.getAfter())
+        .orElseThrow(() -> new Refused(Errno.ESTALE, Reason.CLONE_SOURCE_DELETED));
+  }
+
+  /** A name that the source got after the snapshot counts as a row too, which bounds the step. */
+  private void visitNextName() {
+    rows++;
+    long directory = progress.getDirectory();
+    String name = state.history.nameAfter(tree, directory, progress.getAfter());
+    if (name == null) {
+      leaveDirectory();
+      return;
+    }
+    progress.setAfter(name);
+    tree.child(directory, name).ifPresent(source -> copy(source, name));
+  }
+
+  private void leaveDirectory() {
+    if (target.id() == root) {
+      progress.clearDirectory().clearAfter();
+      return;
+    }
+    long parent = target.parent();
+    var last = tree.dentries.last(Keys.Dentry.start(parent), Keys.Dentry.start(parent + 1));
+    progress
+        .setDirectory(tree.inode(progress.getDirectory()).parent())
+        .setAfter(Objects.requireNonNull(last).getKey().name());
+    target = tree.inode(parent);
+  }
+
+  private void copy(Inode source, String name) {
+    Keys.Dentry key = new Keys.Dentry(target.id(), name);
+    heapBytes += Weights.dentry(key, 0L);
+    record.setFiles(record.getFiles() + 1);
+    boolean isLinked = !source.isDirectory() && source.links() > 1;
+    UnnamedTrees.Original original = new UnnamedTrees.Original(root, source.id());
+    Long earlier = isLinked ? tree.unnamed.copiedFiles.get(original) : null;
+    if (earlier != null) {
+      addHardLink(key, tree.inode(earlier));
+      return;
+    }
+
+    Inode result = create(source, name);
+    tree.link(key, result.id());
+    if (isLinked) {
+      tree.unnamed.copiedFiles.put(original, result.id());
+      heapBytes += UnnamedTrees.COPIED_FILE_BYTES;
+    }
+    if (source.isDirectory()) {
+      tree.directories++;
+      subdirectories.put(result.id(), source);
+      progress.setDirectory(source.id()).clearAfter();
+      target = result;
+    } else if (source.isRegular()) {
+      record.setBytes(Usage.saturate(record.getBytes() + source.size()));
+      copyExtents(source, result.id());
+    }
+  }
+
+  /** The caller's grants were checked at the top. No grant below it can take reading away. */
+  private Inode create(Inode source, String name) {
+    TreeWalk.requireRead(Callers.ids(state.caller), source, name);
+    if (source.isDevice() && !state.caller.isRoot()) {
+      throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_DEVICE_COPY, name);
+    }
+    Inode result =
+        Arrivals.record(
+            state,
+            rules
+                .owned(source, target, null, state.time.dateMs())
+                .copied(tree.nextInode, source.isDirectory() ? source.links() : 1, target.id())
+                .tagged(Inode.CLONED, target.project()));
+    state.requireQuota(null, result);
+    tree.add(result);
+    heapBytes += Weights.inode(0L, result);
+    state
+        .xattrs
+        .matching(source.id(), (_, _) -> true)
+        .forEach(
+            (attribute, value) -> {
+              Keys.Xattr key = new Keys.Xattr(result.id(), attribute);
+              rows++;
+              heapBytes += Weights.xattr(key, value);
+              if (rules.copies(attribute, value)) {
+                state.xattrs.keep(key, value);
+              }
+            });
+    return result;
+  }
+
+  private void addHardLink(Keys.Dentry name, Inode file) {
+    Inode linked = Arrivals.record(state, file.withLinks(file.links() + 1, file.ctimeMs()));
+    state.requireQuota(file, linked);
+    state.linked.follow(file);
+    state.linked.count(file.id(), name.parent(), 1);
+    tree.inodes.put(file.id(), linked);
+    tree.link(name, file.id());
+    heapBytes += 2 * Weights.linked();
+  }
+
+  private void copyExtents(Inode source, long copy) {
+    long from = progress.getOffset();
+    int atMost = Math.max(1, ROWS_MAX - rows);
+    Map<Keys.Offset, Keys.Run> rest =
+        from == 0
+            ? state.extents.extentsOf(source)
+            : state.extents.runs.range(
+                new Keys.Offset(source.id(), from), new Keys.Offset(source.id() + 1, 0));
+    var page = Table.head(rest, atMost);
+    for (Map.Entry<Keys.Offset, Keys.Run> extent : page) {
+      state.blocks.reference(extent.getValue().block());
+      state.extents.runs.put(new Keys.Offset(copy, extent.getKey().offset()), extent.getValue());
+    }
+    rows += page.size();
+    heapBytes += (long) Weights.EXTENT * page.size();
+    progress.setOffset(page.size() < atMost ? 0 : page.getLast().getKey().offset() + 1);
+  }
+
+  private void recordBindings() {
+    if (subdirectories.isEmpty()) {
+      return;
+    }
+    Map<Long, Inode> originals = subdirectories;
+    if (progress.getSnapshot() != 0) {
+      originals = new LinkedHashMap<>();
+      for (Map.Entry<Long, Inode> each : subdirectories.entrySet()) {
+        Inode live = tree.inodes.get(state.history.original(each.getValue().id()));
+        if (live != null) {
+          originals.put(each.getKey(), live);
+        }
+      }
+    }
+    int bytes = record.getBindingsList().stream().mapToInt(Binding::getSerializedSize).sum();
+    for (Binding binding : new Bindings(state).ofCopy(tree.inode(progress.getTop()), originals)) {
+      if (bytes < Bindings.RECORDED_BYTES_MAX) {
+        record.addBindings(binding);
+        bytes += binding.getSerializedSize();
+      }
+    }
+  }
+}

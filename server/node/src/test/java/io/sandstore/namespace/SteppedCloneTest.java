@@ -1,0 +1,340 @@
+package io.sandstore.namespace;
+
+import static io.sandstore.namespace.TestTrees.as;
+import static io.sandstore.namespace.TestTrees.cloneOf;
+import static io.sandstore.namespace.TestTrees.command;
+import static io.sandstore.namespace.TestTrees.deleteSnapshot;
+import static io.sandstore.namespace.TestTrees.discard;
+import static io.sandstore.namespace.TestTrees.link;
+import static io.sandstore.namespace.TestTrees.mkdir;
+import static io.sandstore.namespace.TestTrees.promote;
+import static io.sandstore.namespace.TestTrees.put;
+import static io.sandstore.namespace.TestTrees.query;
+import static io.sandstore.namespace.TestTrees.quota;
+import static io.sandstore.namespace.TestTrees.rename;
+import static io.sandstore.namespace.TestTrees.set;
+import static io.sandstore.namespace.TestTrees.snapshot;
+import static io.sandstore.namespace.TestTrees.unlink;
+import static io.sandstore.namespace.TestTrees.xattr;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.TreeRecord;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Clones that take several commands, compared with those that take one. */
+class SteppedCloneTest {
+  private static final int STEP = 2000;
+
+  private final TestTrees trees = new TestTrees();
+  private final NamespaceState state = trees.state;
+  private UnaryOperator<Command> caller = UnaryOperator.identity();
+
+  @BeforeEach
+  void createDirectories() {
+    trees.ok(mkdir("/src"), mkdir("/home"));
+  }
+
+  private void fill(int files) {
+    for (int i = 0; i < files; i++) {
+      trees.ok(put("/src/" + i, ""));
+    }
+  }
+
+  private static Command inSteps(String source, String target) {
+    Command.Builder command = cloneOf(source, target).toBuilder();
+    command.getCloneTreeBuilder().setInSteps(true);
+    return command.build();
+  }
+
+  private Outcome apply(Command command) {
+    Outcome outcome = trees.apply(caller.apply(command));
+    assertThat(outcome.getFault().getMessage()).isEmpty();
+    return outcome;
+  }
+
+  private long start(String source) {
+    long root = apply(inSteps(source, "/home/w")).getValue();
+    assertThat(root).isPositive();
+    return root;
+  }
+
+  private static Command step(long root) {
+    return command("continue_clone { root: %d }", root);
+  }
+
+  private static Command finish(long root) {
+    return command("continue_clone { root: %d target { path: '/home/w' } }", root);
+  }
+
+  /** Returns the error of the last step. */
+  private Errno copy(long root) {
+    Outcome outcome;
+    do {
+      outcome = trees.apply(caller.apply(step(root)));
+    } while (outcome.getValue() == 1);
+    return outcome.getFault().getErrno();
+  }
+
+  private void complete(long root) {
+    assertThat(copy(root)).isEqualTo(Errno.OK);
+    apply(finish(root));
+  }
+
+  private List<Long> sizes() {
+    trees.reap();
+    return List.of(
+        state.tree.inodes.size(),
+        state.tree.directories,
+        state.tree.dentries.size(),
+        state.extents.runs.size(),
+        state.tree.unnamed.records.size(),
+        state.tree.unnamed.copiedFiles.size(),
+        state.history.moments.all.size());
+  }
+
+  /** Describes all but the inode numbers and ctimes. A hard link shows as its first path. */
+  private List<String> describe(String top) {
+    List<String> lines = new ArrayList<>();
+    describe(trees.inode(top), "", new HashMap<>(), lines);
+    TreeRecord record =
+        trees.namespace.ask(query("describe_tree { directory { path: '%s' } }", top)).getTrees(0);
+    lines.add(
+        List.of(
+                record.getSource(),
+                record.getSourcePath(),
+                HexFormat.of().formatHex(record.getSourceVersion().toByteArray()),
+                record.getBytes(),
+                record.getFiles(),
+                record.getCreator(),
+                record.getReowned(),
+                state.copies.get(record.getRoot()).getBindingsCount())
+            .toString());
+    return lines;
+  }
+
+  private void describe(Inode inode, String path, Map<Long, String> paths, List<String> lines) {
+    paths.putIfAbsent(inode.id(), path);
+    lines.add(
+        List.of(
+                path,
+                paths.get(inode.id()),
+                inode.type(),
+                inode.bits(),
+                inode.uid(),
+                inode.gid(),
+                inode.links(),
+                inode.size(),
+                inode.mtimeMs(),
+                inode.target(),
+                state.linked.of(inode.id()).values().stream().sorted().toList(),
+                state.xattrs.matching(inode.id(), (_, _) -> true).entrySet().stream()
+                    .map(each -> each.getKey() + each.getValue().toStringUtf8())
+                    .toList(),
+                state.extents.of(inode.id()).entrySet().stream()
+                    .map(run -> run.getKey().offset() + "=" + run.getValue())
+                    .toList())
+            .toString());
+    state
+        .tree
+        .entries(inode.id())
+        .forEach(
+            (key, id) -> describe(state.tree.inode(id), path + "/" + key.name(), paths, lines));
+  }
+
+  /** The seed's bits choose a user or root, and a directory or its snapshot. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2, 3})
+  void randomTreeThatKeepsChangingEqualsTheSingleCommandClone(int seed, @TempDir Path directory)
+      throws IOException {
+    Random random = new Random(seed);
+    List<String> files = RandomTrees.fill(trees, "/src", 2 * STEP, random);
+    trees.ok(
+        link(files.getFirst(), "/outside"),
+        xattr("/src", "user.top", "x"),
+        xattr("/src", "system.posix_acl_default", "x"),
+        mkdir("/src/q"),
+        quota("/src/q", 0, 9),
+        quota("/home", 0, 100 * STEP),
+        snapshot("/src", "s"));
+    caller = seed % 2 == 0 ? caller : command -> as(7, command);
+    String source = seed / 2 % 2 == 0 ? "/src" : "/src/.snapshots/s";
+    apply(cloneOf(source, "/home/single"));
+
+    long root = start(source);
+    int restartAt = 0;
+    for (boolean more = true; more; ) {
+      long steppedMs = trees.namespace.ageMs();
+      for (int i = 0; i < 30; i++) {
+        String file = files.remove(random.nextInt(files.size()));
+        trees.ok(
+            command("write { inode: %d inline_data: 'new' }", trees.inode(file).id()),
+            i % 2 == 0 ? unlink(file) : rename(file, "/src/moved" + files.size()),
+            put(file + "+", "added"));
+      }
+      trees.ok(command("reap_orphans { unused_since_ms: %d }", steppedMs));
+      long before = state.tree.dentries.size() + state.extents.runs.size();
+      more = apply(step(root)).getValue() == 1;
+      assertThat(state.tree.dentries.size() + state.extents.runs.size() - before)
+          .isLessThanOrEqualTo(STEP + 1);
+      assertThat(state.tree.child(trees.inode("/home").id(), "w")).isEmpty();
+      RandomTrees.restart(trees);
+      restartAt = restartAt == 0 ? trees.log.size() : restartAt;
+    }
+    apply(finish(root));
+
+    assertThat(describe("/home/w")).isEqualTo(describe("/home/single"));
+    assertThat(state.tree.unnamed.copiedFiles.live).isEmpty();
+    RandomTrees.assertSameOnDisk(trees, directory, restartAt);
+  }
+
+  @Test
+  void onlyATreeAboveTheThresholdTakesSteps() {
+    fill(STEP);
+    assertThat(apply(inSteps("/src", "/home/small")).hasAttributes()).isTrue();
+    trees.ok(put("/src/more", ""));
+    assertThat(apply(cloneOf("/src", "/home/old-client")).hasAttributes()).isTrue();
+    start("/src");
+  }
+
+  @Test
+  void olderFeatureLevelIgnoresTheRequestForSteps() {
+    TestTrees old = new TestTrees(FeatureLevel.RELEASE_0_3);
+    old.ok(mkdir("/src"));
+    RandomTrees.fill(old, "/src", STEP + 1, new Random(1));
+    assertThat(old.apply(inSteps("/src", "/w")).hasAttributes()).isTrue();
+  }
+
+  @Test
+  void fileWithManyExtentsIsCopiedOverSeveralSteps() {
+    trees.ok(put("/src/f", "x"));
+    long file = trees.inode("/src/f").id();
+    for (int count = 1; count < 16_384; count += Math.min(count, 4096)) {
+      trees.ok(
+          command(
+              "copy_range { source: %d target: %d target_offset: %d length: %d }",
+              file, file, count, Math.min(count, 4096)));
+    }
+    long root = start("/src");
+    apply(step(root));
+    assertThat(state.extents.runs.size()).isLessThan(16_384 + STEP);
+    complete(root);
+    assertThat(state.extents.areEqual(file, trees.inode("/home/w/f").id())).isTrue();
+  }
+
+  @Test
+  void cloneIsPromotedUnlessItsSourceChangedDuringTheCopy() {
+    fill(STEP + 1);
+    complete(start("/src"));
+    trees.ok(put("/home/w/0", "new"), promote("/home/w", "/src", false));
+    assertThat(trees.inode("/src/0").size()).isEqualTo(3);
+
+    long root = start("/src");
+    trees.ok(put("/src/1", "late"));
+    complete(root);
+    trees.fails(Errno.ESTALE, promote("/home/w", "/src", false));
+  }
+
+  @Test
+  void unreadableEntryOrFullQuotaFailsTheCloneAndLeavesNothing() {
+    List<String> files = RandomTrees.fill(trees, "/src", 2 * STEP, new Random(1));
+    trees.ok(link(files.getFirst(), "/src/0"), put("/src/zz", ""), set("/src/zz", "mode: 0600"));
+    List<Long> before = sizes();
+
+    caller = command -> as(7, command);
+    long root = start("/src");
+    assertThat(copy(root)).isEqualTo(Errno.EACCES);
+    trees.fails(Errno.ESTALE, as(7, step(root)), as(7, finish(root)));
+    assertThat(sizes()).isEqualTo(before);
+
+    caller = UnaryOperator.identity();
+    trees.ok(quota("/home", 0, STEP));
+    assertThat(copy(start("/src"))).isEqualTo(Errno.EDQUOT);
+    assertThat(sizes()).isEqualTo(before);
+    assertThat(trees.usage("/home").heldFiles()).isOne();
+  }
+
+  @Test
+  void cloneWithoutStepsIsReapedAndOneWithStepsIsNot() {
+    fill(2 * STEP + 1);
+    List<Long> before = sizes();
+    long root = start("/src");
+    apply(step(root));
+    trees.ok(command("reap_orphans { unused_since_ms: %d }", trees.namespace.ageMs()));
+    apply(step(root));
+    assertThat(sizes()).isEqualTo(before);
+    trees.fails(Errno.ESTALE, step(root));
+
+    apply(command("continue_clone { root: %d abandon: true }", start("/src")));
+    complete(start("/src"));
+    trees.ok(discard("/home/w"));
+    assertThat(sizes()).isEqualTo(before);
+  }
+
+  @Test
+  void partialCloneIsOutOfReach() {
+    fill(STEP + 1);
+    trees.addUser("ann", 7, "/");
+    caller = command -> as("ann", command);
+    long root = start("/src");
+    apply(step(root));
+    long file = state.tree.child(root, "0").orElseThrow().id();
+    trees.fails(
+        Errno.ESTALE,
+        as(8, step(root)),
+        command("mkdir { location { base: %d path: 'x' } }", root));
+    trees.fails(Errno.EACCES, as("ann", command("write { inode: %d inline_data: 'x' }", file)));
+    trees.ok(snapshot("/", "meanwhile"));
+    complete(root);
+    assertThat(trees.diff("/.snapshots/meanwhile/src", "/src")).isEmpty();
+    assertThat(state.tree.isEmpty(trees.inode("/.snapshots/meanwhile/home"))).isTrue();
+  }
+
+  @Test
+  void cloneGetsNoNameIfItIsIncompleteOrItsTargetChanged() {
+    fill(STEP + 1);
+    trees.fails(Errno.EINVAL, finish(start("/src")));
+
+    long root = start("/src");
+    assertThat(copy(root)).isEqualTo(Errno.OK);
+    trees.ok(quota("/home", 0, 9));
+    trees.fails(Errno.ESTALE, finish(root));
+
+    trees.ok(quota("/home", 0, 0));
+    root = start("/src");
+    assertThat(copy(root)).isEqualTo(Errno.OK);
+    trees.ok(mkdir("/home/w"));
+    trees.fails(Errno.EEXIST, finish(root));
+  }
+
+  @Test
+  void deletingTheSnapshotFailsItsCloneButDeletingTheDirectoryDoesNot() {
+    fill(STEP + 1);
+    trees.ok(snapshot("/src", "s"), cloneOf("/src", "/other"));
+    long root = start("/src/.snapshots/s");
+    trees.ok(deleteSnapshot("/src", "s"));
+    assertThat(copy(root)).isEqualTo(Errno.ESTALE);
+
+    root = start("/other");
+    trees.ok(discard("/other"));
+    complete(root);
+    assertThat(trees.diff("/src", "/home/w")).isEmpty();
+  }
+}
