@@ -65,6 +65,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found corrupt blocks on its disk."
           action: "They are repaired from other replicas. Replace the disk if this recurs."
+      - alert: SandstoreScheduledSnapshotFails
+        expr: increase(sandstore_schedule_failures_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not take a scheduled snapshot."
+          action: "New changes cannot be undone. Its log names the directory and the reason."
       - alert: SandstoreUnderReplicated
         expr: max(sandstore_blocks_under_replicated) > 0
         for: 10m

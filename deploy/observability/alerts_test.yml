@@ -129,6 +129,19 @@ tests:
             exp_annotations:
               summary: sandstore-0 found corrupt blocks on its disk.
               action: They are repaired from other replicas. Replace the disk if this recurs.
+  - name: a scheduled snapshot fails
+    interval: 5s
+    input_series:
+      - {series: 'sandstore_schedule_failures_total{instance="sandstore-0"}', values: "0x5 1x40"}
+      - {series: 'sandstore_schedule_failures_total{instance="sandstore-1"}', values: "7x45"}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SandstoreScheduledSnapshotFails
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: sandstore-0}
+            exp_annotations:
+              summary: sandstore-0 could not take a scheduled snapshot.
+              action: New changes cannot be undone. Its log names the directory and the reason.
   - name: copies are missing for long
     interval: 30s
     input_series:

@@ -4,12 +4,15 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.internal.cache.CachedNames;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.GetHeldSpace;
+import io.sandstore.wire.HeldSpace;
 import io.sandstore.wire.ListSnapshots;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.RestoreSnapshot;
@@ -40,7 +43,9 @@ public final class Snapshots {
    * @param expires the earliest time at which the cluster deletes it
    * @param creator the uid that created it
    * @param files the number of files and directories, including the top one; 0, like the bytes,
-   *     above 100,000
+   *     above 100,000 and for a scheduled snapshot
+   * @param heldBytes the data that was deleted or overwritten since, and is kept for this snapshot
+   * @param scheduled one of the {@link Schedules} took it
    */
   public record Snapshot(
       String name,
@@ -48,12 +53,37 @@ public final class Snapshots {
       Optional<Instant> expires,
       int creator,
       long bytes,
-      long files) {}
+      long files,
+      long heldBytes,
+      boolean scheduled) {
+    public Snapshot(
+        String name,
+        Instant created,
+        Optional<Instant> expires,
+        int creator,
+        long bytes,
+        long files) {
+      this(name, created, expires, creator, bytes, files, 0, false);
+    }
+  }
+
+  /**
+   * The deleted or overwritten data that snapshots keep.
+   *
+   * @param snapshots the number that hold any
+   * @param largest at most ten
+   */
+  public record Held(long bytes, int snapshots, List<Holder> largest) {}
+
+  /** A snapshot, by its path when it was taken, and its part of {@link Held}. */
+  public record Holder(String path, long bytes) {}
 
   private final MetadataClient metadata;
+  private final ClusterLevel level;
 
   public Snapshots(SandstoreClient client) {
     this.metadata = client.metadata();
+    this.level = client.level;
   }
 
   /** Returns the path at which a snapshot can be read. */
@@ -87,8 +117,22 @@ public final class Snapshots {
 
   /** Returns the snapshots of a directory, oldest first. */
   public List<Snapshot> list(String directory) throws IOException {
+    return list(ListSnapshots.newBuilder().setDirectory(location(directory)));
+  }
+
+  /** As {@link #list}, but faster, because {@code bytes} and {@code files} may be 0. */
+  public List<Snapshot> listWithoutSizes(String directory) throws IOException {
+    return list(ListSnapshots.newBuilder().setDirectory(location(directory)).setWithoutSizes(true));
+  }
+
+  /** As {@link #listWithoutSizes(String)}, for an open directory. */
+  public List<Snapshot> listWithoutSizes(SandDirectory directory) throws IOException {
+    return list(
+        ListSnapshots.newBuilder().setDirectory(location(directory.inode())).setWithoutSizes(true));
+  }
+
+  private List<Snapshot> list(ListSnapshots.Builder op) throws IOException {
     List<Snapshot> all = new ArrayList<>();
-    var op = ListSnapshots.newBuilder().setDirectory(location(directory));
     Answer page;
     do {
       op.setAfter(all.isEmpty() ? "" : all.getLast().name());
@@ -111,7 +155,30 @@ public final class Snapshots {
     Optional<Instant> expires =
         tree.getTtlMs() == 0 ? Optional.empty() : Optional.of(created.plusMillis(tree.getTtlMs()));
     return new Snapshot(
-        tree.getName(), created, expires, tree.getCreator(), tree.getBytes(), tree.getFiles());
+        tree.getName(),
+        created,
+        expires,
+        tree.getCreator(),
+        tree.getBytes(),
+        tree.getFiles(),
+        tree.getHeldBytes(),
+        tree.getScheduled());
+  }
+
+  /** Returns what the snapshots hold that the caller can list. Nothing below feature level 11. */
+  public Held held() throws IOException {
+    if (!level.includes(ClusterLevel.RELEASE_0_4)) {
+      return new Held(0, 0, List.of());
+    }
+    Query.Builder query = Query.newBuilder().setGetHeldSpace(GetHeldSpace.getDefaultInstance());
+    HeldSpace space = metadata.query(query).getHeldSpace();
+    return new Held(
+        space.getBytes(),
+        space.getSnapshots(),
+        space.getLargestList().stream()
+            .map(
+                tree -> new Holder(path(tree.getSourcePath(), tree.getName()), tree.getHeldBytes()))
+            .toList());
   }
 
   /**

@@ -6,6 +6,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Workspaces;
@@ -14,6 +15,7 @@ import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -104,23 +106,33 @@ final class VolumeStore {
     if (!exists(path)) {
       return;
     }
-    requireNoSnapshots(path);
+    for (SandDirectory directory : withScheduledSnapshots(path)) {
+      new Schedules(client).purge(directory);
+    }
     createParent(trash);
     client.rename(path, trash, true);
     purge(trash);
     LOG.info("deleted {}", path);
   }
 
-  /** Goes by inode, because a pod can create directories deeper than a path reaches. */
-  private void requireNoSnapshots(String path) throws IOException {
+  /**
+   * Returns the directories that have scheduled snapshots, and fails if one has any other. Goes by
+   * inode, because a pod can create directories deeper than a path reaches.
+   */
+  private List<SandDirectory> withScheduledSnapshots(String path) throws IOException {
+    List<SandDirectory> found = new ArrayList<>();
     ArrayDeque<SandDirectory> pending = new ArrayDeque<>(List.of(client.openDirectory(path)));
     while (!pending.isEmpty()) {
       SandDirectory directory = pending.removeLast();
-      if (new Snapshots(client).existIn(directory)) {
+      List<Snapshots.Snapshot> snapshots = new Snapshots(client).listWithoutSizes(directory);
+      if (!snapshots.stream().allMatch(Snapshots.Snapshot::scheduled)) {
         throw Errors.of(
             Code.FAILED_PRECONDITION,
             "cannot delete %s: remove the snapshots in it with 'sandstore snapshot delete'",
             path);
+      }
+      if (!snapshots.isEmpty()) {
+        found.add(directory);
       }
       DirectoryCursor entries = new DirectoryCursor(directory::readdir);
       for (var entry = entries.next(); entry != null; entry = entries.next()) {
@@ -129,6 +141,7 @@ final class VolumeStore {
         }
       }
     }
+    return found;
   }
 
   private void purge(String path) throws IOException {

@@ -106,6 +106,10 @@ final class NodeMetrics {
     gauge("uptime_seconds", "Time since this process started", s -> s.getUptimeMs() / 1e3);
     counter("blocks_corrupt_found", "Corrupt blocks found", NodeStatus::getCorruptFound);
     counter("blocks_corrupt_repaired", "Corrupt blocks repaired", NodeStatus::getCorruptRepaired);
+    counter(
+        "schedule_failures",
+        "Scheduled snapshots of directories that failed",
+        NodeStatus::getScheduleFailures);
     counter("log_snapshots", "Snapshots taken", NodeStatus::getSnapshots);
     counter(
         "log_snapshots_damaged",

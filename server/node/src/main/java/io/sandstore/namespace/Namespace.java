@@ -52,6 +52,7 @@ import io.sandstore.wire.Fault;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.ScheduleRecord;
 import io.sandstore.wire.WriteBackTerms;
 import java.io.IOException;
 import java.io.InputStream;
@@ -478,6 +479,11 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   @Override
   public List<DeleteSnapshot> expiredSnapshots(long ageMs) {
     return reading(n -> SnapshotCommands.expired(n, ageMs));
+  }
+
+  @Override
+  public List<ScheduleRecord> dueSchedules(long ageMs) {
+    return reading(n -> n.schedules.due(ageMs));
   }
 
   /** Returns true for a file that shares its extents with a snapshot or clone. */

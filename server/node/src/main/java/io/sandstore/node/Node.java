@@ -275,7 +275,8 @@ public final class Node implements Closeable {
             clock(), config.squash(), router, namespace, blocks, evictor, writeBack, space.get());
     jobs = List.of(rewriter, evictor, chores);
     state.publish(
-        new Parts(commands, namespace, blocks, router, files, members, level, evictor, rewriter));
+        new Parts(
+            commands, namespace, blocks, router, files, members, level, evictor, chores, rewriter));
     commands.refersTo(() -> blocks.health().complete());
     if (profile.isResizable()) {
       UploadFence uploads = new UploadFence(clock(), router, holds);

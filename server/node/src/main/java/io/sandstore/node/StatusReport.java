@@ -119,6 +119,7 @@ public final class StatusReport {
         .addAllNotReady(notReady)
         .setCorruptFound(health.corruptFound())
         .setCorruptRepaired(health.corruptRepaired())
+        .setScheduleFailures(parts.housekeeping().scheduleFailures())
         .setCacheExpired(parts.evictor().expired())
         .setCacheEvicted(parts.evictor().evicted())
         .setCacheBytes(parts.evictor().bytes())

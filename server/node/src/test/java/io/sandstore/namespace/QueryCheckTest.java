@@ -82,6 +82,8 @@ class QueryCheckTest {
             .setGetAccounts(GetAccounts.newBuilder().setLike(AccountsTest.user("ann", "user")))
             .build(),
         Query.newBuilder().setStatFs(StatFs.getDefaultInstance()).build(),
+        TestTrees.query("list_schedules { directory { path: '/d' } after { directory: 1 } }"),
+        TestTrees.query("get_held_space {}"),
         TestTrees.query("stat_fs { location { path: '/d' } }"),
         TestTrees.query("list_snapshots { directory { path: '/t' } after: 'a' }"),
         TestTrees.query("describe_tree { directory { path: '/w' } version: true }"),

@@ -14,10 +14,12 @@ import io.sandstore.cli.internal.bench.RatiosCommand;
 import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.file.AttributeCommands;
 import io.sandstore.cli.internal.file.FileCommands;
+import io.sandstore.cli.internal.file.HistoryCommand;
 import io.sandstore.cli.internal.file.MakeCommands;
 import io.sandstore.cli.internal.file.QuotaCommands;
 import io.sandstore.cli.internal.file.ReadCommands;
 import io.sandstore.cli.internal.file.SnapshotCommands;
+import io.sandstore.cli.internal.file.UndeleteCommand;
 import io.sandstore.cli.internal.file.WalkCommands;
 import io.sandstore.cli.internal.file.WatchCommand;
 import io.sandstore.cli.internal.file.WorkspaceCommands;
@@ -172,9 +174,19 @@ final class Commands {
               "Snapshots, workspaces and quotas",
               new Entry(
                   "snapshot",
-                  "Create, list, restore and delete snapshots of a directory.",
+                  "Create, list, restore, delete and schedule snapshots.",
                   "sandstore snapshot create /data monday --ttl 7d",
-                  "sandstore snapshot restore /data monday"),
+                  "sandstore snapshot restore /data monday",
+                  "sandstore snapshot schedule /data --every 5m --keep 2h"),
+              new Entry(
+                  "history",
+                  "List the versions of a path that snapshots have.",
+                  "sandstore history /data/notes"),
+              new Entry(
+                  "undelete",
+                  "Restore deleted or overwritten files from a snapshot.",
+                  "sandstore undelete /data/notes",
+                  "sandstore undelete /data/notes --at 2026-05-01T12:30 --to /data/old-notes"),
               new Entry(
                   "clone",
                   "Create a writable copy of a directory without copying data.",
@@ -341,6 +353,8 @@ final class Commands {
       case "find" -> new WalkCommands.Find();
       case "du" -> new WalkCommands.Du();
       case "snapshot" -> new SnapshotCommands();
+      case "history" -> new HistoryCommand();
+      case "undelete" -> new UndeleteCommand();
       case "clone" -> new WorkspaceCommands.Clone();
       case "diff" -> new WorkspaceCommands.Diff();
       case "promote" -> new WorkspaceCommands.Promote();

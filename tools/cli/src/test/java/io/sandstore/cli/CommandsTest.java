@@ -119,6 +119,8 @@ class CommandsTest {
           Map.entry("diff", List.of("/a", "/b")),
           Map.entry("promote", List.of("/a")),
           Map.entry("discard", List.of("/a")),
+          Map.entry("history", List.of("/a")),
+          Map.entry("undelete", List.of("/a")),
           Map.entry("cp", List.of("/a", "/b")),
           Map.entry("mv", List.of("/a", "/b")),
           Map.entry("rm", List.of("/a")),

@@ -188,6 +188,11 @@ public final class CacheSpace {
         });
   }
 
+  /** Returns true if a snapshot contains the file, so that evicting it frees only its quotas. */
+  public boolean isInSnapshot(long id) {
+    return reading(() -> state.history.covers(id));
+  }
+
   /** Returns the limits toward which an inode counts. */
   public List<Resource> quotasOf(long id) {
     return reading(

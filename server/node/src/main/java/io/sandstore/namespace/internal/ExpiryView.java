@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal;
 
 import io.sandstore.wire.DeleteSnapshot;
+import io.sandstore.wire.ScheduleRecord;
 import java.util.List;
 
 /** The part of the namespace that the housekeeping job reads. Thread-safe. */
@@ -11,6 +12,9 @@ public interface ExpiryView {
   long blockFloor();
 
   List<DeleteSnapshot> expiredSnapshots(long ageMs);
+
+  /** Returns the schedules that have not run in their current interval, longest overdue first. */
+  List<ScheduleRecord> dueSchedules(long ageMs);
 
   boolean anyOrphanUnusedSince(long ageMs);
 

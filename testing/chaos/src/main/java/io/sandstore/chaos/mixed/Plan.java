@@ -23,6 +23,7 @@ record Plan(long seed, String profile, List<Feature> features) {
         new LifecycleFeature(),
         new RevalidationFeature(),
         new BackupFeature(),
+        new UndeleteFeature(),
         new StreamsFeature(),
         new SharedFileFeature(),
         new RacesFeature(),

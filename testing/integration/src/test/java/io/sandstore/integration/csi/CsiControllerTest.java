@@ -13,6 +13,7 @@ import io.sandstore.client.BatchWriter;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.integration.TestCluster;
@@ -35,6 +36,7 @@ import io.sandstore.wire.csi.VolumeContentSource;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
@@ -291,6 +293,19 @@ class CsiControllerTest {
     new Snapshots(client).create(VOLUMES + "held/db", "daily");
     assertFails(Code.FAILED_PRECONDITION, () -> delete("Volume", "held"));
     assertThat(client.readAll(VOLUMES + "held/a")).hasSize(10);
+  }
+
+  @Test
+  void deletingAVolumeEndsItsSchedules() throws Exception {
+    plugin.create(volume("scheduled", 100));
+    client.mkdirs(VOLUMES + "scheduled/db");
+    Schedules schedules = new Schedules(client);
+    for (String directory : List.of("scheduled", "scheduled/db")) {
+      schedules.set(VOLUMES + directory, Duration.ofHours(1), Duration.ofHours(1));
+    }
+    delete("Volume", "scheduled");
+    assertThat(schedules.list()).isEmpty();
+    assertThat(client.readdir(VOLUMES)).noneMatch(entry -> entry.name().equals("scheduled"));
   }
 
   @Test

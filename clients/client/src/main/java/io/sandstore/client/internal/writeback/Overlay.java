@@ -90,6 +90,8 @@ final class Overlay {
         yield !directory.getPath().isEmpty() || affects(directory.getBase());
       }
       case STAT_FS, GET_ACCOUNTS -> false;
+      case GET_HELD_SPACE -> false;
+      case LIST_SCHEDULES -> true;
       case LIST_SNAPSHOTS,
           DESCRIBE_TREE,
           DIFF_TREES,

@@ -168,6 +168,9 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
             namespace.quotas.visits,
             (_, visit) -> SnapshotRecord.newBuilder().setQuotaVisit(visit).build()),
         records(
+            namespace.schedules.records,
+            (_, schedule) -> SnapshotRecord.newBuilder().setSchedule(schedule).build()),
+        records(
             namespace.blocks.spent,
             (block, spent) -> SnapshotRecord.newBuilder().setSpentBlock(block).build()),
         records(

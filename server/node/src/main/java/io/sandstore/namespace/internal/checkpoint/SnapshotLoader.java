@@ -102,6 +102,7 @@ public final class SnapshotLoader {
     namespace.linked.names.clear();
     namespace.copies.clear();
     namespace.quotas.clear();
+    namespace.schedules.records.clear();
     PushbackInputStream stream = new PushbackInputStream(new BufferedInputStream(in, 64 << 10));
     int first = stream.read();
     if (first > 0) {
@@ -334,6 +335,7 @@ public final class SnapshotLoader {
         namespace.linked.names.put(new LinkedFiles.In(r.getFile(), r.getDirectory()), r.getNames());
       }
       case TREE -> namespace.copies.put(record.getTree().getRoot(), record.getTree());
+      case SCHEDULE -> namespace.schedules.put(record.getSchedule());
       case QUOTA -> namespace.quotas.records.put(record.getQuota().getId(), record.getQuota());
       case MOMENT -> namespace.history.moments.add(SavedFormat.moment(record.getMoment()));
       case SAVED_ROW -> SavedFormat.load(namespace, record.getSavedRow());

@@ -36,6 +36,10 @@ public final class Operations {
       case RESERVE_QUOTA -> new QuotaOperations.ReserveQuotaOp(c, c.getReserveQuota());
       case ADVANCE_QUOTAS -> new QuotaOperations.AdvanceQuotasOp(c, c.getAdvanceQuotas());
       case COPY_TREE -> new WorkspaceOperations.CopyTreeOp(c, c.getCopyTree());
+      case SET_SCHEDULE -> new ScheduleOperations.SetScheduleOp(c, c.getSetSchedule());
+      case REMOVE_SCHEDULE -> new ScheduleOperations.RemoveScheduleOp(c, c.getRemoveSchedule());
+      case RUN_SCHEDULE -> new ScheduleOperations.RunScheduleOp(c, c.getRunSchedule());
+      case TRIGGER_SCHEDULE -> new ScheduleOperations.TriggerScheduleOp(c, c.getTriggerSchedule());
       case OPEN_SESSION -> new SessionOperations.OpenSessionOp(c, c.getOpenSession());
       case KEEP_SESSION -> new SessionOperations.KeepSessionOp(c, c.getKeepSession());
       case CLOSE_SESSION -> new SessionOperations.CloseSessionOp(c, c.getCloseSession());

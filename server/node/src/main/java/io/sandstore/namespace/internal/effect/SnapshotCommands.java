@@ -63,8 +63,12 @@ public final class SnapshotCommands {
 
   /** Checks a copy-on-write snapshot. Its bindings name live directories until it is applied. */
   Planned plan(CreateSnapshot op, long heapBytesMax) {
+    return plan(op, heapBytesMax, PER_DIRECTORY_MAX);
+  }
+
+  Planned plan(CreateSnapshot op, long heapBytesMax, int countMax) {
     Inode directory = TreeWalk.directoryToChange(state, op.getDirectory(), state.caller);
-    Inode hidden = hiddenDirectoryFor(directory, op.getName());
+    Inode hidden = hiddenDirectoryFor(directory, op.getName(), countMax);
     TreeWalk.requireRead(state.caller, directory, op.getName());
     state.history.requireNumbers(tree);
     TreeRecord snapshot =
@@ -94,7 +98,7 @@ public final class SnapshotCommands {
   /** Below feature level 11 a snapshot is a read-only copy of the tree. */
   private Outcome createCopy(CreateSnapshot op, long heapBytesMax) {
     Inode directory = TreeWalk.directoryToChange(state, op.getDirectory(), state.caller);
-    Inode hidden = hiddenDirectoryFor(directory, op.getName());
+    Inode hidden = hiddenDirectoryFor(directory, op.getName(), PER_DIRECTORY_MAX);
     TreeSync sync =
         new TreeSync(state, names, CopyRules.PRESERVE, heapBytesMax, tree.nextInode + 1);
     TreeRecord snapshot =
@@ -141,7 +145,7 @@ public final class SnapshotCommands {
   }
 
   /** Returns the directory, stored or not, in which a new snapshot can have a name. */
-  private Inode hiddenDirectoryFor(Inode directory, String name) {
+  private Inode hiddenDirectoryFor(Inode directory, String name, int countMax) {
     Optional<Inode> present = tree.snapshotsOf(directory);
     Keys.Dentry hiddenName = new Keys.Dentry(directory.id(), Tree.SNAPSHOTS);
     if (present.isEmpty() && tree.dentries.get(hiddenName) != null) {
@@ -151,8 +155,8 @@ public final class SnapshotCommands {
       throw new Refused(Errno.EEXIST, Reason.SNAPSHOT_EXISTS, name);
     }
     Inode hidden = present.orElseGet(() -> newHiddenDirectory(directory));
-    if (hidden.links() - 2 >= PER_DIRECTORY_MAX) {
-      throw new Refused(Errno.EMLINK, Reason.TOO_MANY_SNAPSHOTS, PER_DIRECTORY_MAX);
+    if (hidden.links() - 2 >= countMax) {
+      throw new Refused(Errno.EMLINK, Reason.TOO_MANY_SNAPSHOTS, countMax);
     }
     return hidden;
   }

@@ -222,6 +222,19 @@ public enum Reason {
   TREE_TOO_LARGE(
       158, "the tree has more than {} bytes of metadata: work on its subdirectories separately"),
   TRUNCATE_DIRECTORY(159, "cannot truncate a directory"),
+  SCHEDULE_INTERVAL_INVALID(210, "invalid interval of {} ms: must be at least {} ms"),
+  SCHEDULE_LIFETIME_INVALID(
+      211,
+      "invalid snapshot lifetime of {} ms: must be at least the interval and at most 100 years"),
+  SCHEDULES_KEEP_TOO_MANY(
+      212,
+      "the directory's schedules would keep {} snapshots, and the limit is {}: use a longer"
+          + " interval or a shorter lifetime"),
+  TOO_MANY_SCHEDULES(213, "this user has reached the limit of {} schedules: remove some"),
+  NO_SUCH_SCHEDULE(214, "the directory has no such schedule"),
+  SCHEDULE_NOT_OWNED(215, "only its creator or an admin can remove this schedule"),
+  TOO_MANY_TRIGGERED(
+      216, "the directory has reached the limit of {} snapshots taken before deletions"),
   UNKNOWN_ALLOCATE_MODE(160, "unsupported allocation mode: {}"),
   UNKNOWN_COMMAND(161, "this release does not support the command"),
   UNKNOWN_LEVEL(162, "this release does not support feature level {}"),

@@ -102,6 +102,8 @@ public final class Consulted {
           file(0, query.getStatFs().getLocation(), true);
         }
       }
+      case LIST_SCHEDULES -> file(0, query.getListSchedules().getDirectory(), true);
+      case GET_HELD_SPACE -> {}
       case LIST_QUOTAS, WATCH, GET_LOCK, GET_ACCOUNTS, OP_NOT_SET -> {}
     }
   }

@@ -84,6 +84,8 @@ public final class Queries {
         case LIST_XATTRS -> listXattrs(query.getListXattrs(), caller);
         case ACCESS -> access(query.getAccess(), caller);
         case GET_LOCK -> lockCommands.answer(query.getGetLock());
+        case LIST_SCHEDULES -> ScheduleQuery.answer(namespace, query.getListSchedules(), caller);
+        case GET_HELD_SPACE -> HeldSpaceQuery.answer(namespace, caller);
         case GET_ACCOUNTS -> namespace.accounts.answer(query.getGetAccounts());
         case OP_NOT_SET -> throw new Refused(Errno.EPROTO, Reason.UNKNOWN_QUERY);
       };

@@ -49,7 +49,7 @@ public final class TreeQueries {
         return page.setMore(true).build();
       }
       TreeRecord.Builder shown = forClients(state, snapshot);
-      walked += op.getWithoutSizes() ? 0 : sizes.fillIn(state, shown);
+      walked += op.getWithoutSizes() || snapshot.getScheduled() ? 0 : sizes.fillIn(state, shown);
       page.addTrees(shown);
     }
     return page.setMore(page.getTreesCount() == PAGE).build();

@@ -37,6 +37,7 @@ public final class NamespaceState {
   public final FrozenMap<Long, TreeRecord> copies = new FrozenMap<>(Weights::message);
 
   public final QuotaTable quotas = new QuotaTable();
+  public final ScheduleTable schedules = new ScheduleTable();
   public final Accounts accounts = new Accounts();
   public final History history;
   public final LinkedFiles linked;
@@ -129,6 +130,7 @@ public final class NamespaceState {
     xattrs.removeAll(inode);
     linked.forget(inode);
     forgetCopy(inode);
+    schedules.removeAll(inode);
     locks.removeFile(inode);
   }
 
@@ -167,6 +169,7 @@ public final class NamespaceState {
         + size.applyAsLong(tree.unnamed.records)
         + size.applyAsLong(tree.unnamed.copiedFiles)
         + size.applyAsLong(quotas.records)
+        + size.applyAsLong(schedules.records)
         + size.applyAsLong(accounts.all)
         + size.applyAsLong(linked.names)
         + size.applyAsLong(blocks.spent)

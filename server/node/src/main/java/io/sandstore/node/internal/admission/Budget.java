@@ -68,7 +68,10 @@ public record Budget(
             ? peers.tooSmallFor(bytes, withoutReserves(usedBytes(), 2))
             : Optional.of(self);
     return node.map(
-        name -> "not enough memory on " + name + ": delete files or give the nodes a larger heap");
+        name ->
+            "not enough memory on "
+                + name
+                + ": delete files or snapshots, or give the nodes a larger heap");
   }
 
   private Optional<String> diskShortage(long bytes) {

@@ -140,8 +140,10 @@ final class CachePressure {
 
   /** Returns true if evicting a file may free something that is needed. */
   boolean helps(CacheFile file, Map<Resource, Long> needs) {
-    if ((needs.containsKey(Resource.HEAP) && (file.size() > 0 || !space.isOnDisk()))
-        || needs.containsKey(Resource.BLOCKS)) {
+    boolean takesScarce =
+        (needs.containsKey(Resource.HEAP) && (file.size() > 0 || !space.isOnDisk()))
+            || needs.containsKey(Resource.BLOCKS);
+    if (takesScarce && !space.isInSnapshot(file.inode())) {
       return true;
     }
     return !needs.isEmpty()
@@ -151,7 +153,9 @@ final class CachePressure {
 
   /** Subtracts what evicting a file frees, and removes the needs that are met. */
   void subtract(CacheFile file, Map<Resource, Long> needs) {
-    Stream.concat(Stream.of(Resource.BLOCKS, Resource.HEAP), space.quotasOf(file.inode()).stream())
+    Stream<Resource> shared =
+        space.isInSnapshot(file.inode()) ? Stream.of() : Stream.of(Resource.BLOCKS, Resource.HEAP);
+    Stream.concat(shared, space.quotasOf(file.inode()).stream())
         .filter(needs::containsKey)
         .forEach(
             resource -> {

@@ -44,6 +44,7 @@ public final class Housekeeping extends PeriodicJob {
   private final BlockHolds holds;
   private final LevelRaise level;
   private final NodeConfig config;
+  private final ScheduleRunner schedules;
   private final ArrayDeque<Sample> samples = new ArrayDeque<>();
   private final Age age = new Age();
   private long floorAtNanos;
@@ -63,6 +64,12 @@ public final class Housekeeping extends PeriodicJob {
     this.holds = holds;
     this.level = level;
     this.config = config;
+    this.schedules = new ScheduleRunner(clock, cluster);
+  }
+
+  /** Returns the number of failed runs of snapshot schedules on this node. Thread-safe. */
+  public long scheduleFailures() {
+    return schedules.failures();
   }
 
   /**
@@ -95,6 +102,8 @@ public final class Housekeeping extends PeriodicJob {
       expireSessions();
       expireLocks();
       level.step();
+      // First, so that a run extends an unchanged snapshot before it expires.
+      schedules.run(namespace.dueSchedules(age.millis()), clock.deadline(EVERY));
       expireSnapshots();
       advanceQuotas();
     } else {

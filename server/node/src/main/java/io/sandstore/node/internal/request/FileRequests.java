@@ -102,13 +102,22 @@ public final class FileRequests {
           .check(effective.getCommandBuilder().getCompoundBuilder().getBlockBuilder());
     }
     evictor.makeRoomInQuotas(effective, deadline);
-    return withRoute(
-        evictor.whereRoomIsMade(
-            deadline,
-            () ->
-                mutate.getForwarded()
-                    ? router.mutateHere(effective.build(), deadline)
-                    : router.mutateRouted(effective.build(), deadline)));
+    try {
+      return withRoute(
+          evictor.whereRoomIsMade(
+              deadline,
+              () ->
+                  mutate.getForwarded()
+                      ? router.mutateHere(effective.build(), deadline)
+                      : router.mutateRouted(effective.build(), deadline)));
+    } catch (PosixException e) {
+      throw mutate.getForwarded()
+          ? e
+          : SpaceHolders.explain(
+              e,
+              namespace,
+              Optional.of(effective.getCredentials()).filter(_ -> effective.hasCredentials()));
+    }
   }
 
   /** Runs a query, and attaches the first bytes of the file if the caller requested them. */
@@ -190,8 +199,17 @@ public final class FileRequests {
   Reply writeBlock(Principal principal, Header request, ByteBuffer payload, Deadline deadline)
       throws IOException, InterruptedException {
     int length = payload.remaining();
-    WriteBlockReply stored =
-        evictor.whereRoomIsMade(deadline, () -> store(request, requireNonEmpty(payload), deadline));
+    WriteBlockReply stored;
+    try {
+      stored =
+          evictor.whereRoomIsMade(
+              deadline, () -> store(request, requireNonEmpty(payload), deadline));
+    } catch (PosixException e) {
+      throw SpaceHolders.explain(
+          e,
+          namespace,
+          effectiveCredentials(principal.caller(), false, Credentials.getDefaultInstance()));
+    }
     Header.Builder answer = Header.newBuilder().setWriteBlockReply(stored);
     capabilities(principal)
         .ifPresent(issuer -> issuer.issue(answer.getWriteBlockReplyBuilder(), length));

@@ -3,6 +3,7 @@ package io.sandstore.node.internal.request;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.eviction.Evictor;
 import io.sandstore.node.internal.extent.ExtentRewriter;
+import io.sandstore.node.internal.maintenance.Housekeeping;
 import io.sandstore.node.internal.maintenance.LevelRaise;
 import io.sandstore.node.internal.membership.MemberChanges;
 import io.sandstore.replication.BlockPlane;
@@ -24,6 +25,7 @@ public final class ServingState {
       MemberChanges members,
       LevelRaise level,
       Evictor evictor,
+      Housekeeping housekeeping,
       ExtentRewriter rewriter) {}
 
   private volatile Optional<Parts> parts = Optional.empty();

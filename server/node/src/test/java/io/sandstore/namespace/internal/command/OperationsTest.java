@@ -50,7 +50,7 @@ class OperationsTest {
     assertOnly(
         op -> op.roles().equals(Operation.NODES),
         "ALLOCATE_BLOCKS RAISE_BLOCK_FLOOR ADD_HOLDER MOVE_HOLDER EXPIRE_SESSIONS EXPIRE_LOCKS"
-            + " REAP_ORPHANS EVICT MERGE COMPACT RAISE_LEVEL");
+            + " REAP_ORPHANS EVICT MERGE COMPACT RAISE_LEVEL RUN_SCHEDULE");
   }
 
   @Test
@@ -71,7 +71,8 @@ class OperationsTest {
         op ->
             op.heapLimit().isPresent()
                 && Operations.of(op.withHeapLimit(7)).heapLimit().orElseThrow() == 7,
-        "COPY_TREE CREATE_SNAPSHOT RESTORE_SNAPSHOT CLONE_TREE PROMOTE_CLONE");
+        "SET_SCHEDULE RUN_SCHEDULE TRIGGER_SCHEDULE "
+            + "COPY_TREE CREATE_SNAPSHOT RESTORE_SNAPSHOT CLONE_TREE PROMOTE_CLONE");
   }
 
   @Test

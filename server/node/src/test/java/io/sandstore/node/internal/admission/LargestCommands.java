@@ -27,6 +27,8 @@ final class LargestCommands {
 
   private static final String NAME = "n".repeat(250);
   private static final String COPY = "heap_bytes_max: 67108864 ";
+  private static final String SCHEDULE =
+      COPY + "set_schedule { directory { path: '/a' } every_ms: 10000 keep_ms: 10000 }";
   private static final String MKDIR = "mkdir { location { path: '/a' } }";
   private static final String QUOTA = "set_quota { directory { path: '/a' } files_max: 1000000 }";
   private static final String CLONE =
@@ -77,6 +79,14 @@ final class LargestCommands {
                   "advance_quotas {}"));
       case RESERVE_QUOTA ->
           small("set_quota { files_max: 1000000 }", "reserve_quota { directory: 1 }");
+      case SET_SCHEDULE -> List.of(tree(MKDIR, INTO_A, SCHEDULE));
+      case REMOVE_SCHEDULE ->
+          small(MKDIR, SCHEDULE, "remove_schedule { directory { path: '/a' } }");
+      case RUN_SCHEDULE -> small(COPY + "run_schedule { directory: 1 every_ms: 10000 }");
+      case TRIGGER_SCHEDULE ->
+          small(
+              SCHEDULE.replace("/a", "/"),
+              COPY + "trigger_schedule { directory: 1 changed { path: '/' } }");
       case RENAME -> List.of(tree(MKDIR, QUOTA, INTO_A));
       case EXCHANGE ->
           List.of(

@@ -72,6 +72,8 @@ class PermissionsTest {
       ask.list_xattrs             x      x      x       -        -     x      x      -
       ask.access                  x      x      x       -        -     x      x      -
       ask.get_lock                x      x      x       -        -     x      x      -
+      ask.list_schedules          x      x      x       -        -     x      x      -
+      ask.get_held_space          x      x      x       -        -     x      x      -
       ask.watch                   x      x      x       -        -     x      x      -
       ask.list_snapshots          x      x      x       -        -     x      x      -
       ask.describe_tree           x      x      x       -        -     x      x      -
@@ -103,6 +105,9 @@ class PermissionsTest {
       mutate.publish              x      x      x       -        -     x      -      -
       mutate.copy_range           x      x      x       -        -     x      -      -
       mutate.compound             x      x      x       -        -     x      -      -
+      mutate.set_schedule         x      x      x       -        -     x      -      -
+      mutate.remove_schedule      x      x      x       -        -     x      -      -
+      mutate.trigger_schedule     x      x      x       -        -     x      -      -
       mutate.reserve_inodes       x      x      x       -        -     x      -      -
       mutate.create_snapshot      x      x      x       -        -     x      -      -
       mutate.delete_snapshot      x      x      x       -        -     x      -      -
@@ -125,6 +130,7 @@ class PermissionsTest {
       mutate.expire_sessions      x      -      -       -        -     -      -      -
       mutate.expire_locks         x      -      -       -        -     -      -      -
       mutate.reap_orphans         x      -      -       -        -     -      -      -
+      mutate.run_schedule         x      -      -       -        -     -      -      -
       mutate.evict                x      -      -       -        -     -      -      -
       mutate.merge                x      -      -       -        -     -      -      -
       mutate.compact              x      -      -       -        -     -      -      -

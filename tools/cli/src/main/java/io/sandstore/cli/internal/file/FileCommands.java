@@ -5,11 +5,13 @@ import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
+import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
@@ -27,6 +29,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -214,6 +217,8 @@ public final class FileCommands {
     @Option(names = "--no-preserve-root", description = "allow -r to remove everything in /")
     boolean noPreserveRoot;
 
+    @Mixin final UndoSnapshots undo = new UndoSnapshots();
+
     @Override
     protected void run(SandstoreClient client) throws IOException {
       paths.forEach(FileCommand::absolute); // nothing goes if one names nothing
@@ -225,6 +230,12 @@ public final class FileCommands {
           boolean literal = all.equals(List.of(named));
           if (recursive && !noPreserveRoot && !literal && Patterns.fitsAllOfTheRoot(named)) {
             throw preserved();
+          }
+          if (recursive && !noPreserveRoot && all.contains("/")) {
+            throw preserved();
+          }
+          if (recursive) {
+            takeSnapshots(client, all);
           }
           for (String one : all) {
             remove(client, one);
@@ -243,6 +254,18 @@ public final class FileCommands {
       }
     }
 
+    /** The matches of a pattern are undone together, through their directories. */
+    private void takeSnapshots(SandstoreClient client, List<String> all) throws IOException {
+      String first = all.getFirst();
+      if (all.size() == 1) {
+        undo.take(client, client.lstat(first).isDirectory() ? first : Version.parent(first), first);
+        return;
+      }
+      for (String parent : all.stream().map(Version::parent).distinct().toList()) {
+        undo.take(client, parent, parent);
+      }
+    }
+
     private void remove(SandstoreClient client, String path) throws IOException {
       if (!client.lstat(path).isDirectory()) {
         client.unlink(path);
@@ -250,9 +273,6 @@ public final class FileCommands {
       }
       if (!recursive) {
         throw new PosixException(Errno.EISDIR, path + " is a directory; use -r");
-      }
-      if (path.equals("/") && !noPreserveRoot) {
-        throw preserved();
       }
       TreeRemoval.remove(client, path);
     }
@@ -298,6 +318,7 @@ public final class FileCommands {
     protected void run(SandstoreClient client) throws IOException {
       FileSystemStats s =
           path == null ? client.statfs() : new Quotas(client).statfs(absolute(path));
+      Snapshots.Held held = new Snapshots(client).held();
       if (json) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("capacity_bytes", s.getCapacityBytes());
@@ -306,6 +327,8 @@ public final class FileCommands {
         fields.put("directories", s.getDirectories());
         fields.put("blocks", s.getBlocks());
         fields.put("under_replicated_blocks", s.getUnderReplicatedBlocks());
+        fields.put("snapshot_held_bytes", held.bytes());
+        fields.put("largest_snapshots", held.largest().stream().map(Df::fields).toList());
         Output.json(fields);
       } else {
         System.out.printf(
@@ -319,6 +342,25 @@ public final class FileCommands {
             s.getDirectories(),
             s.getBlocks(),
             s.getUnderReplicatedBlocks());
+        print(held);
+      }
+    }
+
+    private static Map<String, Object> fields(Snapshots.Holder holder) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      fields.put("path", holder.path());
+      fields.put("held_bytes", holder.bytes());
+      return fields;
+    }
+
+    private static void print(Snapshots.Held held) {
+      if (held.bytes() > 0) {
+        System.out.printf(
+            "%n%d snapshot(s) hold %s of deleted or overwritten data. The largest:%n",
+            held.snapshots(), Text.bytes(held.bytes()));
+        for (Snapshots.Holder holder : held.largest()) {
+          System.out.printf("%10s  %s%n", Text.bytes(holder.bytes()), Escapes.value(holder.path()));
+        }
       }
     }
   }

@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
 
 /** The command {@code snapshot} and its subcommands. */
 @Command(
-    synopsisSubcommandLabel = "(create | list | restore | delete)",
+    synopsisSubcommandLabel = "(create | list | restore | delete | schedule)",
     description = {
       "A snapshot is an atomic, read-only copy of a directory that shares its blocks.",
       "Read it at DIR/.snapshots/NAME. See docs/guides/snapshots.md."
@@ -30,7 +30,8 @@ import picocli.CommandLine.Parameters;
       SnapshotCommands.Create.class,
       SnapshotCommands.Show.class,
       SnapshotCommands.Restore.class,
-      SnapshotCommands.Delete.class
+      SnapshotCommands.Delete.class,
+      ScheduleCommand.class
     })
 public final class SnapshotCommands {
   abstract static class OnDirectory extends FileCommand {
@@ -63,7 +64,12 @@ public final class SnapshotCommands {
     }
   }
 
-  @Command(name = "list", description = "List the snapshots of a directory, oldest first.")
+  @Command(
+      name = "list",
+      description = {
+        "List the snapshots of a directory, oldest first.",
+        "HELD is the data that was deleted or overwritten since, and is kept for the snapshot."
+      })
   static final class Show extends OnDirectory {
     @Option(names = "--json", description = "print JSON")
     boolean json;
@@ -75,19 +81,20 @@ public final class SnapshotCommands {
         Output.json(all.stream().map(Show::fields).toList());
         return;
       }
-      row("CREATED", "EXPIRES", "SIZE", "FILES", "NAME");
+      row("CREATED", "EXPIRES", "SIZE", "FILES", "HELD", "NAME");
       for (Snapshots.Snapshot each : all) {
         row(
             time(each.created()),
             each.expires().map(Show::time).orElse("never"),
-            Text.bytes(each.bytes()),
-            Long.toString(each.files()),
+            each.files() == 0 ? "-" : Text.bytes(each.bytes()),
+            each.files() == 0 ? "-" : Long.toString(each.files()),
+            Text.bytes(each.heldBytes()),
             Escapes.value(each.name()));
       }
     }
 
     private static void row(Object... columns) {
-      System.out.printf("%-20s  %-20s %10s %7s  %s%n", columns);
+      System.out.printf("%-20s  %-20s %10s %7s %10s  %s%n", columns);
     }
 
     private static String time(Instant time) {
@@ -102,6 +109,8 @@ public final class SnapshotCommands {
       fields.put("creator_uid", Integer.toUnsignedLong(snapshot.creator()));
       fields.put("bytes", snapshot.bytes());
       fields.put("files", snapshot.files());
+      fields.put("held_bytes", snapshot.heldBytes());
+      fields.put("scheduled", snapshot.scheduled());
       return fields;
     }
   }

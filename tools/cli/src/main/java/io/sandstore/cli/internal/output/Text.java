@@ -20,6 +20,11 @@ public final class Text {
         Locale.ROOT, value >= 100 || unit == 0 ? "%.0f %s" : "%.1f %s", value, units[unit]);
   }
 
+  /** Quotes text if a shell would not read it as one literal word. */
+  public static String shellWord(String text) {
+    return text.matches("[\\w/.,:=@%+-]+") ? text : "'" + text.replace("'", "'\\''") + "'";
+  }
+
   public static String mode(char type, int mode) {
     StringBuilder text = new StringBuilder().append(type);
     String letters = "rwxrwxrwx";

@@ -27,6 +27,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -64,6 +65,8 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
 
   @Option(names = "--delete", description = "delete files that exist only in TO")
   boolean delete;
+
+  @Mixin final UndoSnapshots undo = new UndoSnapshots();
 
   @Option(
       names = {"-n", "--dry-run"},
@@ -167,6 +170,9 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
     print(work);
     NameCollisions collisions = new NameCollisions();
     if (!dryRun) {
+      if (up && !(work.inTheWay.isEmpty() && work.surplus.isEmpty())) {
+        undo.take(client, remote, remote);
+      }
       trees.removeFromTarget(work.inTheWay);
       if (!up) {
         leaveOutCollisions(work, trees, source, collisions);

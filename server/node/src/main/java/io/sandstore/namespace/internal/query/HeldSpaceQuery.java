@@ -1,0 +1,67 @@
+package io.sandstore.namespace.internal.query;
+
+import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Usage;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Moment;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.HeldSpace;
+import io.sandstore.wire.TreeRecord;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Finds the snapshots that keep deleted or overwritten data. Linear in the number of snapshots. */
+final class HeldSpaceQuery {
+  private static final int LARGEST_MAX = 10;
+
+  private HeldSpaceQuery() {}
+
+  static Answer answer(NamespaceState state, Access caller) {
+    Map<Long, Boolean> listable = new HashMap<>();
+    List<TreeRecord> holders = new ArrayList<>();
+    long total = 0;
+    for (TreeRecord snapshot : state.copies.live.values()) {
+      Moment moment = state.history.moments.of(snapshot.getRoot());
+      long bytes = moment == null ? 0 : moment.heldBytes();
+      if (bytes > 0
+          && listable.computeIfAbsent(snapshot.getSource(), id -> mayList(state, id, caller))) {
+        total = Usage.saturate(total + bytes);
+        holders.add(
+            TreeRecord.newBuilder()
+                .setSourcePath(snapshot.getSourcePath())
+                .setName(snapshot.getName())
+                .setHeldBytes(bytes)
+                .build());
+      }
+    }
+    holders.sort(Comparator.comparingLong(TreeRecord::getHeldBytes).reversed());
+    return Answer.newBuilder()
+        .setHeldSpace(
+            HeldSpace.newBuilder()
+                .setBytes(total)
+                .setSnapshots(holders.size())
+                .addAllLargest(holders.subList(0, Math.min(holders.size(), LARGEST_MAX))))
+        .build();
+  }
+
+  /** The answer has the directory's path, so the caller must also be able to reach it. */
+  private static boolean mayList(NamespaceState state, long id, Access caller) {
+    try {
+      Inode at = state.tree.open(id);
+      TreeWalk.requireRead(caller, at, "");
+      while (at.id() != Inode.ROOT) {
+        at = state.tree.open(at.parent());
+        caller.require(at, Access.EXECUTE, "");
+      }
+      return true;
+    } catch (Refused denied) {
+      return false;
+    }
+  }
+}

@@ -1,0 +1,70 @@
+package io.sandstore.cli.internal.file;
+
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A file or directory as one snapshot has it.
+ *
+ * @param time when the snapshot was taken
+ * @param path where it can be read
+ */
+record Version(Instant time, String path, FileStat stat) {
+  private static final Errno[] UNREACHABLE = {
+    Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES, Errno.ESTALE, Errno.ELOOP
+  };
+
+  /**
+   * Looks a path up in its own snapshots and those of its ancestors, as far as the caller may read
+   * them. Returns the versions oldest first.
+   */
+  static List<Version> all(SandstoreClient client, String path) throws IOException {
+    long live = find(client, path).map(FileStat::inode).orElse(0L);
+    List<Version> versions = new ArrayList<>();
+    for (String top = path; ; top = parent(top)) {
+      String below = path.substring(top.length()).replaceFirst("^/", "");
+      for (Snapshots.Snapshot snapshot : snapshots(client, top)) {
+        String inSnapshot = ClusterFiles.join(Snapshots.path(top, snapshot.name()), below);
+        find(client, inSnapshot)
+            .filter(stat -> stat.inode() != live) // A symbolic link led out of the snapshot.
+            .ifPresent(stat -> versions.add(new Version(snapshot.created(), inSnapshot, stat)));
+      }
+      if (top.equals("/")) {
+        versions.sort(Comparator.comparing(Version::time));
+        return versions;
+      }
+    }
+  }
+
+  private static List<Snapshots.Snapshot> snapshots(SandstoreClient client, String directory)
+      throws IOException {
+    return Attempts.get(() -> new Snapshots(client).listWithoutSizes(directory), UNREACHABLE)
+        .orElse(List.of());
+  }
+
+  private static Optional<FileStat> find(SandstoreClient client, String path) throws IOException {
+    return Attempts.get(() -> client.lstat(path), UNREACHABLE);
+  }
+
+  static String parent(String path) {
+    String parent = ClusterFiles.parent(path);
+    return parent.isEmpty() ? "/" : parent;
+  }
+
+  /** Judges by type, size and modification time, as {@code sync} does. Not for directories. */
+  boolean hasContentsOf(FileStat other) {
+    return stat.type() == other.type()
+        && stat.size() == other.size()
+        && (stat.size() == 0 || stat.mtime().equals(other.mtime()));
+  }
+}
