@@ -142,6 +142,20 @@ class PlantedInTestsTest {
             "namespace/internal/checkpoint/SnapshotLoader",
             "namespace.quotas.recount(namespace.tree.inodes.all().values());",
             "// uncounted")),
+    A_QUOTA_WALK_MISSES_A_RENAME(
+        "namespace.QuotaStepsTest",
+        edit(
+            "node",
+            "namespace/internal/effect/ProjectMove",
+            "named.forEach(walk::named);",
+            "named.clear();")),
+    OTHERS_TAKE_RESERVED_QUOTA(
+        "sim.WriteBackQuotaTest",
+        edit(
+            "node",
+            "namespace/internal/state/QuotaDemand",
+            "requireUnreserved(quota, change);",
+            "// unprotected")),
     A_PROMOTION_MISSES_AN_OVERWRITE(
         "namespace.TreeRulesTest",
         edit(
