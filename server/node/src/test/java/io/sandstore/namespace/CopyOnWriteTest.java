@@ -220,6 +220,40 @@ class CopyOnWriteTest {
   }
 
   @Test
+  void snapshotOfTheRootOmitsTreeCopies() {
+    long copy =
+        trees
+            .apply(command("copy_tree { location { path: '/t' } bytes_max: 100000 }"))
+            .getAttributes()
+            .getInode();
+    trees.ok(snapshot("/", "all"));
+    assertThat(trees.state.history.inSnapshot(trees.inode("/.snapshots/all").id(), copy)).isZero();
+    trees.fails(
+        Errno.EROFS, command("rename { from { base: %d path: 'd' } to { path: '/d' } }", copy));
+    trees.reap();
+    assertThat(savedRows()).isZero();
+  }
+
+  /** Applying a command asserts that it takes no more than it was charged. */
+  @Test
+  void reapingIsChargedForFilesThatCameFromASnapshot() {
+    addFiles(2, 100);
+    trees.ok(snapshot("/t", "s"), cloneOf("/other", "/w"), rename("/t/1", "/w/big"));
+    trees.state.tree.walkLimit = 50;
+    trees.ok(discard("/w"));
+    trees.reap();
+    assertThat(trees.state.tree.entries(trees.inode("/t/.snapshots/s/1").id())).hasSize(100);
+  }
+
+  @Test
+  void cloningSavesNothingOfItsSource() {
+    trees.ok(
+        command("write { inode: %d append: true inline_data: 'x' }", trees.inode("/t/d/f").id()));
+    trees.ok(snapshot("/t", "s"), cloneOf("/t", "/one"), cloneOf("/t", "/two"));
+    assertThat(savedRows()).isZero();
+  }
+
+  @Test
   void fullCopyOfLevel10WorksBesideCopyOnWrite() {
     TestTrees old = new TestTrees(FeatureLevel.RELEASE_0_3);
     old.ok(mkdir("/t"), put("/t/f", "one"), snapshot("/t", "copy"), put("/t/f", "second"));

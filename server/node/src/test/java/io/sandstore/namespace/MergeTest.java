@@ -123,6 +123,32 @@ class MergeTest {
   }
 
   @Test
+  void editInAQuotaDirectoryThatTheSourceReplacedIsRejected() {
+    trees.ok(
+        TestTrees.quota("/t/d", 100, 0),
+        cloneOf("/t", "/w"),
+        rename("/t/d", "/t/old"),
+        mkdir("/t/d"));
+    trees.ok(put("/w/d/e/a", "ours"));
+    trees.fails(Errno.EPERM, merge("/w"));
+  }
+
+  @Test
+  void swapOfDirectoriesWithLookalikeFilesConflicts() {
+    trees.ok(
+        mkdir("/t/next"),
+        put("/t/next/a", "NEW"),
+        set("/t/next/a", "mtime_ms: 5"),
+        set("/t/d/e/a", "mtime_ms: 5"));
+    trees.ok(
+        cloneOf("/t", "/w"),
+        rename("/t/d/e", "/t/old"),
+        rename("/t/next", "/t/d/e"),
+        unlink("/w/d/e/a"));
+    trees.fails(Errno.ESTALE, merge("/w"));
+  }
+
+  @Test
   void newHardLinkStaysOne() {
     trees.ok(cloneOf("/t", "/w"), link("/w/d/a", "/w/c"), put("/t/other", ""), merge("/w"));
     assertThat(trees.inode("/t/c")).isEqualTo(trees.inode("/t/d/a"));

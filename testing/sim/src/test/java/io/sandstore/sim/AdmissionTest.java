@@ -3,10 +3,12 @@ package io.sandstore.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FrozenTree;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.node.Inspection;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -93,6 +95,36 @@ class AdmissionTest {
               .hasMessageContaining("heap");
           assertThat(stateBytes()).isLessThan(LIMIT);
           addLink();
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "chain"})
+  void chmodAndRemovalUnderASnapshotStopAtTheLimit(String profile) {
+    start(profile);
+    cluster.inClient(
+        () -> {
+          Snapshots snapshots = new Snapshots(cluster.client);
+          cluster.client.mkdir("/t", 0755);
+          AtomicInteger made = new AtomicInteger();
+          repeatUntilRefused(
+              1000, () -> cluster.client.mkdir("/t/" + made.incrementAndGet(), 0755));
+          snapshots.create("/t", "full");
+          AtomicInteger changed = new AtomicInteger();
+          repeatUntilRefused(
+              made.get() / 2,
+              () ->
+                  cluster.client.setattr(
+                      "/t/" + changed.incrementAndGet(), AttributeChange.NONE.withMode(0700)));
+          assertThat(fits(() -> cluster.client.rmdir("/t/1"))).isFalse();
+          assertThat(stateBytes()).isLessThan(LIMIT * 16 / 15);
+
+          snapshots.delete("/t", "full");
+          for (int i = 1; i < made.get(); i++) {
+            cluster.client.rmdir("/t/" + i);
+          }
+          cluster.sleep(Duration.ofSeconds(15));
+          assertThat(stateBytes()).isLessThan(LIMIT / 10);
         });
   }
 

@@ -3,9 +3,12 @@ package io.sandstore.chaos.mixed;
 import io.sandstore.client.Workspaces;
 import io.sandstore.wire.Errno;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Predicate;
 
-/** Clones a directory, changes the clone and sometimes the source, and promotes the clone. */
+/**
+ * Clones a directory, changes the clone and sometimes the source, and promotes or merges the clone.
+ */
 final class ClonesFeature implements Feature {
 
   private static final String CLONE = Tree.ROOT + "/clone";
@@ -67,6 +70,28 @@ final class ClonesFeature implements Feature {
     }
   }
 
+  /** Adds a directory to the source, which a merge must keep. */
+  private static void merge(
+      World world, String source, Tree wanted, boolean hasControls, Actor owner) throws Exception {
+    String added = source + "/theirs" + world.random.nextInt(1 << 20);
+    if (!world
+        .change(world.clients.admin, "mkdir", added)
+        .run(
+            () -> world.admin().mkdir(added, 0777),
+            tree -> tree.create(added, true, Actor.ADMIN))) {
+      return;
+    }
+    world.model.update(added, entry -> entry.withAny(Entry.MODE, Entry.GID));
+    wanted.put(added, world.model.get(added));
+    new Replacement(world, source, wanted, CLONE, owner == Actor.ADMIN)
+        .run(
+            world
+                .change(world.clients.admin, "merge", CLONE, source)
+                .mayFailIf(hasControls, Errno.EPERM),
+            Actor.ADMIN,
+            () -> new Workspaces(world.admin()).merge(CLONE, source, Optional.empty()));
+  }
+
   private static void promote(World world, String source, Tree saved, Actor owner)
       throws Exception {
     Tree model = world.model;
@@ -80,6 +105,10 @@ final class ClonesFeature implements Feature {
         !saved.paths(source).equals(model.paths(source))
             || saved.files(source).stream()
                 .anyMatch(file -> !saved.get(file).contents().equals(model.get(file).contents()));
+    if (!stale && world.random.nextInt(3) == 0) {
+      merge(world, source, wanted, saved.hasControlsBelow(source), owner);
+      return;
+    }
     Client.Copies client =
         world.clients.draw(Client.Copies.class, List.of(Actor.ADMIN, owner)::contains);
     boolean promoted =

@@ -25,7 +25,7 @@ final class SnapshotsFeature implements Feature {
     String snapshot = Snapshots.path(directory, NAME);
     world.audit(Tree.ROOT);
     Tree saved = world.model;
-    Predicate<Actor> may = actor -> saved.mayReadAll(actor, directory);
+    Predicate<Actor> may = actor -> saved.may(actor, directory, Tree.READ);
     Client.Copies creator = world.clients.draw(Client.Copies.class, may);
     if (world
         .change(creator, "snapshot", directory)

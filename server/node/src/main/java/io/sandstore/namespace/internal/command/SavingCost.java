@@ -2,6 +2,7 @@ package io.sandstore.namespace.internal.command;
 
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.effect.SavedWeights;
+import io.sandstore.namespace.internal.effect.TreeReaper;
 import io.sandstore.namespace.internal.state.Moments;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
@@ -27,9 +28,6 @@ public final class SavingCost {
 
   /** What the inode and orphan entry of a reaped file free. */
   private static final long REAPED_FILE_BYTES = 208;
-
-  /** The saved entry, inode and pin of a file in a removed tree. */
-  private static final long ENTRY_BYTES = 1024;
 
   /** The pin of an inode that enters a snapshot's directory from outside. */
   private static final long ARRIVAL_BYTES = 256;
@@ -80,8 +78,11 @@ public final class SavingCost {
   }
 
   private static long ofReaping(NamespaceState state, ReapOrphans op) {
-    long bytes = 0;
-    int left = op.getSnapshots() ? 0 : REAPED_MAX;
+    if (op.getSnapshots()) {
+      return 0;
+    }
+    long bytes = new TreeReaper(state).savedBytes(op.getUnusedSinceMs());
+    int left = REAPED_MAX;
     for (Map.Entry<Long, Long> orphan : state.orphans.live.entrySet()) {
       if (left <= 0) {
         break;
@@ -95,9 +96,7 @@ public final class SavingCost {
         continue;
       }
       Inode inode = state.tree.inodes.get(id);
-      if (inode != null && inode.isDirectory()) {
-        return bytes + REAPED_MAX * ENTRY_BYTES;
-      }
+
       int extents = state.history.covers(id) ? Table.head(state.extents.of(id), left).size() : 0;
       left -= extents;
       long saved = EXTENT_BYTES * (extents + state.xattrs.of(id).size());

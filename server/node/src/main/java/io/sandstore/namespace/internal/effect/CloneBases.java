@@ -25,9 +25,10 @@ public record CloneBases(NamespaceState state) {
    * copy fails, pass it to {@code History.deleteHidden}.
    */
   public long takeBase(Inode source) {
-    return source.has(Inode.READ_ONLY)
-        ? source.id()
-        : state.history.take(state.tree, source.id(), 0, false).root();
+    if (!source.has(Inode.READ_ONLY)) {
+      return state.history.take(state.tree, source.id(), 0, false).root();
+    }
+    return state.copies.get(source.id()) == null ? 0 : source.id(); // Only a named snapshot.
   }
 
   /** Returns the record to store for a clone that is complete and has its name. */

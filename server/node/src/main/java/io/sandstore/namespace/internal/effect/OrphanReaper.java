@@ -61,7 +61,8 @@ public final class OrphanReaper {
   }
 
   private boolean mayRetain(Inode inode) {
-    return !inode.has(Inode.READ_ONLY)
+    boolean isCopy = inode.isDirectory() && state.level.includes(FeatureLevel.RELEASE_0_4);
+    return (isCopy || !inode.has(Inode.READ_ONLY))
         && (!(state.caller instanceof Confined user) || user.mayHaveOpen(inode));
   }
 

@@ -126,6 +126,8 @@ public final class TreeCopies {
     int[] links = new int[plan.found.size()]; // names elsewhere are not copied
     plan.names.forEach(name -> links[name.inode]++);
     int flags = namespace.level.includes(FeatureLevel.RELEASE_0_3) ? Inode.EXEMPT : 0;
+    // Its top has the root as its parent, but must not become part of the snapshots of the root.
+    flags |= namespace.level.includes(FeatureLevel.RELEASE_0_4) ? Inode.READ_ONLY : 0;
     long first = tree.nextInode;
     tree.nextInode += plan.found.size();
     for (int number = 0; number < plan.found.size(); number++) {

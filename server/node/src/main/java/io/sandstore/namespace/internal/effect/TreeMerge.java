@@ -26,14 +26,27 @@ import org.jspecify.annotations.Nullable;
  */
 final class TreeMerge {
 
-  /** The three versions of one path. */
+  /**
+   * The three versions of one path.
+   *
+   * @param moved their directory, or one above it, was moved here since the clone was created
+   */
   private record Versions(
-      String path, @Nullable Inode base, @Nullable Inode ours, @Nullable Inode theirs) {}
+      String path,
+      @Nullable Inode base,
+      @Nullable Inode ours,
+      @Nullable Inode theirs,
+      boolean moved) {
+    Versions(String path, @Nullable Inode base, @Nullable Inode ours, @Nullable Inode theirs) {
+      this(path, base, ours, theirs, false);
+    }
+  }
 
   private final NamespaceState state;
   private final Tree tree;
   private final TreeSync sync;
   private final TreeRecord clone;
+  private final long copiedMs;
   private final boolean sourceIsUnchanged;
   private final TreeWalk ourWalk;
   private final TreeWalk theirWalk;
@@ -50,6 +63,7 @@ final class TreeMerge {
     this.tree = state.tree;
     this.sync = sync;
     this.clone = clone;
+    this.copiedMs = clone.getSourceMs() == 0 ? clone.getCreatedMs() : clone.getSourceMs();
     this.sourceIsUnchanged = sourceIsUnchanged;
     this.ourWalk = new TreeWalk(tree, state.caller);
     this.theirWalk = new TreeWalk(tree, state.caller);
@@ -106,13 +120,17 @@ final class TreeMerge {
     String path = directory.path.isEmpty() ? name : directory.path + "/" + name;
     Inode ours = entry == null ? null : entry.inode();
     Inode theirs = child(directory.theirs, name);
-    if (ours != null && ours.isDirectory() && mergeDirectory(path, name, base, ours, theirs)) {
+    if (ours != null
+        && ours.isDirectory()
+        && mergeDirectory(new Versions(path, base, ours, theirs, directory.moved), name)) {
       return;
     }
     if (ours == null ? theirs == null : base != null && isOurOriginal(base, ours)) {
       return;
     }
-    if (directory.theirs == null || !isTheirOriginal(base, theirs)) {
+    if (directory.theirs == null
+        || (directory.moved && base != null)
+        || !isTheirOriginal(base, theirs)) {
       if (ours == null || theirs == null || !areEqualFiles(ours, theirs)) {
         conflicts.add(path);
       }
@@ -130,8 +148,11 @@ final class TreeMerge {
   }
 
   /** Returns false if our directory must instead be added or replace theirs as a whole. */
-  private boolean mergeDirectory(
-      String path, String name, @Nullable Inode base, Inode ours, @Nullable Inode theirs) {
+  private boolean mergeDirectory(Versions at, String name) {
+    String path = at.path;
+    Inode base = at.base;
+    Inode ours = Objects.requireNonNull(at.ours);
+    Inode theirs = at.theirs;
     if (base != null && !base.isDirectory()) {
       return false;
     }
@@ -156,7 +177,8 @@ final class TreeMerge {
     } else if (changed && !haveSameAttributes(ours, theirs, false)) {
       conflicts.add(path);
     }
-    pending.add(new Versions(path, base, ours, theirs));
+    boolean moved = !sourceIsUnchanged && (at.moved || theirs.arrivedMs() > copiedMs);
+    pending.add(new Versions(path, base, ours, theirs, moved));
     return true;
   }
 
@@ -166,7 +188,8 @@ final class TreeMerge {
   }
 
   private boolean isOurOriginal(Inode base, Inode ours) {
-    return state.history.original(base.id()) == ours.id()
+    return !ours.isDirectory()
+        && state.history.original(base.id()) == ours.id()
         && base.links() == ours.links()
         && base.overwrites() == ours.overwrites()
         && haveSameShape(base, ours)
@@ -198,11 +221,12 @@ final class TreeMerge {
 
   /** Any change or rename of a file sets its ctime. The rest tells apart those within 1 ms. */
   private boolean wasCopiedFrom(Inode base, Inode theirs) {
-    long copiedMs = clone.getSourceMs() == 0 ? clone.getCreatedMs() : clone.getSourceMs();
+
     return base.type() == theirs.type()
         && haveSameAttributes(base, theirs, false)
         && (base.isDirectory()
-            || (theirs.ctimeMs() <= copiedMs
+            ? theirs.arrivedMs() <= copiedMs
+            : (theirs.ctimeMs() <= copiedMs
                 && theirs.id() < clone.getRoot()
                 && base.overwrites() == theirs.overwrites()
                 && haveSameShape(base, theirs)));

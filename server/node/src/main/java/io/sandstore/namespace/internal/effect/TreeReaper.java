@@ -88,6 +88,26 @@ public final class TreeReaper {
     return files;
   }
 
+  /** Returns the heap that the next step takes for rows that snapshots keep. */
+  public long savedBytes(long unusedSinceMs) {
+    SavedWeights saving = new SavedWeights(state);
+    long bytes = 0;
+    int budget = OrphanReaper.WORK_MAX;
+    for (UnnamedTree deleted : due(unusedSinceMs)) {
+      if (budget > 0) {
+        Page page = page(deleted, budget);
+        budget -= page.work;
+        bytes += saving.ofInode(deleted.getRoot());
+        for (TreeWalk.Entry entry : page.entries) {
+          bytes +=
+              saving.ofEntry(entry.key().parent(), entry.name())
+                  + saving.ofInode(entry.inode().id());
+        }
+      }
+    }
+    return bytes;
+  }
+
   /** Does up to {@code work} units of work, and returns the number of trees that are gone. */
   long reap(Names names, long unusedSinceMs, int work) {
     int budget = work;

@@ -359,7 +359,7 @@ public final class TreeSync {
     tree.directories += copy.result.isDirectory() ? 1 : 0;
     if (copy.result.isRegular() && state.extents.copyAll(copy.source, copy.result.id()) > 1) {
       Inode original = tree.inodes.get(state.history.original(copy.source.id()));
-      if (original != null) {
+      if (original != null && !original.has(Inode.CLONED)) {
         tree.inodes.put(original.id(), original.with(Inode.CLONED, true));
       }
     }
