@@ -3,6 +3,8 @@ package io.sandstore.compare;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.NewFile;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
@@ -10,8 +12,11 @@ import io.sandstore.experiment.internal.runner.Run;
 import io.sandstore.experiment.internal.runner.Runner;
 import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.FutureTask;
 import org.jspecify.annotations.NullMarked;
 
@@ -23,12 +28,15 @@ import org.jspecify.annotations.NullMarked;
 final class WorkspaceTimes {
   private static final int FILES_PER_DIRECTORY = 20;
   private static final int FILES_PER_BATCH = 1000;
+  private static final int TURNS = 10;
+  private static final int REWRITES = 50;
   private static final Rounds ROUNDS = new Rounds(0, 3);
 
   private interface Operation {
     void run() throws IOException;
   }
 
+  private final Random random = new Random(1);
   private final SandstoreClient client;
   private final SandstoreClient bystander;
 
@@ -52,6 +60,8 @@ final class WorkspaceTimes {
       client.mkdir("/tree/" + i / FILES_PER_DIRECTORY, 0755);
     }
     write("/tree", files, 1, 1000);
+    client.mkdirs("/ten/0");
+    write("/ten", 10, 1, 1000);
     long term = term();
     Runner runner = new Runner("workspace-speed-" + files, directory);
     runner.run(ROUNDS, files + " files", (_, run) -> measure(files, run));
@@ -64,8 +74,9 @@ final class WorkspaceTimes {
   private void measure(int files, Run run) throws Exception {
     Workspaces workspaces = new Workspaces(client);
     Snapshots snapshots = new Snapshots(client);
+    measureSnapshots(files, run);
     time(run, "clone", () -> workspaces.clone("/tree", "/clone"));
-    time(run, "snapshot", () -> snapshots.create("/tree", "before"));
+    snapshots.create("/tree", "before");
     write("/clone", files, 100, 1001);
     time(
         run,
@@ -76,8 +87,44 @@ final class WorkspaceTimes {
           }
         });
     time(run, "promote", () -> workspaces.promote("/clone"));
+    time(
+        run,
+        "diff against a snapshot",
+        () -> workspaces.diff(Snapshots.path("/tree", "before"), "/tree"));
     time(run, "restore", () -> snapshots.restore("/tree", "before"));
     snapshots.delete("/tree", "before");
+  }
+
+  /** Alternates the two sides of each comparison, since the times are short. */
+  private void measureSnapshots(int files, Run run) throws IOException {
+    Snapshots snapshots = new Snapshots(client);
+    double[] nanos = new double[4];
+    for (int turn = 0; turn < TURNS; turn++) {
+      nanos[0] += nanos(() -> snapshots.create("/ten", "timed"));
+      snapshots.delete("/ten", "timed");
+      nanos[1] += nanos(() -> rewrite(files));
+      nanos[2] += nanos(() -> snapshots.create("/tree", "timed"));
+      nanos[3] += nanos(() -> rewrite(files));
+      snapshots.delete("/tree", "timed");
+    }
+    run.record("snapshot of ten files", "ms", nanos[0] / TURNS / 1e6);
+    run.record("snapshot", "ms", nanos[2] / TURNS / 1e6);
+    run.record("rewrite", "files/s", TURNS * REWRITES * 1e9 / nanos[1]);
+    run.record("rewrite under a snapshot", "files/s", TURNS * REWRITES * 1e9 / nanos[3]);
+  }
+
+  /** Overwrites files all over the tree, each of which a snapshot must then save. */
+  private void rewrite(int files) throws IOException {
+    for (int i = 0; i < REWRITES; i++) {
+      try (SandFile file =
+          client.open(path("/tree", random.nextInt(files)), Set.of(OpenFlag.O_WRONLY), 0)) {
+        file.write(ByteBuffer.allocate(1000));
+      }
+    }
+  }
+
+  private static String path(String top, int file) {
+    return "%s/%d/module-%d.js".formatted(top, file / FILES_PER_DIRECTORY, file);
   }
 
   private long term() throws IOException {
@@ -91,10 +138,7 @@ final class WorkspaceTimes {
     for (int next = 0; next < files; ) {
       BatchWriter batch = new BatchWriter(client);
       for (int i = 0; i < FILES_PER_BATCH && next < files; i++, next += step) {
-        batch.add(
-            NewFile.of(
-                "%s/%d/module-%d.js".formatted(top, next / FILES_PER_DIRECTORY, next),
-                new byte[bytes]));
+        batch.add(NewFile.of(path(top, next), new byte[bytes]));
       }
       batch.commit();
     }
@@ -114,8 +158,12 @@ final class WorkspaceTimes {
   }
 
   private static long millis(Operation operation) throws IOException {
+    return Duration.ofNanos(nanos(operation)).toMillis();
+  }
+
+  private static long nanos(Operation operation) throws IOException {
     long start = System.nanoTime();
     operation.run();
-    return Duration.ofNanos(System.nanoTime() - start).toMillis();
+    return System.nanoTime() - start;
   }
 }

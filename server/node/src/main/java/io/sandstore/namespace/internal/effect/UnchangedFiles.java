@@ -30,7 +30,7 @@ final class UnchangedFiles {
       return _ -> false;
     }
     paired.add(live.id());
-    return id -> isUnchanged(saved, history.original(id));
+    return history.unchangedEntries(saved.id());
   }
 
   private boolean isUnchanged(Inode saved, long live) {

@@ -16,6 +16,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -283,6 +284,22 @@ public final class History {
     return first == null
         ? isUnchanged(original(one), second.number(), Long.MAX_VALUE)
         : isUnchanged(original(one), first.number(), second.number());
+  }
+
+  /**
+   * Returns a test for the inodes that a snapshot's directory, or its live version, has entries
+   * for: true if the inode is in the snapshot and unchanged. It usually takes one lookup.
+   */
+  public LongPredicate unchangedEntries(long directory) {
+    Moment moment = Objects.requireNonNull(moments.of(directory));
+    return id -> {
+      long inode = id < Moments.FIRST_INODE ? id : id - moment.base();
+      Saved.Key from = Saved.Key.of(inode, Saved.Kind.INODE).in(moment.number());
+      var versionOrPin = saved.rows.first(from, Saved.Key.of(inode, Saved.Kind.ENTRY));
+      return inode < moment.number()
+          && (versionOrPin == null
+              || (versionOrPin.getKey().kind() == Saved.Kind.PIN && contains(moment, inode)));
+    };
   }
 
   private boolean isUnchanged(long inode, long from, long to) {
