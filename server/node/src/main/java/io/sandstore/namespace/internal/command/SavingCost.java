@@ -99,7 +99,9 @@ public final class SavingCost {
 
       int extents = state.history.covers(id) ? Table.head(state.extents.of(id), left).size() : 0;
       left -= extents;
-      long saved = EXTENT_BYTES * (extents + state.xattrs.of(id).size());
+      long saved =
+          EXTENT_BYTES * (extents + state.xattrs.of(id).size())
+              + Weights.SAVED_ROW * state.linked.of(id).size();
       bytes += Math.max(0, saved - (inode == null ? 0 : REAPED_FILE_BYTES));
     }
     return bytes;
