@@ -24,7 +24,7 @@ final class AutoSnapshots {
   /** Half of the eight full copies that a quota allows, which leaves space for named snapshots. */
   private static final int PER_DIRECTORY_MAX = 4;
 
-  /** The entries in a directory's automatic snapshots: about 34 MB of each node's heap. */
+  /** Below feature level 11, where snapshots are copies: about 34 MB of each node's heap. */
   private static final int FILES_MAX = 100_000;
 
   private static final int PER_SERVER_MAX = 16;
@@ -208,7 +208,9 @@ final class AutoSnapshots {
   }
 
   private List<Snapshots.Snapshot> automatic(String directory) throws IOException {
-    return cluster.snapshots().list(directory).stream().filter(AutoSnapshots::isAutomatic).toList();
+    return cluster.snapshots().listWithoutSizes(directory).stream()
+        .filter(AutoSnapshots::isAutomatic)
+        .toList();
   }
 
   /** Returns false if the snapshot is gone or belongs to another user. */

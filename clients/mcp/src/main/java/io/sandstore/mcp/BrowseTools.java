@@ -90,8 +90,10 @@ final class BrowseTools {
           Json.object()
               .put("name", snapshot.name())
               .put("created", snapshot.created().toString())
-              .put("files", snapshot.files())
-              .put("bytes", snapshot.bytes());
+              .put("held_bytes", snapshot.heldBytes());
+      if (snapshot.files() > 0) {
+        entry.put("files", snapshot.files()).put("bytes", snapshot.bytes());
+      }
       snapshot.expires().ifPresent(time -> entry.put("expires", time.toString()));
       if (!page.add(entry)) {
         return page.continuedAt(snapshot.name());

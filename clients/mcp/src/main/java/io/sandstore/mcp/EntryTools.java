@@ -113,7 +113,6 @@ final class EntryTools {
 
   /** Counts a tree, and rejects it if a named snapshot would stop its removal halfway. */
   private Survey survey(String top) throws IOException {
-    var _ = cluster.workspaces().version(top); // Rejects a tree that is too large or unreadable.
     long files = 0;
     long bytes = 0;
     List<String> withSnapshots = new ArrayList<>();
@@ -125,7 +124,7 @@ final class EntryTools {
         continue;
       }
       String directory = Cluster.child(top, next.get().path());
-      List<Snapshots.Snapshot> found = cluster.snapshots().list(directory);
+      List<Snapshots.Snapshot> found = cluster.snapshots().listWithoutSizes(directory);
       if (!found.stream().allMatch(AutoSnapshots::isAutomatic)) {
         throw new PosixException(
             Errno.ENOTEMPTY, directory + " has named snapshots: delete them first");

@@ -20,7 +20,7 @@ record Observed(String path, FileStat stat, long overwrites) {
     return path
         + "\0"
         + (stat.isDirectory()
-            ? cluster.workspaces().version(path)
+            ? TreeState.of(cluster, path).text()
             : List.of(stat.inode(), stat.size(), overwrites, stat.mtime()).toString());
   }
 

@@ -48,9 +48,11 @@ final class WorkspaceTools {
         planner.tool(
             "promote",
             "Apply a clone's changes to its source atomically and remove the clone. Fails if the"
-                + " source has changed. Returns a plan first.",
+                + " source has changed, unless merge is set. Returns a plan first.",
             this::promote,
-            clone),
+            clone,
+            Parameter.flag(
+                "merge", "Keep the source's changes to other paths; a conflict changes nothing")),
         planner.tool(
             "discard",
             "Remove a clone with its changes and snapshots. Returns a plan first.",
@@ -78,14 +80,20 @@ final class WorkspaceTools {
           Optional.empty(),
           () -> cluster.snapshots().delete(directory, name));
     }
-    String version = cluster.workspaces().version(directory);
+    TreeState state = TreeState.of(cluster, directory);
+    Attempts.Task restore = () -> cluster.snapshots().restore(directory, name);
+    Attempts.Task checkedRestore =
+        () -> {
+          if (!TreeState.of(cluster, directory).equals(state)) {
+            throw new PosixException(Errno.ESTALE, directory + " has changed since the plan");
+          }
+          restore.run();
+        };
     return new Change.Destructive(
-        identity + version,
+        identity + state.text(),
         () -> preview("Restore " + directory + " to snapshot " + name + ".", directory, path),
         AutoSnapshots.Scope.exactly(directory, name),
-        () ->
-            replaceTree(
-                directory, version, path, () -> cluster.snapshots().restore(directory, name)));
+        () -> replaceTree(directory, path, restore, checkedRestore));
   }
 
   private void createSnapshot(String directory, String name, long ttlSeconds) throws IOException {
@@ -121,20 +129,33 @@ final class WorkspaceTools {
         workspaces.origin(path).orElseThrow(() -> Arguments.invalid(path + " is not a clone"));
     String source = cluster.resolve(origin.source());
     cluster.client().access(source, SandstoreClient.WRITE);
-    if (!workspaces.version(source).equals(origin.sourceVersion())) {
+    boolean merge = arguments.flag("merge");
+    // The cluster checks a source of any size again when it promotes.
+    if (!merge
+        && !origin.sourceVersion().isEmpty()
+        && Attempts.get(() -> workspaces.version(source), Errno.E2BIG)
+            .filter(version -> !version.equals(origin.sourceVersion()))
+            .isPresent()) {
       throw new PosixException(
           Errno.ESTALE,
-          source + " has changed since it was cloned: clone it again and repeat the changes there");
+          source + " has changed since it was cloned: set merge to keep both sides' changes");
     }
-    String version = workspaces.version(path);
-    Attempts.Task promotion = () -> workspaces.promote(path, source, false, Optional.of(version));
+    TreeState state = TreeState.of(cluster, path);
+    Attempts.Task promotion =
+        merge
+            ? () -> workspaces.merge(path, source, state.version())
+            : () -> workspaces.promote(path, source, false, state.version());
     String summary =
-        "Apply the changes to %s, and remove %s with its snapshots.".formatted(source, path);
+        "Apply the changes to %s, and remove %s with its snapshots.%s"
+            .formatted(
+                source,
+                path,
+                merge ? " The list also has paths that only the source changed; those stay." : "");
     return new Change.Destructive(
-        version + snapshotsOf(path),
+        state.text() + snapshotsOf(path),
         () -> preview(summary, source, path),
         AutoSnapshots.Scope.exactly(source, ""),
-        () -> replaceTree(source, origin.sourceVersion(), path, promotion));
+        () -> replaceTree(source, path, promotion, promotion));
   }
 
   private Change discard(Arguments arguments) throws IOException {
@@ -152,14 +173,18 @@ final class WorkspaceTools {
 
   /** Identifies the named snapshots that are removed with a clone. Its version omits them. */
   private String snapshotsOf(String clone) throws IOException {
-    List<Snapshots.Snapshot> all = new ArrayList<>();
+    List<String> all = new ArrayList<>();
     TreeWalker walker = new TreeWalker(cluster, clone, "");
     for (var next = walker.next(); next.isPresent(); next = walker.next()) {
       if (next.get().stat().isDirectory()) {
-        all.addAll(cluster.snapshots().list(Cluster.child(clone, next.get().path())));
+        String directory = Cluster.child(clone, next.get().path());
+        for (Snapshots.Snapshot snapshot : cluster.snapshots().listWithoutSizes(directory)) {
+          if (!AutoSnapshots.isAutomatic(snapshot) && !snapshot.scheduled()) {
+            all.add(Snapshots.path(directory, snapshot.name()) + snapshot.created());
+          }
+        }
       }
     }
-    all.removeIf(AutoSnapshots::isAutomatic);
     return ":" + all.hashCode();
   }
 
@@ -168,11 +193,11 @@ final class WorkspaceTools {
   }
 
   /**
-   * Runs an action, and repeats it without the automatic snapshots that block it in removed
-   * subdirectories.
+   * Runs an action. If automatic snapshots in removed subdirectories block it, deletes them and
+   * runs the retry, which must check again that nothing has changed.
    */
   private void replaceTree(
-      String directory, String version, String replacement, Attempts.Task action)
+      String directory, String replacement, Attempts.Task action, Attempts.Task retry)
       throws IOException {
     if (!Attempts.run(action, Errno.ENOTEMPTY)) {
       TreeWalker walker = new TreeWalker(cluster, directory, "");
@@ -186,10 +211,7 @@ final class WorkspaceTools {
           snapshots.clear(Cluster.child(directory, path));
         }
       }
-      if (!cluster.workspaces().version(directory).equals(version)) {
-        throw new PosixException(Errno.ESTALE, directory + " has changed since the plan");
-      }
-      action.run();
+      retry.run();
     }
   }
 }

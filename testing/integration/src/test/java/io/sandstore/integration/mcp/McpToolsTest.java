@@ -11,6 +11,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.Workspaces;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.mcp.McpService;
 import io.sandstore.mcp.StdioTransport;
@@ -46,7 +47,7 @@ class McpToolsTest {
     TestCluster.await(
         () ->
             client.status().getNodesList().stream()
-                .allMatch(node -> node.getStatus().getFeatureLevel() >= 10));
+                .allMatch(node -> node.getStatus().getFeatureLevel() >= 11));
     Duration hour = Duration.ofHours(1);
     service =
         new McpService(
@@ -162,6 +163,56 @@ class McpToolsTest {
           .hasMessageContaining("only with other line endings")
           .hasMessageContaining("1 CRLF and 2 LF");
     }
+  }
+
+  @Test
+  void secondCloneIsPromotedWithMergeUnlessItConflicts() throws IOException {
+    create("shared/f", "v0");
+    for (String agent : List.of("one", "two", "three")) {
+      call("clone", arguments("source", "shared", "target", agent));
+    }
+    apply("edit", "path", "one/f", "old_text", "v0", "new_text", "v1");
+    create("two/g", "g");
+    apply("edit", "path", "three/f", "old_text", "v0", "new_text", "v3");
+    ObjectNode second = plan("promote", arguments("path", "two").put("merge", true));
+    apply("promote", "path", "one");
+    assertThatThrownBy(() -> plan("promote", arguments("path", "two")))
+        .hasMessageContaining("set merge");
+    call("promote", second);
+    ObjectNode third = plan("promote", arguments("path", "three").put("merge", true));
+    assertThatThrownBy(() -> call("promote", third)).hasMessageContaining("ESTALE");
+    assertThat(text("/work/shared/f") + text("/work/shared/g")).isEqualTo("v1g");
+  }
+
+  @Tag("long")
+  @Test
+  void workspaceTooLargeForAVersionIsReviewedPromotedRestoredAndDiscarded() throws IOException {
+    for (int i = 0; i < 100; i++) {
+      create("large/modules/" + i, "");
+    }
+    for (int i = 0; i < 10; i++) {
+      call("clone", arguments("source", "large/modules", "target", "twin"));
+      call("move", arguments("source", "twin", "target", "large/modules/more" + i));
+    }
+    assertThatThrownBy(() -> new Workspaces(client).version("/work/large"))
+        .hasMessageContaining("100000");
+    call("snapshot", arguments("action", "create", "path", "large", "name", "start"));
+    call("clone", arguments("source", "large", "target", "task"));
+    create("task/new", "new");
+    assertThat(cluster.run("diff", "/work/task").lines()).containsExactly("A new");
+    apply("promote", "path", "task");
+    assertThat(text("/work/large/new")).isEqualTo("new");
+
+    ObjectNode restore = arguments("action", "restore", "path", "large", "name", "start");
+    ObjectNode stale = plan("snapshot", restore.deepCopy());
+    client.truncate("/work/large/modules/more9/0", 1);
+    assertThatThrownBy(() -> call("snapshot", stale)).hasMessageContaining("ESTALE");
+    call("snapshot", plan("snapshot", restore));
+    assertThat(client.readdir("/work/large")).hasSize(1);
+
+    call("clone", arguments("source", "large", "target", "task"));
+    apply("discard", "path", "task");
+    assertThat(new WholeFiles(client).find("/work/task")).isEmpty();
   }
 
   @Test

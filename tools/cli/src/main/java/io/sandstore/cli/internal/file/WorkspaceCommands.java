@@ -7,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
@@ -99,7 +100,9 @@ public final class WorkspaceCommands {
               ? absolute(directories.getFirst())
               : new Workspaces(client).source(now);
       if (directories.size() == 1) {
-        System.err.println("version " + new Workspaces(client).version(now));
+        System.err.println(
+            Attempts.get(() -> "version " + new Workspaces(client).version(now), Errno.E2BIG)
+                .orElse("the clone is too large to have a version"));
       }
       TreeDiff diff = new TreeDiff(client, before, now, "");
       if (json) {
