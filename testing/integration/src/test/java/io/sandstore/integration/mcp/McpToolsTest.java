@@ -185,6 +185,7 @@ class McpToolsTest {
   }
 
   @Tag("long")
+  @Tag("integration")
   @Test
   void workspaceTooLargeForAVersionIsReviewedPromotedRestoredAndDiscarded() throws IOException {
     for (int i = 0; i < 100; i++) {
