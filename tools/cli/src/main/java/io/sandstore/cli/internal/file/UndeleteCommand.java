@@ -148,7 +148,7 @@ public final class UndeleteCommand extends FileCommand {
       }
       if (hasMore) {
         note(
-            "the version before has more: sandstore undelete %s --at %s"
+            "for what only the version before has: sandstore undelete %s --at %s"
                 .formatted(Text.shellWord(live), version.time()));
       }
       return;
