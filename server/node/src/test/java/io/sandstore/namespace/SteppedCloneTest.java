@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Clones that take several commands, compared with those that take one. */
 class SteppedCloneTest {
-  private static final int STEP = 2000;
+  private static final int STEP = 1000;
 
   private final TestTrees trees = new TestTrees();
   private final NamespaceState state = trees.state;
@@ -203,6 +203,18 @@ class SteppedCloneTest {
     assertThat(describe("/home/w")).isEqualTo(describe("/home/single"));
     assertThat(state.tree.unnamed.copiedFiles.live).isEmpty();
     RandomTrees.assertSameOnDisk(trees, directory, restartAt);
+  }
+
+  @Test
+  void longRunsOfAddedAndRemovedNamesDoNotChangeTheCopy() {
+    fill(STEP + 1);
+    apply(cloneOf("/src", "/home/single"));
+    long root = start("/src");
+    for (int i = 0; i < STEP / 2; i++) {
+      trees.ok(put("/src/1-" + i, ""), unlink("/src/" + (STEP / 2 + i)));
+    }
+    complete(root);
+    assertThat(describe("/home/w")).isEqualTo(describe("/home/single"));
   }
 
   @Test

@@ -16,9 +16,12 @@ import io.sandstore.wire.CloneProgress;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
 import io.sandstore.wire.UnnamedTree;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Copies the next part of a clone, for one command. The position has a constant size, because the
@@ -26,13 +29,22 @@ import java.util.Objects;
  */
 final class CloneStep {
   /** A step ends after this many entries, extents and extended attributes. */
-  static final int ROWS_MAX = 2000;
+  private static final int ROWS_MAX = 1000;
+
+  private static final int PAGE = 32;
 
   /** It also ends after this much heap. */
   private static final long BYTES_MAX = 512 << 10;
 
   /** Adds the last file's extended attributes (1.3 MB at most) and extents, and all bindings. */
   static final long HEAP_BYTES_MAX = 3 << 20;
+
+  /**
+   * A page of a directory.
+   *
+   * @param last the name after which the next page starts; null if there is none
+   */
+  private record Listing(Iterator<Map.Entry<Keys.Dentry, Long>> entries, @Nullable String last) {}
 
   private final NamespaceState state;
   private final Tree tree;
@@ -43,6 +55,9 @@ final class CloneStep {
 
   /** The originals of the new directories, by the inode number of their copy. */
   private final Map<Long, Inode> subdirectories = new LinkedHashMap<>();
+
+  /** By original. On disk, a search costs as much as a page. */
+  private final Map<Long, Listing> listings = new HashMap<>();
 
   /** The directory that is being filled. */
   private Inode target;
@@ -101,17 +116,38 @@ final class CloneStep {
         .orElseThrow(() -> new Refused(Errno.ESTALE, Reason.CLONE_SOURCE_DELETED));
   }
 
-  /** A name that the source got after the snapshot counts as a row too, which bounds the step. */
   private void visitNextName() {
     rows++;
     long directory = progress.getDirectory();
-    String name = state.history.nameAfter(tree, directory, progress.getAfter());
-    if (name == null) {
+    Listing listing = listings.computeIfAbsent(directory, this::list);
+    if (listing.entries.hasNext()) {
+      Map.Entry<Keys.Dentry, Long> entry = listing.entries.next();
+      progress.setAfter(entry.getKey().name());
+      copy(tree.inode(entry.getValue()), entry.getKey().name());
+    } else if (listing.last == null) {
       leaveDirectory();
-      return;
+    } else {
+      progress.setAfter(listing.last);
+      listings.remove(directory);
     }
-    progress.setAfter(name);
-    tree.child(directory, name).ifPresent(source -> copy(source, name));
+  }
+
+  /**
+   * Reads the next page of a directory. It ends with a page of the live directory, because a
+   * snapshot's listing steps over all names that were added since.
+   */
+  private Listing list(long directory) {
+    Keys.Dentry after = new Keys.Dentry(directory, progress.getAfter());
+    Keys.Dentry liveAfter = new Keys.Dentry(state.history.original(directory), after.name());
+    var live = Table.head(tree.entriesAfter(liveAfter), PAGE);
+    String last = live.size() < PAGE ? null : live.getLast().getKey().name();
+    Keys.Dentry end =
+        last == null
+            ? Keys.Dentry.start(directory + 1)
+            : new Keys.Dentry(directory, last).successor();
+    var page = Table.head(tree.dentries.range(after.successor(), end), PAGE);
+    rows += 1 + live.size() / 8;
+    return new Listing(page.iterator(), page.size() < PAGE ? last : page.getLast().getKey().name());
   }
 
   private void leaveDirectory() {

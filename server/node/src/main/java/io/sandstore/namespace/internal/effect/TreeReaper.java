@@ -7,7 +7,10 @@ import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.UnnamedTree;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 
@@ -163,9 +166,14 @@ public final class TreeReaper {
     List<TreeWalk.Entry> entries = new ArrayList<>();
     ArrayDeque<Keys.Dentry> entered = new ArrayDeque<>();
     Keys.Dentry after = Keys.Dentry.start(deleted.getDirectory());
+    Map<Long, Iterator<Map.Entry<Keys.Dentry, Long>>> listings = new HashMap<>();
     int work = 0;
     while (work < budget) {
-      var next = tree.entryAfter(after);
+      Keys.Dentry from = after;
+      var rest =
+          listings.computeIfAbsent(
+              from.parent(), _ -> tree.entriesAfter(from).entrySet().iterator());
+      var next = rest.hasNext() ? rest.next() : null;
       Inode inode = tree.inode(next == null ? after.parent() : next.getValue());
       work++;
       if (next != null && inode.isDirectory()) {
