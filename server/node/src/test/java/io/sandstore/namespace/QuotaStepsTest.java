@@ -113,6 +113,26 @@ class QuotaStepsTest {
   }
 
   @Test
+  void restoreBetweenStepsKeepsHardLinks() {
+    trees.ok(mkdir("/q"));
+    fill("/q/a", 0);
+    fill("/q/m", 10);
+    trees.ok(mkdir("/q/z"), mkdir("/q/z/new"), put("/q/a/f", "x"), link("/q/a/f", "/q/z/new/f"));
+    for (int i = 0; i < 10; i++) {
+      trees.ok(put("/q/b" + i, ""));
+    }
+    trees.ok(snapshot("/q", "s"), unlink("/q/a/f"), unlink("/q/z/new/f"), rmdir("/q/z/new"));
+    trees.state.tree.walkLimit = SMALL_STEP;
+    trees.ok(inSteps("/q", 99), ADVANCE);
+    assertThat(trees.inode("/q/a").project()).isNotEqualTo(trees.inode("/q/z").project());
+    trees.state.tree.walkLimit = 100;
+    trees.ok(restore("/q", "s"));
+    assertThat(trees.inode("/q/a/f")).isEqualTo(trees.inode("/q/z/new/f"));
+    finish();
+    assertThat(trees.usage("/q").files()).isEqualTo(27);
+  }
+
+  @Test
   void secondLargeTreeWaitsButASmallOneDoesNot() {
     trees.state.tree.walkLimit = SMALL_STEP;
     fill("/a", 10);

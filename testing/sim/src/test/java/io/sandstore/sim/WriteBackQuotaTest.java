@@ -8,6 +8,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Workspaces;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
@@ -106,6 +107,31 @@ class WriteBackQuotaTest extends WriteBackFixture {
           leaveWritePending();
           growOtherFile(MIB - 1000);
           assertFails(() -> growOtherFile(MIB - 999), Errno.EDQUOT);
+          sync();
+          assertThat(usage().bytes()).isEqualTo(MIB);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"clone", "rename", "restore"})
+  void treeFromElsewhereGetsReservedSpace(String how) throws Exception {
+    run(
+        () -> {
+          String source = how.equals("restore") ? "/d/target" : "/source";
+          other.mkdir(source, 0777);
+          other.mkdir("/d/into", 0777);
+          other.open(source + "/big", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644).close();
+          other.truncate(source + "/big", MIB - 1000);
+          if (how.equals("restore")) {
+            new Snapshots(other).create(source, "s");
+            other.unlink(source + "/big");
+          }
+          leaveWritePending();
+          switch (how) {
+            case "clone" -> new Workspaces(other).clone(source, "/d/into/copy");
+            case "rename" -> other.rename(source, "/d/into/copy");
+            default -> new Snapshots(other).restore(source, "s");
+          }
           sync();
           assertThat(usage().bytes()).isEqualTo(MIB);
         });

@@ -323,7 +323,7 @@ public final class Names {
     namespace.orphans.remove(file.id());
     link(place, named);
     if (file.links() > 0) {
-      new ProjectWalk(namespace).named(place);
+      new ProjectWalk(namespace).named(place.key());
     }
     tree.touch(place.directory().id(), 0, nowMs());
   }

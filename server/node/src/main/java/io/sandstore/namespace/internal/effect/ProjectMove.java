@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.QuotaRecord;
 import java.util.ArrayDeque;
@@ -28,7 +29,7 @@ final class ProjectMove {
   private final QuotaDemand demand;
   private final ProjectWalk walk;
   private final int entriesMax;
-  private final List<Tree.Place> named = new ArrayList<>();
+  private final List<Keys.Dentry> named = new ArrayList<>();
   private final List<Moved> moved = new ArrayList<>();
   private final Map<Long, Nested> nested = new TreeMap<>();
 
@@ -54,7 +55,7 @@ final class ProjectMove {
   /** Adds a rename. EXDEV makes programs such as {@code mv} copy the files instead. */
   ProjectMove rename(Tree.Place from, Tree.Place to) {
     int project = walk.projectOf(to.directory());
-    named.add(to);
+    named.add(to.key());
     if (walk.projectOf(from.directory()) != project) {
       Inode top = from.require();
       if (!addNested(top, project) && !addTree(top, project)) {

@@ -90,10 +90,10 @@ public final class ProjectWalk {
   }
 
   /** Must be called when an existing inode gets a name, which the walk may have passed. */
-  void named(Tree.Place place) {
+  void named(Keys.Dentry name) {
     QuotaMove move = quotas.move();
-    if (move != null && place.directory().project() == move.getTo()) {
-      push(place.directory().id(), place.name(), true);
+    if (move != null && tree.inode(name.parent()).project() == move.getTo()) {
+      push(name.parent(), name.name(), true);
     }
   }
 

@@ -51,11 +51,7 @@ public final class TreeSync {
   private record HardLink(Keys.Dentry name, long inode) {}
 
   /** A source file with hard links. It gets one counterpart in each project. */
-  private record Linked(long source, int project) {
-    Linked(Inode source, Inode target) {
-      this(source.id(), target.project());
-    }
-  }
+  private record Linked(long source, int project) {}
 
   final QuotaDemand demand;
 
@@ -197,7 +193,7 @@ public final class TreeSync {
       Inode source = wanted.entry.inode();
       unchanged
           .keptOriginal(source)
-          .ifPresent(kept -> counterparts.putIfAbsent(new Linked(source, kept), kept));
+          .ifPresent(kept -> counterparts.putIfAbsent(linked(source, kept), kept));
       plan(wanted.entry, wanted.directory, wanted.present);
     }
   }
@@ -236,7 +232,7 @@ public final class TreeSync {
       requireAdd(directory, wanted.name());
       reserve(saving.ofEntry(directory.id(), wanted.name()));
     }
-    Inode counterpart = source.links() > 1 ? counterparts.get(new Linked(source, directory)) : null;
+    Inode counterpart = source.links() > 1 ? counterparts.get(linked(source, directory)) : null;
     if (counterpart == null) {
       copy(source, directory, wanted.name(), present == null ? null : present.inode());
     } else {
@@ -277,7 +273,7 @@ public final class TreeSync {
 
   /** Returns true if the present file can stand for the source, including its hard links. */
   private boolean keeps(Inode source, Inode present) {
-    Inode counterpart = counterparts.get(new Linked(source, present));
+    Inode counterpart = counterparts.get(linked(source, present));
     if (counterpart != null) {
       return counterpart.id() == present.id();
     }
@@ -289,7 +285,7 @@ public final class TreeSync {
             && rules.haveSameAttributes(state.xattrs, source, present)
             && state.extents.areEqual(source.id(), present.id());
     if (same && source.links() > 1) {
-      counterparts.put(new Linked(source, present), present);
+      counterparts.put(linked(source, present), present);
     }
     return same;
   }
@@ -307,7 +303,9 @@ public final class TreeSync {
                 firstInode + copies.size(),
                 source.isDirectory() ? source.links() : 1,
                 directory.id())
-            .tagged(frozen ? Inode.SNAPSHOT : Inode.CLONED, directory.project());
+            .tagged(
+                frozen ? Inode.SNAPSHOT : Inode.CLONED,
+                frozen ? directory.project() : new ProjectWalk(state).projectOf(directory));
     result = Arrivals.record(state, result);
     if (source.isDirectory()) {
       result = rebinding.bind(source, result, name);
@@ -320,8 +318,12 @@ public final class TreeSync {
     if (source.isDirectory()) {
       pending.add(new Pending(name, source, result));
     } else if (source.links() > 1) {
-      counterparts.put(new Linked(source, result), result);
+      counterparts.put(linked(source, result), result);
     }
+  }
+
+  private Linked linked(Inode source, Inode target) {
+    return new Linked(source.id(), new ProjectWalk(state).projectOf(target));
   }
 
   /** Counts heap that the command will take. */
@@ -380,6 +382,7 @@ public final class TreeSync {
     Inode linked = file.withLinks(file.links() + 1, dated ? state.time.dateMs() : file.ctimeMs());
     tree.inodes.put(file.id(), Arrivals.record(state, linked));
     link(link.name, file);
+    new ProjectWalk(state).named(link.name);
   }
 
   /** Watchers see only the top of each new tree appear, as in a rename. */
