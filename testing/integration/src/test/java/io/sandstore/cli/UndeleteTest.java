@@ -191,6 +191,44 @@ class UndeleteTest {
   }
 
   @Test
+  void patchShowsTextAndNamesOtherFiles() throws IOException {
+    write("/patch/text", "one\n");
+    write("/patch/gone", "bye\n");
+    ok("snapshot create /patch s");
+    write("/patch/text", "two\n");
+    write("/patch/binary", "\0");
+    client.unlink("/patch/gone");
+    client.symlink("text", "/patch/link");
+    for (int extra : List.of(0, 1)) {
+      write("/patch/size" + extra, "");
+      client.truncate("/patch/size" + extra, (1 << 20) + extra);
+    }
+    assertThat(ok("diff --patch /patch/.snapshots/s /patch").out())
+        .endsWith(
+            """
+            A binary
+            Binary file binary differs
+            D gone
+            --- a/gone
+            +++ /dev/null
+            @@ -1,1 +0,0 @@
+            -bye
+            A link
+            New link link -> text
+            A size0
+            Binary file size0 differs
+            A size1
+            File size1 is not shown: larger than 1 MiB
+            M text
+            --- a/text
+            +++ b/text
+            @@ -1,1 +1,1 @@
+            -one
+            +two
+            """);
+  }
+
+  @Test
   void scheduleAboveACacheWarns() throws IOException {
     client.mkdirs("/warm/cache");
     client.xattrs("/warm/cache").set("user.sandstore.cache", new byte[0]);

@@ -92,8 +92,16 @@ public final class WorkspaceCommands {
         description = "list the attributes that differ below each path")
     boolean verbose;
 
+    @Option(
+        names = {"-p", "--patch"},
+        description = "also show the contents of text files up to 1 MiB, as a unified diff")
+    boolean patch;
+
     @Override
     protected void run(SandstoreClient client) throws IOException {
+      if (patch && json) {
+        throw new IllegalArgumentException("--patch and --json cannot be combined");
+      }
       String now = absolute(directories.getLast());
       String before =
           directories.size() == 2
@@ -109,11 +117,24 @@ public final class WorkspaceCommands {
         printJson(diff);
         return;
       }
+      if (patch) {
+        printPatches(diff, new Patches(client, before, now));
+        return;
+      }
       while (diff.hasMore()) {
         System.out.print(
             diff.nextPage().stream()
                 .map(entry -> line(entry) + details(diff.attributes(entry)))
                 .collect(Collectors.joining()));
+      }
+    }
+
+    private void printPatches(TreeDiff diff, Patches patches) throws IOException {
+      while (diff.hasMore()) {
+        for (TreeDiff.Entry entry : diff.nextPage()) {
+          System.out.print(line(entry) + details(diff.attributes(entry)));
+          patches.print(entry);
+        }
       }
     }
 

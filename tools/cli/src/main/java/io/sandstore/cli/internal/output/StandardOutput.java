@@ -6,11 +6,16 @@ import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Standard output that remembers why it failed, which a {@link PrintStream} does not tell. */
 public final class StandardOutput extends FilterOutputStream {
+
+  private static final int TYPE_MASK = 0170000;
+  private static final int CHARACTER_DEVICE = 0020000;
 
   private volatile @Nullable IOException failure;
 
@@ -24,6 +29,19 @@ public final class StandardOutput extends FilterOutputStream {
     System.setOut(new EscapingPrintStream(output, System.out.charset()));
     System.setErr(new EscapingPrintStream(System.err, System.err.charset()));
     return output;
+  }
+
+  /**
+   * Returns false only if the output is known to go to a file, pipe or socket. {@link
+   * System#console} cannot tell this, because it also depends on standard input.
+   */
+  public static boolean mayBeTerminal() {
+    try {
+      int mode = (Integer) Files.getAttribute(Path.of("/dev/stdout"), "unix:mode");
+      return (mode & TYPE_MASK) == CHARACTER_DEVICE;
+    } catch (IOException | UnsupportedOperationException unknown) {
+      return true;
+    }
   }
 
   /** The first failure so far, with all that was printed sent on its way. */

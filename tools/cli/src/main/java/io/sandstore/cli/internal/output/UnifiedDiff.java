@@ -1,0 +1,89 @@
+package io.sandstore.cli.internal.output;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.github.difflib.DiffUtils;
+import com.github.difflib.UnifiedDiffUtils;
+import com.github.difflib.algorithm.DiffAlgorithmListener;
+import com.github.difflib.patch.ChangeDelta;
+import com.github.difflib.patch.Chunk;
+import com.github.difflib.patch.Patch;
+import io.sandstore.text.Escapes;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+
+/** Formats the difference of two texts as {@code patch} and {@code git apply} read it. */
+public final class UnifiedDiff {
+  private static final int CONTEXT_LINES = 3;
+
+  /** The search is quadratic in the added and removed lines. Beyond this, all are replaced. */
+  static final int EDITS_MAX = 4000;
+
+  private UnifiedDiff() {}
+
+  /** Returns "" for equal texts. An empty name stands for a file that does not exist. */
+  public static String of(
+      Optional<String> oldName, String oldText, Optional<String> newName, String newText) {
+    List<String> before = lines(oldText);
+    List<String> after = lines(newText);
+    List<String> output =
+        UnifiedDiffUtils.generateUnifiedDiff(
+            header(oldName), header(newName), before, patch(before, after), CONTEXT_LINES);
+    StringBuilder text = new StringBuilder();
+    for (int i = 0; i < output.size(); i++) {
+      String line = output.get(i);
+      if (i < 2 || line.startsWith("@@")) {
+        // The library numbers an empty file from 1, and patch(1) from 0.
+        text.append(i < 2 ? line : line.replaceAll("([-+])1,0 ", "$10,0 ")).append('\n');
+      } else {
+        text.append(line).append(line.endsWith("\n") ? "" : "\n\\ No newline at end of file\n");
+      }
+    }
+    return text.toString();
+  }
+
+  /** Lines keep their ends, so that a change of those is a difference. */
+  private static List<String> lines(String text) {
+    return text.isEmpty() ? List.of() : List.of(text.split("(?<=\n)"));
+  }
+
+  private static Patch<String> patch(List<String> before, List<String> after) {
+    try {
+      return DiffUtils.diff(before, after, new EditLimit());
+    } catch (CancellationException tooDifferent) {
+      Patch<String> whole = new Patch<>();
+      whole.addDelta(new ChangeDelta<>(new Chunk<>(0, before), new Chunk<>(0, after)));
+      return whole;
+    }
+  }
+
+  private static final class EditLimit implements DiffAlgorithmListener {
+    @Override
+    public void diffStart() {}
+
+    @Override
+    public void diffStep(int edits, int max) {
+      if (edits > EDITS_MAX) {
+        throw new CancellationException();
+      }
+    }
+
+    @Override
+    public void diffEnd() {}
+  }
+
+  /** Quotes an unusual name as C and git do, so that it cannot pass for lines of the patch. */
+  private static String header(Optional<String> file) {
+    String name = file.orElse("/dev/null");
+    if (Escapes.value(name).equals(name) && !name.matches(".*[ \"\\\\].*")) {
+      return name;
+    }
+    StringBuilder quoted = new StringBuilder("\"");
+    for (byte each : name.getBytes(UTF_8)) {
+      boolean plain = each >= ' ' && each <= '~' && each != '"' && each != '\\';
+      quoted.append(plain ? Character.toString(each) : "\\%03o".formatted(each & 0xff));
+    }
+    return quoted.append('"').toString();
+  }
+}
