@@ -138,7 +138,7 @@ public final class Schedules {
     if (areSupported()) {
       Attempts.run(() -> remove(location, 0), Errno.ENOENT);
     }
-    for (Snapshots.Snapshot snapshot : new Snapshots(client).listWithoutSizes(directory)) {
+    for (Snapshots.Details snapshot : new Snapshots(client).listWithoutSizes(directory)) {
       if (snapshot.scheduled()) {
         var op = DeleteSnapshot.newBuilder().setDirectory(location).setName(snapshot.name());
         Attempts.run(

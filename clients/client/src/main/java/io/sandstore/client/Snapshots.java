@@ -44,10 +44,22 @@ public final class Snapshots {
    * @param creator the uid that created it
    * @param files the number of files and directories, including the top one; 0, like the bytes,
    *     above 100,000 and for a scheduled snapshot
+   */
+  public record Snapshot(
+      String name,
+      Instant created,
+      Optional<Instant> expires,
+      int creator,
+      long bytes,
+      long files) {}
+
+  /**
+   * Describes a snapshot as {@link Snapshot} does, and the space that it holds.
+   *
    * @param heldBytes the data that was deleted or overwritten since, and is kept for this snapshot
    * @param scheduled one of the {@link Schedules} took it
    */
-  public record Snapshot(
+  public record Details(
       String name,
       Instant created,
       Optional<Instant> expires,
@@ -56,14 +68,8 @@ public final class Snapshots {
       long files,
       long heldBytes,
       boolean scheduled) {
-    public Snapshot(
-        String name,
-        Instant created,
-        Optional<Instant> expires,
-        int creator,
-        long bytes,
-        long files) {
-      this(name, created, expires, creator, bytes, files, 0, false);
+    private Snapshot summary() {
+      return new Snapshot(name, created, expires, creator, bytes, files);
     }
   }
 
@@ -117,29 +123,34 @@ public final class Snapshots {
 
   /** Returns the snapshots of a directory, oldest first. */
   public List<Snapshot> list(String directory) throws IOException {
+    return details(directory).stream().map(Details::summary).toList();
+  }
+
+  /** As {@link #list}, with the space that each snapshot holds. */
+  public List<Details> details(String directory) throws IOException {
     return list(ListSnapshots.newBuilder().setDirectory(location(directory)));
   }
 
-  /** As {@link #list}, but faster, because {@code bytes} and {@code files} may be 0. */
-  public List<Snapshot> listWithoutSizes(String directory) throws IOException {
+  /** As {@link #details}, but faster, because {@code bytes} and {@code files} may be 0. */
+  public List<Details> listWithoutSizes(String directory) throws IOException {
     return list(ListSnapshots.newBuilder().setDirectory(location(directory)).setWithoutSizes(true));
   }
 
   /** As {@link #listWithoutSizes(String)}, for an open directory. */
-  public List<Snapshot> listWithoutSizes(SandDirectory directory) throws IOException {
+  public List<Details> listWithoutSizes(SandDirectory directory) throws IOException {
     return list(
         ListSnapshots.newBuilder().setDirectory(location(directory.inode())).setWithoutSizes(true));
   }
 
-  private List<Snapshot> list(ListSnapshots.Builder op) throws IOException {
-    List<Snapshot> all = new ArrayList<>();
+  private List<Details> list(ListSnapshots.Builder op) throws IOException {
+    List<Details> all = new ArrayList<>();
     Answer page;
     do {
       op.setAfter(all.isEmpty() ? "" : all.getLast().name());
       page = metadata.query(Query.newBuilder().setListSnapshots(op));
       page.getTreesList().forEach(tree -> all.add(describe(tree)));
     } while (page.getMore());
-    all.sort(Comparator.comparing(Snapshot::created));
+    all.sort(Comparator.comparing(Details::created));
     return all;
   }
 
@@ -150,11 +161,11 @@ public final class Snapshots {
     return metadata.query(Query.newBuilder().setListSnapshots(op)).getTreesCount() > 0;
   }
 
-  private static Snapshot describe(TreeRecord tree) {
+  private static Details describe(TreeRecord tree) {
     Instant created = Instant.ofEpochMilli(tree.getCreatedMs());
     Optional<Instant> expires =
         tree.getTtlMs() == 0 ? Optional.empty() : Optional.of(created.plusMillis(tree.getTtlMs()));
-    return new Snapshot(
+    return new Details(
         tree.getName(),
         created,
         expires,

@@ -124,8 +124,8 @@ final class VolumeStore {
     ArrayDeque<SandDirectory> pending = new ArrayDeque<>(List.of(client.openDirectory(path)));
     while (!pending.isEmpty()) {
       SandDirectory directory = pending.removeLast();
-      List<Snapshots.Snapshot> snapshots = new Snapshots(client).listWithoutSizes(directory);
-      if (!snapshots.stream().allMatch(Snapshots.Snapshot::scheduled)) {
+      List<Snapshots.Details> snapshots = new Snapshots(client).listWithoutSizes(directory);
+      if (!snapshots.stream().allMatch(Snapshots.Details::scheduled)) {
         throw Errors.of(
             Code.FAILED_PRECONDITION,
             "cannot delete %s: remove the snapshots in it with 'sandstore snapshot delete'",

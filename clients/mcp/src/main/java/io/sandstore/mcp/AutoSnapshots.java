@@ -63,7 +63,7 @@ final class AutoSnapshots {
     this.ttl = ttl;
   }
 
-  static boolean isAutomatic(Snapshots.Snapshot snapshot) {
+  static boolean isAutomatic(Snapshots.Details snapshot) {
     return snapshot.name().startsWith(PREFIX) && snapshot.expires().isPresent();
   }
 
@@ -184,7 +184,7 @@ final class AutoSnapshots {
     try {
       int count = 0;
       long files = 0;
-      for (Snapshots.Snapshot snapshot : automatic(newest.directory()).reversed()) {
+      for (Snapshots.Details snapshot : automatic(newest.directory()).reversed()) {
         count++;
         files += snapshot.files();
         if ((count > PER_DIRECTORY_MAX || files > FILES_MAX)
@@ -202,12 +202,12 @@ final class AutoSnapshots {
 
   /** Deletes the automatic snapshots of a directory that is about to be removed. */
   void clear(String directory) throws IOException {
-    for (Snapshots.Snapshot snapshot : automatic(directory)) {
+    for (Snapshots.Details snapshot : automatic(directory)) {
       delete(new Taken(directory, snapshot.name()));
     }
   }
 
-  private List<Snapshots.Snapshot> automatic(String directory) throws IOException {
+  private List<Snapshots.Details> automatic(String directory) throws IOException {
     return cluster.snapshots().listWithoutSizes(directory).stream()
         .filter(AutoSnapshots::isAutomatic)
         .toList();

@@ -79,13 +79,13 @@ final class BrowseTools {
   }
 
   private ObjectNode snapshots(Arguments arguments) throws IOException {
-    TreeMap<String, Snapshots.Snapshot> byName = new TreeMap<>();
+    TreeMap<String, Snapshots.Details> byName = new TreeMap<>();
     cluster
         .snapshots()
-        .list(cluster.resolve(arguments.text("path")))
+        .details(cluster.resolve(arguments.text("path")))
         .forEach(snapshot -> byName.put(snapshot.name(), snapshot));
     Page page = new Page(arguments);
-    for (Snapshots.Snapshot snapshot : byName.tailMap(Page.position(arguments)).values()) {
+    for (Snapshots.Details snapshot : byName.tailMap(Page.position(arguments)).values()) {
       ObjectNode entry =
           Json.object()
               .put("name", snapshot.name())

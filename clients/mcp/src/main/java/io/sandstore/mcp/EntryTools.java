@@ -124,7 +124,7 @@ final class EntryTools {
         continue;
       }
       String directory = Cluster.child(top, next.get().path());
-      List<Snapshots.Snapshot> found = cluster.snapshots().listWithoutSizes(directory);
+      List<Snapshots.Details> found = cluster.snapshots().listWithoutSizes(directory);
       if (!found.stream().allMatch(AutoSnapshots::isAutomatic)) {
         throw new PosixException(
             Errno.ENOTEMPTY, directory + " has named snapshots: delete them first");

@@ -178,7 +178,7 @@ final class WorkspaceTools {
     for (var next = walker.next(); next.isPresent(); next = walker.next()) {
       if (next.get().stat().isDirectory()) {
         String directory = Cluster.child(clone, next.get().path());
-        for (Snapshots.Snapshot snapshot : cluster.snapshots().listWithoutSizes(directory)) {
+        for (Snapshots.Details snapshot : cluster.snapshots().listWithoutSizes(directory)) {
           if (!AutoSnapshots.isAutomatic(snapshot) && !snapshot.scheduled()) {
             all.add(Snapshots.path(directory, snapshot.name()) + snapshot.created());
           }

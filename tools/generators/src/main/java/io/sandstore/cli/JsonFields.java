@@ -104,6 +104,9 @@ final class JsonFields {
     cluster.run("quota", "set", "--user", "ann", "--max-files", "1000");
     cluster.run("touch", "/clone/new");
     add("snapshot list", cluster.run("snapshot", "list", "--json", "/synced"));
+    cluster.run("snapshot", "schedule", "/synced", "--every", "1h", "--keep", "1h");
+    add("snapshot schedule", cluster.run("snapshot", "schedule", "--json", "/synced"));
+    add("history", cluster.run("history", "--json", "/synced/file"));
     add("diff", cluster.run("diff", "--json", "/clone"));
     add("quota show", cluster.run("quota", "show", "--json", "/clone"));
     add("quota list", cluster.run("quota", "list", "--json"));

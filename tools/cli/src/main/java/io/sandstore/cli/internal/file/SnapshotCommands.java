@@ -76,13 +76,13 @@ public final class SnapshotCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      List<Snapshots.Snapshot> all = new Snapshots(client).list(absolute(directory));
+      List<Snapshots.Details> all = new Snapshots(client).details(absolute(directory));
       if (json) {
         Output.json(all.stream().map(Show::fields).toList());
         return;
       }
       row("CREATED", "EXPIRES", "SIZE", "FILES", "HELD", "NAME");
-      for (Snapshots.Snapshot each : all) {
+      for (Snapshots.Details each : all) {
         row(
             time(each.created()),
             each.expires().map(Show::time).orElse("never"),
@@ -101,7 +101,7 @@ public final class SnapshotCommands {
       return time.truncatedTo(ChronoUnit.SECONDS).toString();
     }
 
-    private static Map<String, Object> fields(Snapshots.Snapshot snapshot) {
+    private static Map<String, Object> fields(Snapshots.Details snapshot) {
       Map<String, Object> fields = new LinkedHashMap<>();
       fields.put("name", snapshot.name());
       fields.put("created_ms", snapshot.created().toEpochMilli());

@@ -33,7 +33,7 @@ record Version(Instant time, String path, FileStat stat) {
     List<Version> versions = new ArrayList<>();
     for (String top = path; ; top = parent(top)) {
       String below = path.substring(top.length()).replaceFirst("^/", "");
-      for (Snapshots.Snapshot snapshot : snapshots(client, top)) {
+      for (Snapshots.Details snapshot : snapshots(client, top)) {
         String inSnapshot = ClusterFiles.join(Snapshots.path(top, snapshot.name()), below);
         find(client, inSnapshot)
             .filter(stat -> stat.inode() != live) // A symbolic link led out of the snapshot.
@@ -46,7 +46,7 @@ record Version(Instant time, String path, FileStat stat) {
     }
   }
 
-  private static List<Snapshots.Snapshot> snapshots(SandstoreClient client, String directory)
+  private static List<Snapshots.Details> snapshots(SandstoreClient client, String directory)
       throws IOException {
     return Attempts.get(() -> new Snapshots(client).listWithoutSizes(directory), UNREACHABLE)
         .orElse(List.of());
