@@ -39,7 +39,7 @@ public final class Workspaces {
    * @param source the path of the cloned directory; for a snapshot, of the directory it was taken
    *     of
    * @param sourceVersion the {@link #version} of that directory; empty if it was too large to have
-   *     one, or was a snapshot of more than 1,000 entries that is deleted
+   *     one
    * @param files the number of files and directories, including the top one
    */
   public record Origin(

@@ -218,6 +218,36 @@ class SteppedCloneTest {
   }
 
   @Test
+  void cloneOfADeletedSnapshotIsPromoted() {
+    fill(STEP + 1);
+    trees.ok(snapshot("/src", "s"));
+    assertThat(apply(inSteps("/src/.snapshots", "/home/all")).hasAttributes()).isTrue();
+    complete(start("/src/.snapshots/s"));
+    trees.ok(deleteSnapshot("/src", "s"), promote("/home/w", "/src", false));
+  }
+
+  @Test
+  void removingTheSourceSavesNoRowsForItsClone() {
+    fill(STEP + 1);
+    trees.ok(cloneOf("/src", "/other"));
+    complete(start("/other"));
+    trees.ok(discard("/other"));
+    trees.reap();
+    assertThat(state.history.saved.rows.size()).isZero();
+  }
+
+  @Test
+  void unfinishedClonesOfAUserAreLimited() {
+    fill(STEP + 1);
+    caller = command -> as(7, command);
+    for (int i = 0; i < 64; i++) {
+      start("/src");
+    }
+    trees.fails(Errno.EMLINK, as(7, inSteps("/src", "/home/w")));
+    trees.ok(as(8, inSteps("/src", "/home/w")));
+  }
+
+  @Test
   void onlyATreeAboveTheThresholdTakesSteps() {
     fill(STEP);
     assertThat(apply(inSteps("/src", "/home/small")).hasAttributes()).isTrue();
@@ -249,6 +279,7 @@ class SteppedCloneTest {
     assertThat(state.extents.runs.size()).isLessThan(16_384 + STEP);
     complete(root);
     assertThat(state.extents.areEqual(file, trees.inode("/home/w/f").id())).isTrue();
+    assertThat(trees.inode("/src/f").has(Inode.CLONED)).isTrue();
   }
 
   @Test
@@ -312,7 +343,7 @@ class SteppedCloneTest {
         Errno.ESTALE,
         as(8, step(root)),
         command("mkdir { location { base: %d path: 'x' } }", root));
-    trees.fails(Errno.EACCES, as("ann", command("write { inode: %d inline_data: 'x' }", file)));
+    trees.fails(Errno.ESTALE, as(7, command("write { inode: %d inline_data: 'x' }", file)));
     trees.ok(snapshot("/", "meanwhile"));
     complete(root);
     assertThat(trees.diff("/.snapshots/meanwhile/src", "/src")).isEmpty();

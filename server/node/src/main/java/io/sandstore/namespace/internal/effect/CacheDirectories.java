@@ -45,6 +45,7 @@ public final class CacheDirectories {
         && directory.isDirectory()
         && !directory.has(Inode.EXEMPT)
         && state.tree.isEmpty(directory)
+        && !state.tree.unnamed.includes(directory)
         && rules.inDirectory(directory.id()).evictable()
         && rules.inDirectory(directory.parent()).evictable()
         && (new ObjectRules(state).isImplicit(directory) || isPlain(directory))

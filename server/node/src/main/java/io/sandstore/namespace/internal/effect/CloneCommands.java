@@ -44,7 +44,9 @@ public final class CloneCommands {
     if (op.hasUid() && !state.caller.isRoot()) {
       throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_CLONE_OWNER);
     }
-    if (!op.getInSteps() || !state.level.includes(FeatureLevel.RELEASE_0_4)) {
+    if (!op.getInSteps()
+        || !state.level.includes(FeatureLevel.RELEASE_0_4)
+        || holdsSnapshots(source)) {
       return copy(op, source, place, heapBytesMax);
     }
     if (TreeWalk.count(tree, source, AT_ONCE_ENTRIES_MAX) <= AT_ONCE_ENTRIES_MAX) {
@@ -59,6 +61,12 @@ public final class CloneCommands {
     }
     return new SteppedClones(state, names)
         .start(op, source, place.directory(), origin(source, op.getSource()), heapBytesMax);
+  }
+
+  /** A {@code .snapshots} directory is read-only but changes, so it cannot be copied in steps. */
+  private boolean holdsSnapshots(Inode directory) {
+    Inode parent = tree.inodes.get(directory.parent());
+    return parent != null && tree.snapshotsOf(parent).filter(directory::equals).isPresent();
   }
 
   static CopyRules rules(CloneTree op, Access caller) {

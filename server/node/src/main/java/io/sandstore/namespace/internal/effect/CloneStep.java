@@ -246,9 +246,22 @@ final class CloneStep {
       state.blocks.reference(extent.getValue().block());
       state.extents.runs.put(new Keys.Offset(copy, extent.getKey().offset()), extent.getValue());
     }
+    if (from == 0 && (page.size() > 1 || page.size() == atMost)) {
+      markShared(source);
+    }
     rows += page.size();
     heapBytes += (long) Weights.EXTENT * page.size();
     progress.setOffset(page.size() < atMost ? 0 : page.getLast().getKey().offset() + 1);
+  }
+
+  /** Keeps the merger from duplicating the data of an original that has not changed since. */
+  private void markShared(Inode source) {
+    long id = state.history.original(source.id());
+    Inode live = progress.getSnapshot() == 0 ? null : tree.inodes.get(id);
+    if (live != null && !live.has(Inode.CLONED) && state.history.areSame(source.id(), id)) {
+      tree.inodes.put(id, live.with(Inode.CLONED, true));
+      heapBytes += Weights.inode(0L, live);
+    }
   }
 
   private void recordBindings() {

@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -10,6 +11,7 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -67,6 +69,7 @@ public final class SnapshotDirectories {
     tree.dentries.remove(new Keys.Dentry(hidden, snapshot.getName()));
     tree.touch(hidden, -1, nowMs);
     if (snapshot.getInodes() != 0) {
+      storeVersionInClones(root);
       state.history.delete(root.id());
     } else {
       tree.inodes.put(root.id(), root.movedTo(Inode.ROOT, nowMs).withLinks(0, nowMs));
@@ -77,6 +80,22 @@ public final class SnapshotDirectories {
       tree.dentries.remove(new Keys.Dentry(snapshot.getSource(), Tree.SNAPSHOTS));
       state.remove(hidden);
       tree.directories--;
+    }
+  }
+
+  /** A clone that was copied in steps needs its source's version once the snapshot is gone. */
+  private void storeVersionInClones(Inode snapshot) {
+    List<TreeRecord> clones =
+        state.copies.live.values().stream()
+            .filter(
+                copy -> copy.getBase() == snapshot.id() && copy.getFiles() - 1 <= tree.walkLimit)
+            .toList();
+    if (!clones.isEmpty()) {
+      ByteString version = TreeVersion.of(state, snapshot, Access.unchecked());
+      for (TreeRecord clone : clones) {
+        state.copies.put(
+            clone.getRoot(), clone.toBuilder().clearBase().setSourceVersion(version).build());
+      }
     }
   }
 }

@@ -27,6 +27,9 @@ public record SteppedClones(NamespaceState state, Names names) {
   /** The most heap that one step takes. */
   public static final long STEP_HEAP_BYTES = CloneStep.HEAP_BYTES_MAX;
 
+  /** Each unfinished clone holds a snapshot, which counts toward no quota. */
+  private static final int PER_USER_MAX = 64;
+
   /**
    * Creates the top directory, and returns its inode number as the outcome's value.
    *
@@ -53,6 +56,7 @@ public record SteppedClones(NamespaceState state, Names names) {
     if (heapBytes > heapBytesMax) {
       throw new Refused(Errno.E2BIG, Reason.TREE_TOO_LARGE, heapBytesMax);
     }
+    requireFewUnfinished(record.getCreator());
     state.requireQuota(null, draft);
     CloneBases bases = new CloneBases(state);
     bases.requireRoom(parent);
@@ -90,6 +94,16 @@ public record SteppedClones(NamespaceState state, Names names) {
             .setClone(progress)
             .build());
     return Outcomes.value(top.id());
+  }
+
+  private void requireFewUnfinished(int uid) {
+    long unfinished =
+        state.tree.unnamed.records.live.values().stream()
+            .filter(each -> each.hasClone() && each.getClone().getRecord().getCreator() == uid)
+            .count();
+    if (unfinished >= PER_USER_MAX && !state.caller.isRoot()) {
+      throw new Refused(Errno.EMLINK, Reason.TOO_MANY_CLONES, PER_USER_MAX);
+    }
   }
 
   private void store(UnnamedTree clone) {

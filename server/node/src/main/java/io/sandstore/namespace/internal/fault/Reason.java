@@ -202,6 +202,7 @@ public enum Reason {
   TIME_OUT_OF_RANGE(138, "the timestamp is out of range"),
   TOO_MANY_ACCOUNTS(139, "too many accounts: the limit is {}; revoke unused ones"),
   TOO_MANY_CLIENT_LOCKS(140, "too many locks for this client: the limit is {}"),
+  TOO_MANY_CLONES(195, "too many large clones in progress: the limit is {} per user"),
   TOO_MANY_ENTRIES(141, "the tree has more than {} entries: work on its subdirectories separately"),
   TOO_MANY_FILE_LOCKS(142, "too many locks on this file: the limit is {}"),
   TOO_MANY_GRANTS(143, "too many trees: the limit is {}"),

@@ -134,8 +134,16 @@ public final class NamespaceState {
     locks.removeFile(inode);
   }
 
-  /** Makes a clone an ordinary directory, and deletes its hidden snapshots. */
+  /** Deletes a directory's clone record, and the hidden snapshots that only serve promotions. */
   public void forgetCopy(long inode) {
+    if (history.moments.newest() != 0) {
+      history
+          .moments
+          .takenOf(inode)
+          .filter(moment -> !moment.keepsData())
+          .toList()
+          .forEach(base -> history.deleteHidden(base.root()));
+    }
     TreeRecord copy = copies.remove(inode);
     if (copy != null) {
       history.deleteHidden(copy.getBase());

@@ -280,7 +280,7 @@ public final class Tree {
   /** An inode that a client has open. */
   public Inode open(long id) {
     Inode inode = inodes.get(id);
-    if (inode == null || unnamed.includes(inode)) {
+    if (inode == null || unnamed.includes(inode) || unnamed.isBeingCloned(inode)) {
       throw new Refused(Errno.ESTALE, Reason.FILE_REMOVED);
     }
     return inode;

@@ -41,6 +41,11 @@ public final class UnnamedTrees {
     return inode.isDirectory() && around(inode.id()).isPresent();
   }
 
+  /** Returns true for a file of a clone that has no name yet. */
+  boolean isBeingCloned(Inode file) {
+    return around(file.parent()).filter(UnnamedTree::hasClone).isPresent();
+  }
+
   /** Returns the tree that is being deleted and includes a directory. */
   public Optional<UnnamedTree> deletedAround(long directory) {
     return around(directory).filter(found -> !found.hasClone());
