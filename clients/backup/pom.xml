@@ -8,5 +8,6 @@
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>com.google.crypto.tink</groupId><artifactId>tink</artifactId></dependency>
   </dependencies>
 </project>

@@ -53,6 +53,7 @@ final class BackupRun {
     String name = Catalog.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
     try (BackupSource source = new BackupSource(client, path, warnings::add)) {
       source.capture(name, settings.large(), accounts.directories());
+      EncryptedPlace.requireNoKeyNeeded(place);
       tree.setClusterId(client.clusterId())
           .setSource(path)
           .setTimeMs(time.toEpochMilli())

@@ -28,6 +28,9 @@ final class Catalog {
     this.trees = BackupFiles.list(place, BackupFiles.TREES);
     spares.keySet().forEach(file -> names.add(nameOf(file)));
     trees.keySet().forEach(file -> names.add(nameOf(file)));
+    if (names.isEmpty()) {
+      EncryptedPlace.requireNoKeyNeeded(place);
+    }
   }
 
   static String nameOf(String file) {

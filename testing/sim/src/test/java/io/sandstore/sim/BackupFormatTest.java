@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import static io.sandstore.sim.BackupTest.all;
 import static io.sandstore.sim.BackupTest.bytes;
 import static io.sandstore.sim.BackupTest.write;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,6 +12,7 @@ import io.sandstore.backup.BackupDirectory;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.backup.EncryptedPlace;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
 import io.sandstore.client.AccountBook;
@@ -57,9 +59,12 @@ class BackupFormatTest {
 
   /** All fixtures have the same files. The first has whole blocks only, as 0.2.0 writes them. */
   @ParameterizedTest
-  @ValueSource(strings = {"backup-v1", "backup-v1-ranges", "backup-v2"})
+  @ValueSource(strings = {"backup-v1", "backup-v1-ranges", "backup-v2", "backup-v2-encrypted"})
   void fixturePassesTheCheckAndRestores(String name) throws Exception {
-    BackupPlace fixture = fixture(name);
+    BackupPlace fixture =
+        name.endsWith("encrypted")
+            ? EncryptedPlace.open(fixture(name), bytes(1, 32))
+            : fixture(name);
     assertThat(Backups.check(fixture, Progress.NONE)).isEmpty();
     assertThat(Backups.list(fixture)).extracting(Backups.Summary::names).containsOnly(6L);
     Simulated.cluster(
@@ -104,10 +109,35 @@ class BackupFormatTest {
         });
   }
 
+  @Test
+  void encryptedRepositoryIsIncrementalHidesNamesAndAcceptsNoBackupWithoutItsKey()
+      throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          BackupTest.fill(client);
+          write(client, "/data/SECRET-NAME", "SECRET-TEXT");
+          backup(client, EncryptedPlace.open(place, bytes(1, 32)));
+          write(client, "/data/a/new", "12345");
+          BackupPlace encrypted = EncryptedPlace.open(place, bytes(1, 32));
+          assertThat(backup(client, encrypted).bytes()).isEqualTo(5);
+          assertThatThrownBy(() -> backup(client)).hasMessageContaining("--key-file");
+          assertThat(place.files.keySet()).allMatch(name -> name.startsWith("encrypted-"));
+          assertThat(place.files.values())
+              .noneMatch(file -> new String(file, ISO_8859_1).contains("SECRET"));
+          assertThat(Backups.check(encrypted, Progress.NONE)).isEmpty();
+          new Restore(client, encrypted, 1).run("", "/back", false, Progress.NONE);
+          assertThat(all(client, "/back")).isEqualTo(all(client, "/data"));
+        });
+  }
+
   private Backup.Done backup(SandstoreClient client) throws Exception {
+    return backup(client, place);
+  }
+
+  private Backup.Done backup(SandstoreClient client, BackupPlace to) throws Exception {
     InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(1_700_000_000 + place.puts));
     return new Backup(
-            client, place, new Backup.Settings(1, 1000, false, false, clock, new Random(1)))
+            client, to, new Backup.Settings(1, 100_000, false, false, clock, new Random(1)))
         .run("/data", Progress.NONE);
   }
 

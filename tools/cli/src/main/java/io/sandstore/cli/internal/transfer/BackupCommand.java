@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
             + "It keeps the snapshot backup-NAME in SOURCE until the next backup, or for 8 days, "
             + "to find what changes. If the cluster is too full for a snapshot, it reads the live "
             + "tree and prints a warning.")
-public final class BackupCommand extends BackupPlaces {
+public final class BackupCommand extends RepositoryCommand {
 
   @Parameters(
       arity = "1..2",
@@ -89,7 +89,7 @@ public final class BackupCommand extends BackupPlaces {
       return super.call();
     }
     requirePaths(1);
-    BackupPlace place = place(paths.getFirst());
+    BackupPlace place = repository(paths.getFirst(), false);
     List<String> unreadable = new ArrayList<>();
     if (list) {
       for (Backups.Summary backup : Backups.list(place, unreadable::add)) {
@@ -176,7 +176,7 @@ public final class BackupCommand extends BackupPlaces {
       options.add(Backup.Option.RELEASE_SNAPSHOT);
     }
     String source = absolute(paths.getFirst());
-    Backup backup = new Backup(client, place(paths.getLast()), settings);
+    Backup backup = new Backup(client, repository(paths.getLast(), true), settings);
     Backup.Report report;
     try (ProgressBar bar = bar("backup");
         var _ = new InterruptOnSignal()) {

@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
             + "The cluster can have any profile. TARGET is created if it is missing. To resume "
             + "an interrupted restore, run the same command again. Files that cannot be "
             + "restored are listed, and all others are restored.")
-public final class RestoreCommand extends BackupPlaces {
+public final class RestoreCommand extends RepositoryCommand {
 
   @Parameters(
       index = "0",
@@ -61,9 +61,10 @@ public final class RestoreCommand extends BackupPlaces {
       options.add(Restore.Option.ACCOUNTS);
     }
     String directory = absolute(to);
+    Restore restore = new Restore(client, repository(from, false), parallel);
     Restore.Report report;
     try (ProgressBar bar = bar("restore")) {
-      report = new Restore(client, place(from), parallel).run(backup, directory, options, bar);
+      report = restore.run(backup, directory, options, bar);
     }
     report.warnings().forEach(BackupPlaces::warn);
     report.failures().forEach(failure -> fail("not restored: " + failure));
