@@ -70,7 +70,7 @@ final class BackupRun {
   private Backup.Report write(
       String name, BackupSource source, ReusableRanges reusable, Progress progress)
       throws IOException, InterruptedException {
-    TreeBackup.Base base = settings.anew() ? null : loadRepository(source, reusable);
+    TreeBackup.Base base = loadRepository(source, reusable);
     PackWriter packs =
         writer(
             BackupFiles.PACKS,
@@ -84,8 +84,15 @@ final class BackupRun {
     boolean verify = options.contains(Backup.Option.VERIFY);
     DataCopy data =
         new DataCopy(source, suspects, reusable, packs, verify, settings.parallel(), progress);
-    Entry root =
-        new TreeBackup(source, suspects, data, pages).run(new TreePath(tree.getSource()), base);
+    TreePath top = new TreePath(tree.getSource());
+    Entry root = new TreeBackup(source, suspects, data, pages).run(top, base);
+    if (base != null && suspects.corruptPageFiles().isEmpty()) {
+      tree.addAllFiles(base.pageFiles());
+    } else if (base != null) {
+      // The reused subtrees were not read, and may be corrupt as well.
+      data.forgetUnconfirmed();
+      root = new TreeBackup(source, suspects, data, pages).run(top, null);
+    }
     source.requirePresent();
     packs.flush();
     pages.flush();
@@ -100,9 +107,9 @@ final class BackupRun {
     Catalog.add(place, name, tree.build());
     deleteSnapshots(source, isBase && !options.contains(Backup.Option.RELEASE_SNAPSHOT));
 
-    data.warn(warnings::add);
+    data.warn(warnings::add, settings.anew());
     for (String file : suspects.corruptPageFiles()) {
-      warnings.add(file + ": is corrupt; run the backup again to store all pages again");
+      warnings.add(file + ": is corrupt, so this backup stored all pages again");
     }
     return new Backup.Report(
         new Backup.Done(name, root.below().files(), data.newBytes(), root.below().bytes()),
@@ -151,15 +158,21 @@ final class BackupRun {
     Map<String, Long> packs = BackupFiles.list(place, BackupFiles.PACKS);
     Set<String> marked = suspects.marked();
     Manifest previous = findPrevious(source, catalog);
+    // Copying everything again shows distrust of the stored data, which later backups inherit.
     reusable.addPacks(
-        packs, previous == null ? latestFiles(catalog) : previous.tree().getFilesList(), marked);
+        packs,
+        previous == null ? latestFiles(catalog) : previous.tree().getFilesList(),
+        pack -> settings.anew() || marked.contains(Catalog.nameOf(pack)));
     if (previous == null
+        || settings.anew()
         || options.contains(Backup.Option.VERIFY)
         || !hasSoundFiles(previous, packs, marked)) {
       return null;
     }
-    previous.tree().getFilesList().stream().filter(BackupRun::isPageFile).forEach(tree::addFiles);
-    return new TreeBackup.Base(previous.tree().getSnapshot().getRoot(), previous.root());
+    return new TreeBackup.Base(
+        previous.tree().getSnapshot().getRoot(),
+        previous.root(),
+        previous.tree().getFilesList().stream().filter(BackupRun::isPageFile).toList());
   }
 
   /** Returns the latest backup of this directory whose snapshot still exists. */
@@ -175,14 +188,17 @@ final class BackupRun {
     return null;
   }
 
+  /** Returns the files of the latest backup of this path, or else of this cluster. */
   private List<BackupFile> latestFiles(Catalog catalog) throws IOException {
+    List<BackupFile> latest = List.of();
     for (String name : catalog.names().reversed().stream().limit(MANIFESTS_MAX).toList()) {
-      Optional<Manifest> manifest = readOwn(catalog, name);
-      if (manifest.isPresent()) {
-        return manifest.get().tree().getFilesList();
+      BackupTree own = readOwn(catalog, name).map(Manifest::tree).orElse(null);
+      if (own != null && (!own.hasTop() || own.getSource().equals(tree.getSource()))) {
+        return own.hasTop() ? own.getFilesList() : latest; // Format 1 is large and has no list.
       }
+      latest = own != null && latest.isEmpty() ? own.getFilesList() : latest;
     }
-    return List.of();
+    return latest;
   }
 
   private Optional<Manifest> readOwn(Catalog catalog, String name) throws IOException {

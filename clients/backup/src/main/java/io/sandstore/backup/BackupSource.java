@@ -19,12 +19,16 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The tree that one backup reads. From feature level 11 it is a snapshot that is named after the
  * backup, and below that a {@link FrozenTree}. If the cluster rejects either, it is the live tree.
  */
 final class BackupSource implements AutoCloseable {
+
+  private static final Logger LOG = LoggerFactory.getLogger(BackupSource.class);
 
   /** Long enough for a weekly backup to find the previous one's snapshot. */
   private static final Duration SNAPSHOT_TTL = Duration.ofDays(8);
@@ -44,7 +48,10 @@ final class BackupSource implements AutoCloseable {
   private boolean named;
   private boolean live;
   private @Nullable TreeRecord snapshot;
-  private boolean kept;
+
+  /** The snapshot that {@link #close} deletes. It may exist as soon as it has been requested. */
+  private @Nullable String unfinished;
+
   private @Nullable FrozenTree copy;
   private Map<Long, Long> copiedDirectories = Map.of();
 
@@ -92,6 +99,7 @@ final class BackupSource implements AutoCloseable {
         throw e;
       }
       live = true;
+      unfinished = null;
       warnings.accept(
           ("cannot take a snapshot of %s (%s), so the backup reads the live tree; files that"
                   + " change or move meanwhile can be inconsistent, missing or present twice")
@@ -101,12 +109,15 @@ final class BackupSource implements AutoCloseable {
 
   private void takeSnapshot(String name) throws IOException {
     liveTree.root(); // Fails unless the caller is root.
+    unfinished = name;
     // A directory that is read-only is in a snapshot already.
     if (Attempts.run(() -> new Snapshots(client).create(path, name, SNAPSHOT_TTL), Errno.EROFS)) {
       TreeRecord taken =
           findSnapshot(record -> record.getName().equals(name)).orElseThrow(this::gone);
       snapshot = taken;
       reader = new TreeReader(client, taken.getRoot());
+    } else {
+      unfinished = null;
     }
   }
 
@@ -116,7 +127,7 @@ final class BackupSource implements AutoCloseable {
     copy = frozen;
     long root = frozen.root().getAttributes().getInode();
     reader = new TreeReader(client, root);
-    copiedDirectories = paths.inCopy(root);
+    copiedDirectories = paths.inCopy(root, warnings);
   }
 
   private Optional<TreeRecord> findSnapshot(Predicate<TreeRecord> wanted) throws IOException {
@@ -197,18 +208,20 @@ final class BackupSource implements AutoCloseable {
    */
   void deleteSnapshots(Set<String> backups, boolean keepLatest) throws IOException {
     if (named) {
-      snapshotsOf(backups).stream().skip(keepLatest ? 1 : 0).forEach(this::delete);
-      kept = true;
+      snapshotsOf(backups).stream()
+          .skip(keepLatest ? 1 : 0)
+          .forEach(record -> delete(record.getName(), warnings));
+      unfinished = null;
     }
   }
 
-  private void delete(TreeRecord record) {
+  private void delete(String name, Consumer<String> failure) {
     try {
-      Attempts.run(() -> new Snapshots(client).delete(path, record.getName()), Errno.ENOENT);
+      Attempts.run(() -> liveTree.deleteSnapshot(name), Errno.ENOENT);
     } catch (IOException e) {
-      warnings.accept(
+      failure.accept(
           "cannot delete the snapshot %s of %s (%s); it expires %d days after its creation"
-              .formatted(record.getName(), path, e.getMessage(), SNAPSHOT_TTL.toDays()));
+              .formatted(name, path, e.getMessage(), SNAPSHOT_TTL.toDays()));
     }
   }
 
@@ -218,8 +231,8 @@ final class BackupSource implements AutoCloseable {
     boolean interrupted = Thread.interrupted();
     if (copy != null) {
       copy.close();
-    } else if (snapshot != null && !kept) {
-      delete(snapshot);
+    } else if (unfinished != null) {
+      delete(unfinished, LOG::warn); // A failed backup has no report.
     }
     if (interrupted) {
       Thread.currentThread().interrupt();

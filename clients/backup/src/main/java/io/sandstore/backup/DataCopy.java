@@ -52,8 +52,8 @@ final class DataCopy {
   private final BlockSource laterAttempts;
   private final int parallel;
   private final Progress progress;
-  private final PathSample incomplete = new PathSample(REPORTED_PATHS_MAX);
-  private final PathSample salvaged = new PathSample(REPORTED_PATHS_MAX);
+  private PathSample incomplete = new PathSample(REPORTED_PATHS_MAX);
+  private PathSample salvaged = new PathSample(REPORTED_PATHS_MAX);
 
   /** Cluster block IDs have 63 bits, so negative IDs are free for ranges. */
   private long nextRangeId = Long.MIN_VALUE;
@@ -226,6 +226,12 @@ final class DataCopy {
     return results;
   }
 
+  /** Forgets the incomplete and salvaged files, before the tree is walked again. */
+  void forgetUnconfirmed() {
+    incomplete = new PathSample(REPORTED_PATHS_MAX);
+    salvaged = new PathSample(REPORTED_PATHS_MAX);
+  }
+
   long newBytes() {
     return newBytes;
   }
@@ -239,10 +245,13 @@ final class DataCopy {
     return incomplete.toList();
   }
 
-  void warn(Consumer<String> warnings) {
-    if (recopiedBytes > 0) {
+  /**
+   * @param anew copying stored data again was requested
+   */
+  void warn(Consumer<String> warnings, boolean anew) {
+    if (recopiedBytes > 0 && !anew) {
       warnings.accept(
-          ("copied %d bytes again because the stored copy is in a corrupt pack or differs from the"
+          ("copied %d bytes again because the stored copy is in a suspect pack or differs from the"
                   + " cluster's; run 'sandstore backup --check' to find affected older backups")
               .formatted(recopiedBytes));
     }

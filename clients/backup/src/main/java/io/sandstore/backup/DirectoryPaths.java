@@ -3,13 +3,13 @@ package io.sandstore.backup;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.DirectoryCursor;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /**
  * Finds live directories in a tree copy, which has other inodes. Grants and quotas need this below
@@ -21,26 +21,28 @@ final class DirectoryPaths {
 
   private final SandstoreClient client;
   private final long top;
-  private final Set<Long> wanted;
   private final Map<Long, String> paths;
 
   /** Call this before the tree is copied. */
   DirectoryPaths(SandstoreClient client, long top, Set<Long> wanted) throws IOException {
     this.client = client;
     this.top = top;
-    this.wanted = wanted;
-    this.paths = findPaths();
+    this.paths = findPaths(wanted);
   }
 
-  /** Maps each wanted directory that is in the tree to its inode in the copy. */
-  Map<Long, Long> inCopy(long root) throws IOException {
-    if (!findPaths().equals(paths)) {
-      throw new PosixException(
-          Errno.EAGAIN,
-          "a directory with a grant or quota moved during the snapshot; run the backup again");
-    }
+  /**
+   * Maps each wanted directory that is in the tree, and has not moved, to its inode in the copy.
+   */
+  Map<Long, Long> inCopy(long root, Consumer<String> warnings) throws IOException {
+    Map<Long, String> now = paths.isEmpty() ? paths : findPaths(paths.keySet());
     Map<Long, Long> copies = new HashMap<>();
     for (Map.Entry<Long, String> directory : paths.entrySet()) {
+      if (!directory.getValue().equals(now.get(directory.getKey()))) {
+        warnings.accept(
+            "%s moved during the snapshot, so its grants and quota are not in the backup"
+                .formatted("." + directory.getValue()));
+        continue;
+      }
       long inode = root;
       for (String name : directory.getValue().split("/")) {
         inode = name.isEmpty() ? inode : client.directory(inode).lstat(name).inode();
@@ -50,12 +52,12 @@ final class DirectoryPaths {
     return copies;
   }
 
-  private Map<Long, String> findPaths() throws IOException {
+  private Map<Long, String> findPaths(Set<Long> wanted) throws IOException {
     Map<Long, String> found = new HashMap<>();
     ArrayDeque<Directory> pending = new ArrayDeque<>();
     pending.add(new Directory(top, ""));
     while (!pending.isEmpty() && found.size() < wanted.size()) {
-      Directory directory = pending.remove();
+      Directory directory = pending.removeLast();
       if (wanted.contains(directory.inode)) {
         found.put(directory.inode, directory.path);
       }

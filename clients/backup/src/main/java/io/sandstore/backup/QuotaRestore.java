@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
@@ -23,8 +24,9 @@ final class QuotaRestore {
   /** One exbibyte. It also shows a resumed restore which quotas are its own. */
   private static final long PLACEHOLDER_BYTES = 1L << 60;
 
-  private record Pending(String path, QuotaRecord quota) {}
+  private record Pending(String path, long inode, QuotaRecord quota) {}
 
+  private final SandstoreClient client;
   private final Quotas quotas;
   private final RestoreLog log;
   private final Map<Long, QuotaRecord> ofDirectories = new HashMap<>();
@@ -35,6 +37,7 @@ final class QuotaRestore {
   private final @Nullable Map<Long, Quotas.Quota> existing;
 
   QuotaRestore(SandstoreClient client, Manifest manifest, RestoreLog log) throws IOException {
+    this.client = client;
     this.quotas = new Quotas(client);
     this.log = log;
     for (QuotaRecord quota : manifest.tree().getQuotasList()) {
@@ -68,8 +71,12 @@ final class QuotaRestore {
     if (quota != null) {
       String path = at.toString();
       if (isFree(path, inode, quota)
-          && set(path, () -> quotas.setForDirectory(path, PLACEHOLDER_BYTES, Quotas.UNLIMITED))) {
-        pending.add(new Pending(path, quota));
+          && set(
+              path,
+              () ->
+                  quotas.setForDirectory(
+                      client.directory(inode), PLACEHOLDER_BYTES, Quotas.UNLIMITED))) {
+        pending.add(new Pending(path, inode, quota));
       }
     }
   }
@@ -77,12 +84,33 @@ final class QuotaRestore {
   /** Sets the limits of the directories. Call it after all files are restored. */
   void finishDirectories() throws IOException {
     for (Pending next : pending) {
-      set(
-          next.path,
-          () ->
-              quotas.setForDirectory(
-                  next.path, next.quota.getBytesMax(), next.quota.getFilesMax()));
+      set(next.path, () -> setLimits(next));
     }
+  }
+
+  /** Listings show a quota's path only if it was set by path, which a user could redirect. */
+  private void setLimits(Pending next) throws IOException {
+    long bytes = next.quota.getBytesMax();
+    long files = next.quota.getFilesMax();
+    if (Attempts.get(() -> isProtected(next), Errno.ENOENT, Errno.ESTALE).orElse(false)) {
+      quotas.setForDirectory(next.path, bytes, files);
+    } else {
+      quotas.setForDirectory(client.directory(next.inode), bytes, files);
+    }
+  }
+
+  /** Returns true if the path leads to the directory, and only root can change that. */
+  private boolean isProtected(Pending next) throws IOException {
+    FileStat at = client.stat("/");
+    for (String name : next.path.split("/")) {
+      if (!name.isEmpty()) {
+        if (!at.isDirectory() || at.uid() != 0 || (at.mode() & 022) != 0) {
+          return false;
+        }
+        at = client.directory(at.inode()).lstat(name);
+      }
+    }
+    return at.inode() == next.inode;
   }
 
   /**

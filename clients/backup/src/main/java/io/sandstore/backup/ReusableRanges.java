@@ -17,6 +17,7 @@ import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 
 /**
  * Finds the data of one cluster that a repository already has. A manifest records the lowest and
@@ -58,9 +59,10 @@ final class ReusableRanges implements AutoCloseable {
    *
    * @param present the size of each pack
    * @param known the files in a manifest of this cluster
-   * @param marked see {@link SuspectPacks#marked}
+   * @param suspect selects the packs to avoid, in addition to those that are known as suspect
    */
-  synchronized void addPacks(Map<String, Long> present, List<BackupFile> known, Set<String> marked)
+  synchronized void addPacks(
+      Map<String, Long> present, List<BackupFile> known, Predicate<String> suspect)
       throws IOException {
     for (BackupFile pack : known) {
       if (present.getOrDefault(pack.getName(), -1L) == pack.getSize()) {
@@ -75,7 +77,7 @@ final class ReusableRanges implements AutoCloseable {
       }
     }
     packs.replaceAll(
-        (name, pack) -> pack.toBuilder().setSuspect(marked.contains(Catalog.nameOf(name))).build());
+        (name, pack) -> suspect.test(name) ? pack.toBuilder().setSuspect(true).build() : pack);
   }
 
   private void readIndex(String pack, long size) throws IOException {
@@ -140,7 +142,7 @@ final class ReusableRanges implements AutoCloseable {
     return written.contains(range.pack());
   }
 
-  /** Returns true unless the range's pack is marked as corrupt, missing or unknown. */
+  /** Returns true unless the range's pack is suspect, missing or unknown. */
   synchronized boolean isSound(StoredRange range) {
     BackupFile pack = packs.get(range.pack());
     return pack == null ? isWritten(range) : !pack.getSuspect();

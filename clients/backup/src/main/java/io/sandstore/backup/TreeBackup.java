@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.sandstore.client.FrozenTree;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
@@ -35,8 +36,9 @@ final class TreeBackup {
    * The previous backup of the same directory.
    *
    * @param snapshot the root inode of the snapshot that it was read from
+   * @param pageFiles those that its subtrees may be in
    */
-  record Base(long snapshot, Entry root) {}
+  record Base(long snapshot, Entry root, List<BackupFile> pageFiles) {}
 
   /** An entry in the window. */
   private sealed interface Step {}

@@ -8,6 +8,7 @@ import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.ListQuotas;
+import io.sandstore.wire.Location;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.QuotaRecord;
@@ -58,7 +59,18 @@ public final class Quotas {
    *     level 11, E2BIG if it gets its first quota and has more than 100,000 entries
    */
   public void setForDirectory(String directory, long bytesMax, long filesMax) throws IOException {
-    SetQuota.Builder op = SetQuota.newBuilder().setDirectory(location(directory)).setInSteps(true);
+    setForDirectory(location(directory), bytesMax, filesMax);
+  }
+
+  /** Like {@link #setForDirectory(String, long, long)}. The quota is listed without a path. */
+  public void setForDirectory(SandDirectory directory, long bytesMax, long filesMax)
+      throws IOException {
+    setForDirectory(location(directory.inode()), bytesMax, filesMax);
+  }
+
+  private void setForDirectory(Location directory, long bytesMax, long filesMax)
+      throws IOException {
+    SetQuota.Builder op = SetQuota.newBuilder().setDirectory(directory).setInSteps(true);
     boolean limited = bytesMax != UNLIMITED || filesMax != UNLIMITED;
     Outcome started;
     do {

@@ -12,6 +12,8 @@ import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
@@ -91,6 +93,12 @@ public final class TreeReader {
       all.addAll(page.getTreesList());
     } while (page.getMore());
     return all;
+  }
+
+  /** Deletes a snapshot of the top directory, wherever that has moved. */
+  public void deleteSnapshot(String name) throws IOException {
+    var op = DeleteSnapshot.newBuilder().setDirectory(location(root)).setName(name);
+    metadata.mutate(Command.newBuilder().setDeleteSnapshot(op));
   }
 
   /**

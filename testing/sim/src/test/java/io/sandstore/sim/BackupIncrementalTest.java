@@ -14,6 +14,7 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.OpenFlag;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -287,6 +288,78 @@ class BackupIncrementalTest {
           client.rename("/d/a", "/d/moved");
           assertThat(backup(client).done().bytes()).isZero();
           assertLatestIsRestored(client);
+        });
+  }
+
+  @Test
+  void packsFromBeforeABackupThatCopiedEverythingAreNotReused() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdirs("/d/a");
+          write(client, "/d/a/f", bytes(1, 50_000));
+          backup(client);
+          place.files.get(place.list("packs").firstKey())[5] ^= 1;
+          InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
+          new Backup(client, place, new Backup.Settings(1, 99, false, true, clock, new Random(1)))
+              .run("/d", Progress.NONE);
+          client.rename("/d/a", "/d/moved");
+          assertThat(backup(client, Backup.Option.RELEASE_SNAPSHOT).done().bytes()).isZero();
+          assertLatestIsRestored(client);
+          assertThat(backup(client).done().bytes()).isZero();
+          assertLatestIsRestored(client);
+        });
+  }
+
+  @Test
+  void backupThatFindsACorruptPageReusesNoSubtree() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          for (String directory : List.of("/d/a", "/d/b")) {
+            client.mkdirs(directory);
+            write(client, directory + "/f", directory);
+          }
+          backup(client);
+          String pages = place.list("pages").firstKey();
+          for (String copy : List.of(pages, "spare-" + pages)) {
+            place.files.get(copy)[5] ^= 1; // in the first page, of /d/a
+            place.files.get(copy)[150] ^= 1; // in the second, of /d/b
+          }
+          write(client, "/d/a/f", "changed");
+          assertThat(backup(client).warnings()).singleElement().asString().contains(pages);
+          assertLatestIsRestored(client);
+        });
+  }
+
+  @Test
+  void snapshotsAreDeletedEvenIfTheSourceIsRenamedMeanwhile() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdirs("/d");
+          backup(client);
+          place.beforeListing.put("packs", () -> client.rename("/d", "/moved"));
+          backup(client, Backup.Option.RELEASE_SNAPSHOT);
+          assertThat(new Snapshots(client).list("/moved")).isEmpty();
+        });
+  }
+
+  @Test
+  void quotaIsRestoredOnItsDirectoryEvenIfASymbolicLinkTakesItsPath() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          Quotas quotas = new Quotas(client);
+          client.mkdirs("/d/limited");
+          client.mkdirs("/other");
+          write(client, "/d/limited/f", "text");
+          quotas.setForDirectory("/d/limited", 1000, 0);
+          backup(client);
+          place.beforeReadingData =
+              () -> {
+                client.rename("/back/limited", "/back/moved");
+                client.symlink("/other", "/back/limited");
+              };
+          new Restore(client, place, 1).run("", "/back", false, Progress.NONE);
+          assertThat(quotas.at("/other")).isEmpty();
+          assertThat(quotas.at("/back/moved").getFirst().bytesMax()).isEqualTo(1000);
         });
   }
 

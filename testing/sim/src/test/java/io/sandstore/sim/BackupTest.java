@@ -59,6 +59,9 @@ class BackupTest {
     /** What others do here once something was listed. */
     Runnable meanwhile = () -> {};
 
+    /** Runs before each read from a pack. */
+    Attempts.Task beforeReadingData = () -> {};
+
     /** Runs once before a folder is listed. */
     final Map<String, Attempts.Task> beforeListing = new TreeMap<>();
 
@@ -90,6 +93,9 @@ class BackupTest {
     public byte[] read(String name, long offset, int length) throws IOException {
       if (++reads >= failsAtRead) {
         throw new IOException("killed");
+      }
+      if (name.startsWith("packs/")) {
+        beforeReadingData.run();
       }
       byte[] file = files.get(name);
       if (file == null || offset + length > file.length) {
