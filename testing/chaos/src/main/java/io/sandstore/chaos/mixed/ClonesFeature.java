@@ -77,11 +77,11 @@ final class ClonesFeature implements Feature {
     if (!world
         .change(world.clients.admin, "mkdir", added)
         .run(
-            () -> world.admin().mkdir(added, 0777),
+            () -> world.admin().mkdir(added, 0755),
             tree -> tree.create(added, true, Actor.ADMIN))) {
       return;
     }
-    world.model.update(added, entry -> entry.withAny(Entry.MODE, Entry.GID));
+
     wanted.put(added, world.model.get(added));
     new Replacement(world, source, wanted, CLONE, owner == Actor.ADMIN)
         .run(

@@ -114,7 +114,7 @@ final class Covers {
       saved.remove(key);
     }
     if (!unpinned.equals(cover)) {
-      long newest = Math.max(cover.newest(Saved.Kind.PIN), unpinned.newest(Saved.Kind.PIN));
+      long newest = Math.max(cover.newest(false), unpinned.newest(false));
       saved.add(key, new Saved.Pin(moments.newest(), newest, cover));
     }
   }

@@ -44,16 +44,18 @@ public final class History {
     this.inodes = live.inodes();
     this.blocks = blocks;
     this.saved = new SavedRows(live, moments);
+    var shared = new VersionedTable.Snapshots(moments, saved, this::containing, this::change);
     this.linked =
-        new LinkedFiles(names -> new VersionedTable<>(names, RowMapping.links(this::exists), this));
+        new LinkedFiles(
+            names -> new VersionedTable<>(names, RowMapping.links(this::exists), shared));
     this.covers = new Covers(inodes, linked, moments, saved);
     this.tables =
         new Tables(
-            new VersionedTable<>(inodes, RowMapping.inodes(inodes), this),
-            new VersionedTable<>(live.dentries(), RowMapping.entries(inodes), this),
-            new VersionedTable<>(live.extents(), RowMapping.extents(), this),
+            new VersionedTable<>(inodes, RowMapping.inodes(inodes), shared),
+            new VersionedTable<>(live.dentries(), RowMapping.entries(inodes), shared),
+            new VersionedTable<>(live.extents(), RowMapping.extents(), shared),
             live.blocks(),
-            new VersionedTable<>(live.xattrs(), RowMapping.xattrs(), this),
+            new VersionedTable<>(live.xattrs(), RowMapping.xattrs(), shared),
             live.saved(),
             live.savedIndex());
   }
@@ -134,7 +136,7 @@ public final class History {
       return;
     }
     Object value = saved.remove(key);
-    long older = moments.before(cover, key.snapshot()).newest(key.kind());
+    long older = moments.before(cover, key.snapshot()).newest(key.kind() == Saved.Kind.EXTENT);
     if (older != 0 && saved.first(key.in(older), key.snapshot()) == null) {
       saved.add(key.in(older), value);
     } else if (value instanceof Keys.Run run) {
@@ -144,12 +146,11 @@ public final class History {
 
   // --- Saving ---
 
-  /** Applies the change of a live row, and keeps every snapshot as it was. */
-  void change(Saved.Key row, @Nullable Object old, @Nullable Object value, Runnable apply) {
+  private void change(Saved.Key row, @Nullable Object old, @Nullable Object value, Runnable apply) {
     Cover cover = covers.of(row.inode());
     if (!cover.isEmpty()) {
       saveInodes(row.inode());
-      long newest = cover.newest(row.kind());
+      long newest = cover.newest(row.kind() == Saved.Kind.EXTENT);
       if (row.kind() != Saved.Kind.INODE && newest != 0) {
         save(row.in(newest), old, value == null);
       }
@@ -195,7 +196,7 @@ public final class History {
   }
 
   private Saved.@Nullable Key unsavedKey(long id) {
-    Saved.Key key = Saved.Key.of(id, Saved.Kind.INODE).in(covers.of(id).newest(Saved.Kind.INODE));
+    Saved.Key key = Saved.Key.of(id, Saved.Kind.INODE).in(covers.of(id).newest(false));
     return key.snapshot() == 0 || saved.has(key) ? null : key;
   }
 
@@ -231,17 +232,17 @@ public final class History {
 
   /** Returns true if a snapshot keeps the data of a live inode, so removing it frees nothing. */
   public boolean covers(long inode) {
-    return covers.of(inode).newest(Saved.Kind.EXTENT) != 0;
+    return covers.of(inode).newest(true) != 0;
   }
 
   /** Returns true if a live inode is still as it is in a snapshot that keeps its data. */
   public boolean isShared(long inode) {
-    long newest = covers.of(inode).newest(Saved.Kind.EXTENT);
+    long newest = covers.of(inode).newest(true);
     return newest != 0 && isUnchanged(inode, newest, Long.MAX_VALUE);
   }
 
   /** Returns the snapshot that has an inode under this number. */
-  @Nullable Moment containing(long id) {
+  private @Nullable Moment containing(long id) {
     Moment moment = moments.of(id);
     return moment != null && contains(moment, id - moment.base()) ? moment : null;
   }

@@ -32,7 +32,7 @@ public final class Tree {
   public Table<Keys.Dentry, Long> dentries;
   public long nextInode = Inode.ROOT + 1;
   public long directories = 1;
-  public final UnnamedTrees unnamed = new UnnamedTrees(this);
+  public final UnnamedTrees unnamed;
 
   /** The most entries that one request may walk. The same on all members. */
   public int walkLimit = Limits.TREE_ENTRIES_MAX;
@@ -74,6 +74,7 @@ public final class Tree {
   public Tree(Tables tables) {
     this.inodes = tables.inodes();
     this.dentries = tables.dentries();
+    this.unnamed = new UnnamedTrees(inodes);
   }
 
   void format() {

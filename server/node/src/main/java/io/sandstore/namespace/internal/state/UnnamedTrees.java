@@ -30,10 +30,10 @@ public final class UnnamedTrees {
   /** The inode numbers of the copies, so that further names become hard links to them. */
   public final FrozenMap<Original, Long> copiedFiles = new FrozenMap<>((_, _) -> COPIED_FILE_BYTES);
 
-  private final Tree tree;
+  private final Table<Long, Inode> inodes;
 
-  UnnamedTrees(Tree tree) {
-    this.tree = tree;
+  UnnamedTrees(Table<Long, Inode> inodes) {
+    this.inodes = inodes;
   }
 
   /** Returns true if the inode is a directory of such a tree. */
@@ -53,9 +53,9 @@ public final class UnnamedTrees {
 
   /** Takes constant time while there is no such tree, and otherwise one lookup per ancestor. */
   private Optional<UnnamedTree> around(long directory) {
-    Inode at = records.live.isEmpty() ? null : tree.inodes.get(directory);
+    Inode at = records.live.isEmpty() ? null : inodes.get(directory);
     while (at != null && !at.isGoing() && at.parent() != at.id()) {
-      at = tree.inodes.get(at.parent());
+      at = inodes.get(at.parent());
     }
     return Optional.ofNullable(at).map(top -> records.get(top.id()));
   }

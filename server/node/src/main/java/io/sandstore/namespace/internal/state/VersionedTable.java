@@ -11,6 +11,7 @@ import java.util.Comparator;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,14 +21,30 @@ import org.jspecify.annotations.Nullable;
  */
 final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
 
+  /** Applies the change of a live row, and keeps every snapshot as it was. */
+  interface Changes {
+    void apply(Saved.Key row, @Nullable Object old, @Nullable Object value, Runnable change);
+  }
+
+  /**
+   * What all such tables share.
+   *
+   * @param containing finds the snapshot that has an inode under a number
+   */
+  record Snapshots(
+      Moments moments,
+      SavedRows saved,
+      LongFunction<@Nullable Moment> containing,
+      Changes changes) {}
+
   private final Table<K, V> live;
   private final RowMapping<K, V> mapping;
-  private final History history;
+  private final Snapshots snapshots;
 
-  VersionedTable(Table<K, V> live, RowMapping<K, V> mapping, History history) {
+  VersionedTable(Table<K, V> live, RowMapping<K, V> mapping, Snapshots snapshots) {
     this.live = live;
     this.mapping = mapping;
-    this.history = history;
+    this.snapshots = snapshots;
   }
 
   @Override
@@ -55,14 +72,14 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
     if (isSnapshot(key)) {
       throw new Refused(Errno.EROFS, Reason.SNAPSHOT_READ_ONLY);
     }
-    return mapping.inode(key) < history.moments.newest();
+    return mapping.inode(key) < snapshots.moments.newest();
   }
 
   private void change(K key, @Nullable V old, @Nullable V value, Runnable apply) {
     if (mapping.isInvisible(key, old, value)) {
       apply.run();
     } else {
-      history.change(mapping.saved(key, 0), old, value, apply);
+      snapshots.changes.apply(mapping.saved(key, 0), old, value, apply);
     }
   }
 
@@ -72,7 +89,7 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
 
   /** Returns the snapshot that a key reads, if it contains the key's inode. */
   private @Nullable Moment moment(K key) {
-    Moment moment = history.containing(mapping.inode(key));
+    Moment moment = snapshots.containing.apply(mapping.inode(key));
     return moment != null && (moment.keepsData() || mapping.kind != Saved.Kind.EXTENT)
         ? moment
         : null;
@@ -88,7 +105,7 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
   }
 
   private @Nullable V read(Moment moment, Saved.Key row) {
-    var saved = history.saved.first(row.in(moment.number()), Long.MAX_VALUE);
+    var saved = snapshots.saved.first(row.in(moment.number()), Long.MAX_VALUE);
     return shown(moment, row, saved == null ? live.get(mapping.live(row)) : saved.getValue());
   }
 
@@ -146,7 +163,7 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
     K liveEnd = mapping.live(mapping.saved(to, moment.base()));
     while (true) {
       var present = live.last(mapping.live(start), liveEnd);
-      var saved = history.saved.rows.last(start, end);
+      var saved = snapshots.saved.rows.last(start, end);
       Saved.Key row = present == null ? null : mapping.saved(present.getKey(), 0);
       if (saved != null && (row == null || saved.getKey().compareRow(row) > 0)) {
         row = saved.getKey().in(0);
@@ -176,7 +193,7 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
       this.moment = moment;
       K liveEnd = mapping.live(mapping.saved(to, moment.base()));
       liveRows = live.range(mapping.live(start), liveEnd).entrySet().iterator();
-      savedRows = history.saved.rows.range(start, end).entrySet().iterator();
+      savedRows = snapshots.saved.rows.range(start, end).entrySet().iterator();
       present = take(liveRows);
       saved = take(savedRows);
     }
@@ -249,7 +266,7 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
 
   @Override
   public Table<K, V> ordered(Comparator<? super K> order) {
-    return new VersionedTable<>(live.ordered(order), mapping, history);
+    return new VersionedTable<>(live.ordered(order), mapping, snapshots);
   }
 
   @Override

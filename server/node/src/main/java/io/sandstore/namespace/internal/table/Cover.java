@@ -30,11 +30,11 @@ public record Cover(List<Span> spans) {
     return false;
   }
 
-  /** Returns the newest snapshot that keeps rows of a kind, or 0. */
-  public long newest(Saved.Kind kind) {
+  /** Returns the newest snapshot, or the newest that keeps data; 0 if there is none. */
+  public long newest(boolean withData) {
     long newest = 0;
     for (Span span : spans) {
-      if (span.series > 0 || kind != Saved.Kind.EXTENT) {
+      if (span.series > 0 || !withData) {
         newest = Math.max(newest, span.last);
       }
     }
