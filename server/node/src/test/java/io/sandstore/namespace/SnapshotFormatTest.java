@@ -362,6 +362,52 @@ class SnapshotFormatTest {
   }
 
   @Test
+  void schedulesReservationsAndUnfinishedStepsAreReadAndWritten() throws IOException {
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_4);
+    trees.ok(
+        TestTrees.mkdir("/a"),
+        TestTrees.mkdir("/q"),
+        TestTrees.quota("/q", 1 << 30, 100_000),
+        TestTrees.put("/a/!", ""),
+        TestTrees.link("/a/!", "/a/z"));
+    for (int i = 0; i < 1100; i++) {
+      trees.ok(TestTrees.put("/a/" + i, ""));
+    }
+    trees.ok(
+        TestTrees.command(
+            "set_schedule { directory { path: '/q' } every_ms: 60000 keep_ms: 600000 }"),
+        TestTrees.command("open_session { nonce: 1 }"),
+        TestTrees.command(
+            "session: 1 sequence: 1 reserve_quota { directory: %d }", trees.inode("/q").id()));
+    long clone =
+        trees
+            .apply(
+                TestTrees.command(
+                    "clone_tree { source { path: '/a' } target { path: '/w' } in_steps: true }"))
+            .getValue();
+    Command step = TestTrees.command("continue_clone { root: %d }", clone);
+    trees.ok(
+        step,
+        TestTrees.command("set_quota { directory { path: '/a' } files_max: 5000 in_steps: true }"));
+    Path file = Path.of("src/test/resources/formats/namespace-v7-steps");
+    if (Boolean.getBoolean("formats.write")) {
+      Files.write(file, written(trees.namespace), StandardOpenOption.CREATE_NEW);
+    }
+    byte[] fixture = Files.readAllBytes(file);
+    assertThat(written(trees.namespace)).isEqualTo(fixture);
+
+    TestTrees loaded = new TestTrees();
+    loaded.namespace.restore(new ByteArrayInputStream(fixture));
+    assertThat(loaded.namespace.digest()).isEqualTo(trees.namespace.digest());
+    for (int i = 0; i < 3; i++) {
+      loaded.ok(step, TestTrees.command("advance_quotas {}"));
+    }
+    loaded.ok(TestTrees.command("continue_clone { root: %d target { path: '/w' } }", clone));
+    assertThat(loaded.inode("/w/z")).isEqualTo(loaded.inode("/w/!"));
+    assertThat(loaded.usage("/a").files()).isEqualTo(1103);
+  }
+
+  @Test
   void aSnapshotOfBeforeLevelsHasNone() throws IOException {
     Namespace namespace = read(fixture("namespace-v3-level"), false);
     namespace.restore(new ByteArrayInputStream(fixture(3)));
