@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /** One backup: takes the snapshot, chooses what to build on, and writes the manifest last. */
 final class BackupRun {
 
+  private static final int SMALL_TREE_ENTRIES = 100_000;
   private static final int PAGE_FILE_BYTES = 4 << 20;
 
   /** The number of manifests that are searched for a list of this cluster's packs. */
@@ -105,7 +106,7 @@ final class BackupRun {
     }
     tree.setTop(Pages.ofEntries(List.of(root))).addAllFiles(reusable.packs());
     Catalog.add(place, name, tree.build());
-    deleteSnapshots(source, isBase && !options.contains(Backup.Option.RELEASE_SNAPSHOT));
+    deleteSnapshots(source, isBase && keepsSnapshot(root));
 
     data.warn(warnings::add, settings.anew());
     for (String file : suspects.corruptPageFiles()) {
@@ -116,6 +117,16 @@ final class BackupRun {
         tree.getAccounts().getAccountsCount(),
         data.incomplete(),
         List.copyOf(warnings));
+  }
+
+  /**
+   * A kept snapshot holds deleted data and prevents the removal of its directory. Scripts for
+   * earlier releases do not expect that, and they backed up small trees or passed {@code large}.
+   */
+  private boolean keepsSnapshot(Entry root) {
+    boolean byDefault = !settings.large() && root.below().names() > SMALL_TREE_ENTRIES;
+    return !options.contains(Backup.Option.RELEASE_SNAPSHOT)
+        && (byDefault || options.contains(Backup.Option.KEEP_SNAPSHOT));
   }
 
   private PackWriter writer(String folder, int bytes, PackWriter.Sink sink) {

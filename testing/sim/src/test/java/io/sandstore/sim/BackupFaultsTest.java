@@ -199,7 +199,12 @@ class BackupFaultsTest {
                 }
               });
           int reads = place.reads;
-          assertThat(backup(client).bytes()).isZero();
+          assertThat(
+                  backups(client)
+                      .run("/data", Set.of(Backup.Option.KEEP_SNAPSHOT), Progress.NONE)
+                      .done()
+                      .bytes())
+              .isZero();
           assertThat(withoutData).containsExactly(true, true, true, true);
           assertThat(place.reads - reads)
               .as("the manifest, two indexes and their footers")

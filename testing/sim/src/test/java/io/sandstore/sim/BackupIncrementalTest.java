@@ -49,7 +49,11 @@ class BackupIncrementalTest {
     InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
     return new Backup(
             client, place, new Backup.Settings(1, 1 << 20, false, false, clock, new Random(1)))
-        .run("/d", Set.of(options), Progress.NONE);
+        .run("/d", withKeptSnapshot(options), Progress.NONE);
+  }
+
+  private static Set<Backup.Option> withKeptSnapshot(Backup.Option... options) {
+    return EnumSet.of(Backup.Option.KEEP_SNAPSHOT, options);
   }
 
   private void assertLatestIsRestored(SandstoreClient client) throws Exception {
@@ -211,6 +215,19 @@ class BackupIncrementalTest {
       file.write(ByteBuffer.wrap(bytes(random.nextInt(), 10)), random.nextInt(400));
     }
     client.setattr(path, AttributeChange.NONE.withMtime(mtime));
+  }
+
+  @Test
+  void smallTreeCanBeRemovedAfterADefaultBackup() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdir("/d", 0755);
+          var settings =
+              new Backup.Settings(1, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
+          new Backup(client, place, settings).run("/d", Progress.NONE);
+          assertThat(snapshots(client)).isEmpty();
+          client.rmdir("/d");
+        });
   }
 
   @Test

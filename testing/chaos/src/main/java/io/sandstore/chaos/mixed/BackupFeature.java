@@ -21,7 +21,7 @@ final class BackupFeature implements Feature {
   public void run(World world) throws Exception {
     CliClient cli = new CliClient(Actor.ADMIN, world.deployment);
     Path repository = world.deployment.directory.resolve("backups");
-    cli.run("backup", "-q", Tree.ROOT, repository.toString());
+    cli.run("backup", "-q", "--keep-snapshot", Tree.ROOT, repository.toString());
     world.work(10);
     Tree expected = new Tree();
     expected.duplicate(world.model, Tree.ROOT, RESTORED);

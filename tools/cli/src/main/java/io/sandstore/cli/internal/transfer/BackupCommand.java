@@ -9,7 +9,9 @@ import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -54,7 +56,7 @@ public final class BackupCommand extends RepositoryCommand {
   @Option(
       names = "--large",
       description =
-          "no effect from feature level 11; below it, allow a tree of more than about 100,000 "
+          "from feature level 11, like --release-snapshot; below it, allow a tree of more than about 100,000 "
               + "files, which can pause other clients for seconds; not for profile chain")
   boolean large;
 
@@ -64,6 +66,13 @@ public final class BackupCommand extends RepositoryCommand {
           "delete the snapshot afterwards, so that deleted data is freed and SOURCE can be "
               + "removed; the next backup walks the whole tree")
   boolean releaseSnapshot;
+
+  @Option(
+      names = "--keep-snapshot",
+      description =
+          "keep the snapshot, so that the next backup reads only what has changed "
+              + "(default above 100,000 entries)")
+  boolean keepSnapshot;
 
   @Option(names = "--anew", description = "copy every block again, even if PLACE already has it")
   boolean anew;
@@ -171,6 +180,13 @@ public final class BackupCommand extends RepositoryCommand {
     }
     if (accounts) {
       options.add(Backup.Option.ACCOUNTS);
+    }
+    if (keepSnapshot && releaseSnapshot) {
+      throw new PosixException(
+          Errno.EINVAL, "--keep-snapshot and --release-snapshot exclude each other");
+    }
+    if (keepSnapshot) {
+      options.add(Backup.Option.KEEP_SNAPSHOT);
     }
     if (releaseSnapshot) {
       options.add(Backup.Option.RELEASE_SNAPSHOT);
