@@ -106,6 +106,7 @@ class SchedulesTest {
     }
     long age = trees.namespace.ageMs();
     assertThat(snapshots("/home")).hasSize(1);
+    trees.ok(remove("/home"));
     assertThat(trees.namespace.expiredSnapshots(age + 2 * MINUTE - 1)).isEmpty();
     assertThat(trees.namespace.expiredSnapshots(age + 2 * MINUTE)).hasSize(1);
   }
@@ -139,7 +140,6 @@ class SchedulesTest {
     trees.fails(
         Errno.EMLINK,
         as("ann", snapshot("/home", "s")),
-        as("ann", trigger("/home", "/home")),
         as("ann", schedule("/home", MINUTE, MINUTE)));
     pass(MINUTE);
     trees.ok(put("/home/f", "two"), run("/home", 0));
@@ -155,6 +155,24 @@ class SchedulesTest {
       trees.ok(as("ann", trigger("/", "/home")));
     }
     trees.fails(Errno.EMLINK, as("ann", trigger("/", "/home")));
+  }
+
+  @Test
+  void lastSnapshotOfAFailingScheduleDoesNotExpire() {
+    trees.ok(schedule("/home", MINUTE, MINUTE));
+    long later = trees.namespace.ageMs() + 10 * MINUTE;
+    assertThat(trees.namespace.expiredSnapshots(later)).isEmpty();
+    trees.ok(remove("/home"));
+    assertThat(trees.namespace.expiredSnapshots(later)).hasSize(1);
+  }
+
+  @Test
+  void userCannotCrowdOutAnAdminsSchedule() {
+    trees.ok(as("ann", schedule("/home", MINUTE, 999 * MINUTE)));
+    for (int i = 1; i < SnapshotCommands.PER_DIRECTORY_MAX; i++) {
+      trees.ok(as("ann", TestTrees.snapshot("/home", "s" + i)));
+    }
+    trees.ok(schedule("/home", MINUTE, MINUTE));
   }
 
   @Test

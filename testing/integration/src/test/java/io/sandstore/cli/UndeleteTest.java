@@ -7,11 +7,13 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
+import io.sandstore.namespace.internal.effect.ScheduleCommands;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -81,6 +83,40 @@ class UndeleteTest {
 
   private static List<String> names(String directory) throws IOException {
     return client.readdir(directory).stream().map(DirectoryPage.Entry::name).toList();
+  }
+
+  @Test
+  void patternThatMatchesScheduledDirectoriesTakesTheirSnapshots() throws IOException {
+    for (String agent : List.of("/agents/a", "/agents/b")) {
+      client.mkdirs(agent);
+      ok("snapshot schedule " + agent + " --every 1d --keep 2d");
+      write(agent + "/f", "late");
+    }
+    run("rm -r /agents/*");
+    assertThat(names("/agents/a")).isEmpty();
+    ok("undelete /agents/a");
+    assertThat(text("/agents/a/f")).isEqualTo("late");
+  }
+
+  @Test
+  void pathThroughASymbolicLinkComesBack() throws IOException {
+    write("/linked/v2/x", "data");
+    client.symlink("/linked/v2", "/linked/current");
+    ok("snapshot schedule /linked --every 1d --keep 2d");
+    follow(ok("rm -r /linked/current/x"));
+    assertThat(text("/linked/v2/x")).isEqualTo("data");
+  }
+
+  @Test
+  void deletionWarnsOnceTheScheduleHasItsMostSnapshots() throws IOException {
+    write("/busy/f", "data");
+    ok("snapshot schedule /busy --every 1d --keep 2d");
+    long directory = client.stat("/busy").inode();
+    for (int i = 0; i < ScheduleCommands.TRIGGERED_MAX; i++) {
+      new Schedules(client).trigger(directory, "/busy");
+    }
+    assertThat(ok("rm -r /busy/f").err()).contains("without a snapshot");
+    assertThat(names("/busy")).isEmpty();
   }
 
   @Test

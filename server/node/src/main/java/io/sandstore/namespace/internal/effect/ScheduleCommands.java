@@ -61,7 +61,7 @@ public final class ScheduleCommands {
             .setCredentials(credentials.toBuilder().clearScratch())
             .build();
     requireRoom(schedule);
-    TreeRecord snapshot = take(schedule, false, SnapshotCommands.PER_DIRECTORY_MAX);
+    TreeRecord snapshot = take(schedule, false);
     recordRun(schedule, snapshot);
     return Outcomes.attributes(state.tree.inode(snapshot.getRoot()));
   }
@@ -72,7 +72,10 @@ public final class ScheduleCommands {
     int own = 0;
     for (ScheduleRecord other : schedules.records.live.values()) {
       if (!ScheduleTable.Key.of(other).equals(key)) {
-        kept += other.getDirectory() == key.directory() ? keptSnapshots(other) : 0;
+        boolean competes =
+            other.getDirectory() == key.directory()
+                && (key.creator() != 0 || other.getCreator() == 0);
+        kept += competes ? keptSnapshots(other) : 0;
         own += other.getCreator() == key.creator() ? 1 : 0;
       }
     }
@@ -128,15 +131,14 @@ public final class ScheduleCommands {
     }
     state.caller = creator.get();
     Inode directory = TreeWalk.directoryToChange(state, location(schedule), state.caller);
-    // The snapshots of users must not stop an admin's schedule. Its lifetime bounds its own.
-    int countMax = state.caller.isRoot() ? Integer.MAX_VALUE : SnapshotCommands.PER_DIRECTORY_MAX;
+
     TreeRecord snapshot =
         directories
             .find(directory, schedule.getNewest())
             .filter(newest -> newest.getScheduled() && newest.getCreator() == op.getCreator())
             .filter(state.history::isUnchangedSince)
             .map(newest -> extend(newest, schedule.getKeepMs()))
-            .orElseGet(() -> take(schedule, false, countMax));
+            .orElseGet(() -> take(schedule, false));
     recordRun(schedule, snapshot);
     return Outcome.getDefaultInstance();
   }
@@ -154,7 +156,7 @@ public final class ScheduleCommands {
       throw new Refused(Errno.EMLINK, Reason.TOO_MANY_TRIGGERED, TRIGGERED_MAX);
     }
     state.caller = creator(schedule).orElseThrow();
-    return Outcomes.value(take(schedule, true, SnapshotCommands.PER_DIRECTORY_MAX).getCreatedMs());
+    return Outcomes.value(take(schedule, true).getCreatedMs());
   }
 
   /** Returns empty if the creator was revoked, even if another user now has its name. */
@@ -167,7 +169,9 @@ public final class ScheduleCommands {
     }
   }
 
-  private TreeRecord take(ScheduleRecord schedule, boolean triggered, int countMax) {
+  private TreeRecord take(ScheduleRecord schedule, boolean triggered) {
+    // The snapshots of users must not stop an admin's schedule. Its lifetime bounds its own.
+    int countMax = state.caller.isRoot() ? Integer.MAX_VALUE : SnapshotCommands.PER_DIRECTORY_MAX;
     CreateSnapshot op =
         CreateSnapshot.newBuilder()
             .setDirectory(location(schedule))

@@ -221,6 +221,13 @@ public final class SnapshotCommands {
   public static List<DeleteSnapshot> expired(NamespaceState state, long ageMs) {
     return state.copies.live.values().stream()
         .filter(copy -> copy.getExpiresAgeMs() != 0 && copy.getExpiresAgeMs() <= ageMs)
+        // A schedule that keeps failing must not leave its directory unprotected.
+        .filter(
+            copy ->
+                state.schedules.of(copy.getSource()).stream()
+                    .noneMatch(
+                        schedule ->
+                            copy.getScheduled() && schedule.getNewest().equals(copy.getName())))
         .limit(PER_DIRECTORY_MAX)
         .map(
             copy ->

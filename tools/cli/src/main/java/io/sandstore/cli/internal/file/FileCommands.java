@@ -264,6 +264,9 @@ public final class FileCommands {
       for (String parent : all.stream().map(Version::parent).distinct().toList()) {
         undo.take(client, parent, parent);
       }
+      for (String path : all) {
+        undo.takeIfScheduled(client, path);
+      }
     }
 
     private void remove(SandstoreClient client, String path) throws IOException {

@@ -8,6 +8,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -20,6 +21,7 @@ import java.util.Optional;
  * @param path where it can be read
  */
 record Version(Instant time, String path, FileStat stat) {
+  private static final int SYMLINKS_MAX = 40;
   private static final Errno[] UNREACHABLE = {
     Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES, Errno.ESTALE, Errno.ELOOP
   };
@@ -28,7 +30,8 @@ record Version(Instant time, String path, FileStat stat) {
    * Looks a path up in its own snapshots and those of its ancestors, as far as the caller may read
    * them. Returns the versions oldest first.
    */
-  static List<Version> all(SandstoreClient client, String path) throws IOException {
+  static List<Version> all(SandstoreClient client, String given) throws IOException {
+    String path = withRealParent(client, given);
     long live = find(client, path).map(FileStat::inode).orElse(0L);
     List<Version> versions = new ArrayList<>();
     for (String top = path; ; top = parent(top)) {
@@ -44,6 +47,29 @@ record Version(Instant time, String path, FileStat stat) {
         return versions;
       }
     }
+  }
+
+  /** Resolves the symbolic links above a path, which would lead out of a snapshot. */
+  private static String withRealParent(SandstoreClient client, String path) throws IOException {
+    ArrayDeque<String> rest = new ArrayDeque<>(List.of(path.split("/", -1)));
+    String real = "/";
+    for (int links = 0; !rest.isEmpty() && links <= SYMLINKS_MAX; ) {
+      String name = rest.removeFirst();
+      if (name.isEmpty() || name.equals(".") || name.equals("..")) {
+        real = name.equals("..") && !real.equals("/") ? parent(real) : real;
+        continue;
+      }
+      String next = ClusterFiles.join(real, name);
+      if (rest.isEmpty() || find(client, next).filter(FileStat::isSymlink).isEmpty()) {
+        real = next;
+        continue;
+      }
+      String target = client.readlink(next);
+      List.of(target.split("/", -1)).reversed().forEach(rest::addFirst);
+      real = target.startsWith("/") ? "/" : real;
+      links++;
+    }
+    return rest.isEmpty() ? real : path;
   }
 
   private static List<Snapshots.Details> snapshots(SandstoreClient client, String directory)

@@ -3,6 +3,7 @@ package io.sandstore.cli.internal.transfer;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.Attempts;
@@ -61,6 +62,17 @@ public final class UndoSnapshots {
     }
   }
 
+  /** As {@link #take}, for a path that may be a directory with a schedule of its own. */
+  public void takeIfScheduled(SandstoreClient client, String path) throws IOException {
+    FileStat stat = client.lstat(path);
+    if (!disabled
+        && stat.isDirectory()
+        && new Schedules(client)
+            .covering(path).stream().anyMatch(schedule -> schedule.directory() == stat.inode())) {
+      take(client, path, path);
+    }
+  }
+
   private static long nearest(SandstoreClient client, String directory, Set<Long> scheduled)
       throws IOException {
     for (String at = directory; scheduled.size() > 1 && !at.isEmpty(); ) {
@@ -73,12 +85,18 @@ public final class UndoSnapshots {
     return scheduled.iterator().next();
   }
 
-  /** Returns empty if the schedule has ended. */
+  /** Returns empty if the schedule has ended, or has reached its limit. */
   private static Optional<Instant> trigger(
       Schedules schedules, long directory, String changed, String path) throws IOException {
     try {
       return Attempts.get(() -> schedules.trigger(directory, changed), Errno.ENOENT);
     } catch (PosixException e) {
+      if (e.errno() == Errno.EMLINK) {
+        // A script that deletes often would otherwise fail until the snapshots expire.
+        Output.error(
+            Escapes.value("deleting %s without a snapshot: %s".formatted(path, e.getMessage())));
+        return Optional.empty();
+      }
       throw new PosixException(
           e.errno(),
           "%s was not changed, because its snapshot failed: %s; use --no-snapshot to go without"
