@@ -6,7 +6,9 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnknownFieldSet;
+import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.AddHolder;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.AllocateBlocks;
@@ -76,6 +78,7 @@ import org.junit.jupiter.api.Test;
  * belongs to a file and every file's bytes to blocks.
  */
 class CommandCheckTest {
+  private static final List<Command> UNFINISHED_CLONE = unfinishedClone();
 
   private static final long FILE = 2;
   private static final long RESERVED = 4;
@@ -99,6 +102,8 @@ class CommandCheckTest {
 
   /** A good one of each kind, against {@link #prepared}. */
   private static List<Command> examples() {
+    NamespaceState state = prepared(true).state;
+    long scheduled = state.tree.child(Inode.ROOT, "s").orElseThrow().id();
     NewExtent extent =
         NewExtent.newBuilder().setOffset(5).setLength(10).setBlock(3).setWhere(1).build();
     return List.of(
@@ -269,6 +274,13 @@ class CommandCheckTest {
         TestTrees.discard("/w"),
         TestTrees.quota("/", 20, 7),
         TestTrees.command("advance_quotas {}"),
+        TestTrees.command(
+            "set_schedule { directory { path: '/d' } every_ms: 60000 keep_ms: 60000 }"),
+        TestTrees.command("remove_schedule { directory { path: '/s' } }"),
+        TestTrees.command("run_schedule { directory: %d every_ms: 60000 }", scheduled),
+        TestTrees.command("trigger_schedule { directory: %d changed { path: '/s' } }", scheduled),
+        TestTrees.command(
+            "continue_clone { root: %d }", state.tree.unnamed.records.live.firstKey()),
         TestTrees.command("session: 1 sequence: 2 reserve_quota { directory: 1 }"),
         Command.newBuilder()
             .setRaiseLevel(RaiseLevel.newBuilder().setLevel(1).addMembers(7))
@@ -326,6 +338,19 @@ class CommandCheckTest {
             .build());
   }
 
+  /** Starts the clone of a few directories that have too much metadata for one command. */
+  private static List<Command> unfinishedClone() {
+    List<Command> commands = new ArrayList<>();
+    for (int i = 0; i < 17; i++) {
+      commands.add(TestTrees.mkdir("/s/" + i));
+      commands.add(TestTrees.xattr("/s/" + i, "user.a", "x".repeat(64 << 10)));
+    }
+    commands.add(
+        TestTrees.command(
+            "clone_tree { source { path: '/s' } target { path: '/c' } in_steps: true }"));
+    return commands;
+  }
+
   /** A file of some bytes in a block, a directory, and ids that may be named. */
   static Namespace prepared() {
     Namespace namespace = TestNamespace.empty();
@@ -351,8 +376,22 @@ class CommandCheckTest {
             .addCommands(TestTrees.mkdir("/t"))
             .addCommands(TestTrees.snapshot("/t", "s"))
             .addCommands(TestTrees.cloneOf("/t", "/w"))
+            .addCommands(TestTrees.mkdir("/s"))
+            .addCommands(
+                TestTrees.command(
+                    "set_schedule { directory { path: '/s' } every_ms: 60000 keep_ms: 60000 }"))
             .build();
     assertThat(namespace.apply(1, batch)).noneMatch(Outcome::hasFault);
+    return namespace;
+  }
+
+  /** The unfinished clone makes a namespace slow to compare, so few tests get it. */
+  private static Namespace prepared(boolean withClone) {
+    Namespace namespace = prepared();
+    if (withClone) {
+      UNFINISHED_CLONE.forEach(
+          command -> assertThat(apply(namespace, command).hasFault()).isFalse());
+    }
     return namespace;
   }
 
@@ -370,7 +409,7 @@ class CommandCheckTest {
         .containsExactlyInAnyOrderElementsOf(known);
     for (Command command : examples()) {
       assertThat(CommandCheck.fault(command)).as("%s", command).isEmpty();
-      Outcome outcome = apply(prepared(), command);
+      Outcome outcome = apply(prepared(command.hasContinueClone()), command);
       assertThat(outcome.getFault().getErrno()).as("%s", command).isEqualTo(Errno.OK);
       assertThat(outcome.hasStepFault()).as("%s", command).isFalse();
     }
@@ -448,8 +487,8 @@ class CommandCheckTest {
     all.removeIf(command -> isOfALaterRelease((Command) command));
     for (long seed = 1; seed <= 300; seed++) {
       Random random = new Random(seed);
-      Namespace one = prepared();
-      Namespace other = prepared();
+      Namespace one = prepared(seed % 10 == 0);
+      Namespace other = prepared(seed % 10 == 0);
       for (int i = 0; i < 60; i++) {
         Command command = (Command) all.get(random.nextInt(all.size()));
         assertThat(apply(one, command)).as("seed " + seed).isEqualTo(apply(other, command));
@@ -493,6 +532,11 @@ class CommandCheckTest {
     collect(namespace, "/", referenced, after);
     for (long inode : namespace.state.tree.inodes.all().keySet()) { // also those without a name
       collect(namespace, inode, referenced, after);
+    }
+    for (Object saved : namespace.state.history.saved.rows.all().values()) {
+      if (saved instanceof Keys.Run run) {
+        referenced.add(run.block());
+      }
     }
     assertThat(namespace.blocksAfter(0, Integer.MAX_VALUE))
         .as("blocks of files, after " + after)
