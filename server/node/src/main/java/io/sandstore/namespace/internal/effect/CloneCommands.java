@@ -3,7 +3,6 @@ package io.sandstore.namespace.internal.effect;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
-import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
@@ -16,7 +15,6 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.TreeRecord;
-import java.util.List;
 
 /** Creates and discards writable clones of directories (decision 59). */
 public final class CloneCommands {
@@ -69,20 +67,8 @@ public final class CloneCommands {
     return parent != null && tree.snapshotsOf(parent).filter(directory::equals).isPresent();
   }
 
-  static CopyRules rules(CloneTree op, Access caller) {
-    return op.hasUid()
-        ? new CopyRules(
-            CopyRules.Owner.USER, new Access.Checked(op.getUid(), op.getGid(), List.of()))
-        : CopyRules.of(caller);
-  }
-
-  /** Returns false for an attribute that configures the source, such as the policy of a bucket. */
-  static boolean isKeptOnTop(String xattr) {
-    return xattr.startsWith("system.") || xattr.equals(Keys.CACHE_MARK);
-  }
-
   private Outcome copy(CloneTree op, Inode source, Tree.Place place, long heapBytesMax) {
-    CopyRules rules = rules(op, state.caller);
+    CopyRules rules = CopyRules.ofClone(op, state.caller);
     TreeSync sync = new TreeSync(state, names, rules, heapBytesMax, tree.nextInode);
     TreeRecord clone =
         sync.planCopy(source, place.directory(), place.name())
@@ -99,7 +85,7 @@ public final class CloneCommands {
     sync.apply();
     state
         .xattrs
-        .matching(clone.getRoot(), (name, _) -> !isKeptOnTop(name))
+        .matching(clone.getRoot(), (name, _) -> !CopyRules.isKeptOnTopOfClone(name))
         .keySet()
         .forEach(name -> state.xattrs.drop(new Keys.Xattr(clone.getRoot(), name)));
     state.copies.put(clone.getRoot(), tracked ? bases.finish(clone) : clone);

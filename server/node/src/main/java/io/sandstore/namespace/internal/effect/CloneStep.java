@@ -71,7 +71,7 @@ final class CloneStep {
     this.root = clone.getRoot();
     this.progress = clone.getClone().toBuilder();
     this.record = progress.getRecord().toBuilder();
-    this.rules = CloneCommands.rules(progress.getRequest(), state.caller);
+    this.rules = CopyRules.ofClone(progress.getRequest(), state.caller);
     this.target = tree.inode(clone.getDirectory());
   }
 

@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.namespace.internal.table.CacheMark;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
 import java.util.Map;
@@ -53,6 +54,17 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
 
   static CopyRules of(Access caller) {
     return caller.isRoot() ? PRESERVE : new CopyRules(Owner.USER, Callers.ids(caller));
+  }
+
+  static CopyRules ofClone(CloneTree op, Access caller) {
+    return op.hasUid()
+        ? new CopyRules(Owner.USER, new Access.Checked(op.getUid(), op.getGid(), List.of()))
+        : of(caller);
+  }
+
+  /** Returns false for an attribute that configures the source, such as the policy of a bucket. */
+  static boolean isKeptOnTopOfClone(String xattr) {
+    return xattr.startsWith("system.") || xattr.equals(Keys.CACHE_MARK);
   }
 
   static CopyRules ofRestore(FeatureLevel level, Access caller) {

@@ -39,7 +39,7 @@ public record SteppedClones(NamespaceState state, Names names) {
     Tree tree = state.tree;
     long nowMs = state.time.dateMs();
     TreeWalk.requireRead(state.caller, source, op.getSource().getPath());
-    CopyRules rules = CloneCommands.rules(op, state.caller);
+    CopyRules rules = CopyRules.ofClone(op, state.caller);
     Inode draft = rules.owned(source, parent, null, nowMs).tagged(Inode.CLONED, parent.project());
     TreeRecord.Builder record =
         TreeRecord.newBuilder()
@@ -73,7 +73,7 @@ public record SteppedClones(NamespaceState state, Names names) {
         .xattrs(state.xattrs, source)
         .forEach(
             (name, value) -> {
-              if (CloneCommands.isKeptOnTop(name)) {
+              if (CopyRules.isKeptOnTopOfClone(name)) {
                 state.xattrs.keep(new Keys.Xattr(top.id(), name), value);
               }
             });
@@ -120,7 +120,7 @@ public record SteppedClones(NamespaceState state, Names names) {
       throw new Refused(Errno.ESTALE, Reason.CLONE_ABANDONED);
     }
     if (op.getAbandon()) {
-      abandon(state, clone);
+      TreeReaper.abandon(state, clone);
       return Outcome.getDefaultInstance();
     }
     try {
@@ -134,7 +134,7 @@ public record SteppedClones(NamespaceState state, Names names) {
       store(next);
       return Outcomes.value(isCopied(next.getClone()) ? 0 : 1);
     } catch (Refused refused) {
-      abandon(state, clone);
+      TreeReaper.abandon(state, clone);
       throw refused;
     }
   }
@@ -171,15 +171,5 @@ public record SteppedClones(NamespaceState state, Names names) {
     state.changes.added(place.key(), top);
     state.copies.put(top.id(), new CloneBases(state).finish(progress.getRecord()));
     return Outcomes.attributes(top);
-  }
-
-  /** Hands a partial clone to the {@link TreeReaper}. */
-  static void abandon(NamespaceState state, UnnamedTree clone) {
-    CloneProgress progress = clone.getClone();
-    if (progress.getSnapshot() != 0) {
-      state.history.deleteHidden(progress.getSnapshot());
-      state.history.deleteHidden(progress.getRecord().getBase());
-    }
-    TreeReaper.schedule(state, clone.getRoot(), 0);
   }
 }

@@ -4,6 +4,7 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.CloneProgress;
 import io.sandstore.wire.UnnamedTree;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -47,6 +48,16 @@ public final class TreeReaper {
         root,
         UnnamedTree.newBuilder().setRoot(root).setDirectory(root).setUsedAgeMs(usedMs).build());
     state.orphans.put(root, 0L);
+  }
+
+  /** Starts the deletion of a partial clone. */
+  static void abandon(NamespaceState state, UnnamedTree clone) {
+    CloneProgress progress = clone.getClone();
+    if (progress.getSnapshot() != 0) {
+      state.history.deleteHidden(progress.getSnapshot());
+      state.history.deleteHidden(progress.getRecord().getBase());
+    }
+    schedule(state, clone.getRoot(), 0);
   }
 
   /** Returns the deleted tree in which a file still has a name. */
@@ -118,7 +129,7 @@ public final class TreeReaper {
     for (UnnamedTree deleted : due(unusedSinceMs)) {
       long root = deleted.getRoot();
       if (deleted.hasClone()) {
-        SteppedClones.abandon(state, deleted);
+        abandon(state, deleted);
         continue;
       }
       budget -= tree.unnamed.forgetCopiedFiles(root, budget);
