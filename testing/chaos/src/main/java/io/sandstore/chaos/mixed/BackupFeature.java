@@ -25,6 +25,11 @@ final class BackupFeature implements Feature {
     world.work(10);
     Tree expected = new Tree();
     expected.duplicate(world.model, Tree.ROOT, RESTORED);
+    for (String path : world.model.paths(Tree.ROOT, Entry::directory)) {
+      String quota = world.model.get(path).get(Entry.QUOTA);
+      expected.update(
+          RESTORED + path.substring(Tree.ROOT.length()), entry -> entry.with(Entry.QUOTA, quota));
+    }
     // A kept snapshot would hold the space that other features expect to free.
     cli.run("backup", "-q", "--release-snapshot", Tree.ROOT, repository.toString());
     world.work(10);
