@@ -3,13 +3,16 @@ package io.sandstore.cli.internal.file;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
 import io.sandstore.cli.internal.output.UnifiedDiff;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.text.Escapes;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -25,6 +28,8 @@ final class Patches {
 
   /** A patch must be exact to apply, but a terminal must not interpret it. */
   private final boolean escapes = StandardOutput.mayBeTerminal();
+
+  private long omitted;
 
   Patches(SandstoreClient client, String before, String now) {
     this.client = client;
@@ -45,10 +50,30 @@ final class Patches {
     String name = Escapes.value(entry.path());
     printLink("Old", name, oldPath, old);
     printLink("New", name, newPath, current);
+    if (old.filter(FileStat::isSymlink).isPresent()
+        || current.filter(FileStat::isSymlink).isPresent()) {
+      omitted++;
+    }
     old = old.filter(FileStat::isFile);
     current = current.filter(FileStat::isFile);
     if (old.isPresent() || current.isPresent()) {
-      printFiles(entry.path(), old.map(_ -> oldPath), current.map(_ -> newPath));
+      Optional<String> oldFile = old.map(_ -> oldPath);
+      Optional<String> newFile = current.map(_ -> newPath);
+      if (!Attempts.run(() -> printFiles(entry.path(), oldFile, newFile), Errno.EACCES)) {
+        omit("File " + name + " is not shown: permission denied");
+      }
+    }
+  }
+
+  private void omit(String line) {
+    System.out.println(line);
+    omitted++;
+  }
+
+  /** Warns on standard error, because the tools that apply a patch ignore its other lines. */
+  void finish() {
+    if (omitted > 0) {
+      Output.error("the patch omits %d file(s) or link(s), which it only names".formatted(omitted));
     }
   }
 
@@ -64,13 +89,17 @@ final class Patches {
     ByteBuffer oldBytes = read(oldFile);
     ByteBuffer newBytes = read(newFile);
     if (Math.max(oldBytes.remaining(), newBytes.remaining()) > FILE_BYTES_MAX) {
-      System.out.println("File " + Escapes.value(path) + " is not shown: larger than 1 MiB");
+      omit("File " + Escapes.value(path) + " is not shown: larger than 1 MiB");
       return;
     }
     Optional<String> oldText = text(oldBytes);
     Optional<String> newText = text(newBytes);
     if (oldText.isEmpty() || newText.isEmpty()) {
-      System.out.println("Binary file " + Escapes.value(path) + " differs");
+      omit("Binary file " + Escapes.value(path) + " differs");
+      return;
+    }
+    if (oldText.get().isEmpty() && newText.get().isEmpty()) {
+      omit("File " + Escapes.value(path) + " is not shown: empty");
       return;
     }
     String patch =

@@ -136,6 +136,7 @@ public final class WorkspaceCommands {
           patches.print(entry);
         }
       }
+      patches.finish();
     }
 
     private String details(List<String> attributes) {

@@ -20,6 +20,9 @@ public final class UnifiedDiff {
   /** The search is quadratic in the added and removed lines. Beyond this, all are replaced. */
   static final int EDITS_MAX = 4000;
 
+  /** Among repeated lines, each edit can also cost a pass over both texts. */
+  private static final int COMPARISONS_MAX = 1_000_000_000;
+
   private UnifiedDiff() {}
 
   /** Returns "" for equal texts. An empty name stands for a file that does not exist. */
@@ -50,7 +53,9 @@ public final class UnifiedDiff {
 
   private static Patch<String> patch(List<String> before, List<String> after) {
     try {
-      return DiffUtils.diff(before, after, new EditLimit());
+      int lines = Math.max(1, before.size() + after.size());
+      return DiffUtils.diff(
+          before, after, new EditLimit(Math.min(EDITS_MAX, COMPARISONS_MAX / lines)));
     } catch (CancellationException tooDifferent) {
       Patch<String> whole = new Patch<>();
       whole.addDelta(new ChangeDelta<>(new Chunk<>(0, before), new Chunk<>(0, after)));
@@ -58,13 +63,13 @@ public final class UnifiedDiff {
     }
   }
 
-  private static final class EditLimit implements DiffAlgorithmListener {
+  private record EditLimit(int editsMax) implements DiffAlgorithmListener {
     @Override
     public void diffStart() {}
 
     @Override
     public void diffStep(int edits, int max) {
-      if (edits > EDITS_MAX) {
+      if (edits > editsMax) {
         throw new CancellationException();
       }
     }

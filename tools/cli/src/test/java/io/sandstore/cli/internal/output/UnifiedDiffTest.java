@@ -1,11 +1,23 @@
 package io.sandstore.cli.internal.output;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class UnifiedDiffTest {
   private static String diff(String before, String after) {
@@ -45,5 +57,56 @@ class UnifiedDiffTest {
             .collect(Collectors.joining());
     assertThat(diff("kept\n", "kept\n" + added)).contains("\n kept\n+0\n");
     assertThat(diff("kept\n", "kept\n" + added + "more\n")).contains("\n-kept\n+kept\n+0\n");
+  }
+
+  @Test
+  void editLimitIsLowerForFilesWithManyLines() {
+    String same = "0\n".repeat(200_000);
+    assertThat(diff(same, same + "1\n".repeat(100))).contains("@@ -199998,3 +199998,103 @@");
+    assertThat(diff(same, same + "1\n".repeat(3000)).lines().skip(2).findFirst())
+        .contains("@@ -1,200000 +1,203000 @@");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"git apply", "patch -p1 -s -f -i"})
+  void toolsApplyPatchesOfRandomTexts(String tool, @TempDir Path directory) throws Exception {
+    String program = tool.substring(0, tool.indexOf(' '));
+    assumeTrue(Files.isExecutable(Path.of("/usr/bin", program)), program + " is not installed");
+    Random random = new Random(1);
+    StringBuilder patch = new StringBuilder();
+    Map<Path, String> expected = new HashMap<>();
+    for (int i = 0; i < 300; i++) {
+      String name = i + List.of("", " x", "\"\\", "\t\033").get(i % 4);
+      List<String> pieces = randomPieces(random, random.nextInt(40));
+      String before = String.join("", pieces);
+      for (String piece : randomPieces(random, 3)) {
+        pieces.add(random.nextInt(pieces.size() + 1), piece);
+        pieces.remove(random.nextInt(pieces.size()));
+      }
+      String after = String.join("", i % 10 == 0 ? randomPieces(random, i % 3) : pieces);
+      Files.writeString(directory.resolve(name), before);
+      expected.put(directory.resolve(name), after);
+      patch.append("M name\n");
+      patch.append(
+          UnifiedDiff.of(Optional.of("a/" + name), before, Optional.of("b/" + name), after));
+    }
+    Files.writeString(directory.resolve("patch"), patch);
+
+    ProcessBuilder builder = new ProcessBuilder((tool + " patch").split(" ", -1));
+    builder.environment().put("GIT_CEILING_DIRECTORIES", directory.getParent().toString());
+    Process process = builder.directory(directory.toFile()).redirectErrorStream(true).start();
+    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+    assertThat(process.waitFor()).as(output).isZero();
+    for (Map.Entry<Path, String> file : expected.entrySet()) {
+      assertThat(Files.readString(file.getKey())).isEqualTo(file.getValue());
+    }
+  }
+
+  private static List<String> randomPieces(Random random, int count) {
+    List<String> all = List.of("a\n", "b\n", "c\r\n", "\n", "\r", "-- x\n", "@@ -1,0 ", "\\ é");
+    return random
+        .ints(count, 0, all.size())
+        .mapToObj(all::get)
+        .collect(Collectors.toCollection(ArrayList::new));
   }
 }
