@@ -184,6 +184,50 @@ class UndeleteTest {
   }
 
   @Test
+  void unreadableEntriesAreNamedAndTheRestComesBack() throws IOException {
+    for (String file : List.of("d/a/f", "d/closed/f", "d/private", "d/z", "shut/f", "z")) {
+      write("/part/" + file, file);
+      client.setattr("/part/" + file, AttributeChange.NONE.withMode(0644));
+    }
+    for (String path : List.of("d/closed", "d/private", "shut")) {
+      client.setattr("/part/" + path, AttributeChange.NONE.withMode(0700));
+    }
+    client.setattr("/part", AttributeChange.NONE.withMode(0777));
+    client.setattr("/part/d", AttributeChange.NONE.withMode(0555).withMtime(1234));
+    ok("snapshot create /part s");
+    TreeRemoval.remove(client, "/part/d");
+    client.unlink("/part/shut/f");
+    client.unlink("/part/z");
+
+    Run run = run("undelete /part --as 7:7");
+    assertThat(text("/part/d/a/f") + text("/part/d/z") + text("/part/z")).isEqualTo("d/a/fd/zz");
+    assertThat(run.code()).isNotZero();
+    assertThat(run.err())
+        .contains("skipped /part/d/closed", "skipped /part/d/private", "skipped /part/shut")
+        .contains("3 path(s)");
+    assertThat(names("/part/d")).containsExactly("a", "z");
+    assertThat(client.stat("/part/d"))
+        .extracting(FileStat::mode, FileStat::mtimeMs)
+        .containsExactly(0555, 1234L);
+  }
+
+  @Test
+  void patchNamesWhatItOmitsAndContinues() throws IOException {
+    client.mkdirs("/omit/old");
+    write("/omit/new/empty", "");
+    write("/omit/new/private", "secret\n");
+    write("/omit/new/text", "text\n");
+    for (String file : List.of("empty", "text")) {
+      client.setattr("/omit/new/" + file, AttributeChange.NONE.withMode(0644));
+    }
+    Run run = run("diff --patch /omit/old /omit/new --as 7:7");
+    assertThat(run.out())
+        .contains("File empty is not shown: empty", "File private is not shown: permission denied")
+        .endsWith("+text\n");
+    assertThat(run.err()).contains("the patch omits 2 ");
+  }
+
+  @Test
   void missingParentsReturnWithTheirModes() throws IOException {
     write("/up/a/b/f", "f");
     client.setattr("/up/a", AttributeChange.NONE.withMode(0710));

@@ -1,12 +1,12 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
@@ -14,16 +14,20 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Copies files and directories out of a snapshot with the caller's rights, and prints their new
- * paths. A regular file or a directory appears atomically, and only if its name is free.
+ * paths. A regular file or a directory appears atomically, and only if its name is free. A
+ * directory with unreadable contents is instead filled entry by entry, and those are skipped.
  */
 final class Restoration {
   private static final int SET_IDS = 06000;
 
   private final SandstoreClient client;
+  private final Set<String> skipped = new HashSet<>();
 
   Restoration(SandstoreClient client) {
     this.client = client;
@@ -35,14 +39,7 @@ final class Restoration {
   void copy(String source, String target) throws IOException {
     FileStat stat = client.lstat(source);
     switch (stat.type()) {
-      case DIRECTORY -> {
-        new Workspaces(client).clone(source, target);
-        // A clone lacks those of its top directory.
-        for (Map.Entry<String, byte[]> xattr : KeptXattrs.of(client.xattrs(source)).entrySet()) {
-          Attempts.run(
-              () -> client.xattrs(target).set(xattr.getKey(), xattr.getValue()), Errno.EACCES);
-        }
-      }
+      case DIRECTORY -> copyDirectory(source, stat, target);
       case FILE -> copyFile(source, stat, target);
       case SYMLINK -> {
         client.symlink(client.readlink(source), target);
@@ -54,6 +51,27 @@ final class Restoration {
       }
     }
     System.out.println(Escapes.value(target));
+  }
+
+  private void copyDirectory(String source, FileStat stat, String target) throws IOException {
+    if (Attempts.run(() -> new Workspaces(client).clone(source, target), Errno.EACCES)) {
+      copyXattrs(source, target); // A clone lacks those of its top directory.
+      return;
+    }
+    var _ = client.readdir(source, "", 1); // Fails if the directory itself is unreadable.
+    client.mkdir(target, 0700);
+    MissingEntries.list(client, source, target, this::copyOrSkip);
+    copyXattrs(source, target);
+    keepOwner(stat, change -> client.setattr(target, change));
+    client.setattr(
+        target,
+        AttributeChange.NONE.withMode(stat.mode()).withAtime(stat.atime()).withMtime(stat.mtime()));
+  }
+
+  private void copyXattrs(String source, String target) throws IOException {
+    for (Map.Entry<String, byte[]> xattr : KeptXattrs.of(client.xattrs(source)).entrySet()) {
+      Attempts.run(() -> client.xattrs(target).set(xattr.getKey(), xattr.getValue()), Errno.EACCES);
+    }
   }
 
   private void copyFile(String source, FileStat stat, String target) throws IOException {
@@ -109,26 +127,35 @@ final class Restoration {
    * @return the number of paths that exist in both with different contents
    */
   long copyMissing(String source, String target) throws IOException {
-    long different = 0;
-    String handled = "/"; // The prefix of the paths below the last copied or conflicting entry.
-    TreeDiff diff = new TreeDiff(client, source, target, "");
-    while (diff.hasMore()) {
-      for (TreeDiff.Entry entry : diff.nextPage()) {
-        String path = entry.path();
-        if (path.startsWith(handled)) {
-          continue;
-        }
-        if (entry.kind() == TreeDiff.Kind.REMOVED) {
-          Attempts.Task copy =
-              () -> copy(ClusterFiles.join(source, path), ClusterFiles.join(target, path));
-          different += Attempts.run(copy, Errno.EEXIST) ? 0 : 1;
-          handled = path + "/";
-        } else if (entry.kind() == TreeDiff.Kind.CHANGED) {
-          different++;
-          handled = path + "/";
-        }
-      }
+    MissingEntries entries = new MissingEntries(client, this::copyOrSkip, this::skip);
+    entries.search(source, target);
+    return entries.different();
+  }
+
+  /** Leaves a name that was taken meanwhile as it is. Always returns true, to continue. */
+  private boolean copyOrSkip(String source, String target) throws IOException {
+    Attempts.Task copy = () -> Attempts.run(() -> copy(source, target), Errno.EEXIST);
+    if (!skipped.contains(target) && !Attempts.run(copy, Errno.EACCES)) {
+      skip(target);
     }
-    return different;
+    return true;
+  }
+
+  private void skip(String target) {
+    if (skipped.add(target)) {
+      Output.error(Escapes.value("skipped " + target + ": permission denied"));
+    }
+  }
+
+  /**
+   * @throws PosixException EACCES if anything was skipped
+   */
+  void requireComplete() throws PosixException {
+    if (!skipped.isEmpty()) {
+      throw new PosixException(
+          Errno.EACCES,
+          "%d path(s) were not restored: their owner or an admin can undelete them"
+              .formatted(skipped.size()));
+    }
   }
 }

@@ -5,7 +5,6 @@ import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
@@ -60,14 +59,16 @@ public final class UndeleteCommand extends FileCommand {
     if (index < 0 && to == null) {
       throw new PosixException(
           Errno.EEXIST,
-          "nothing to restore: no snapshot has more of %s; 'sandstore history' lists its versions"
+          "nothing to restore: no snapshot has more of %s that you can read; 'sandstore history' lists its versions"
               .formatted(live));
     }
     index = index < 0 ? versions.size() - 1 : index;
     Version version = versions.get(index);
     note("restoring from " + version.path() + " of " + version.time());
-    restore(new Restoration(client), version, live, present);
+    Restoration restoration = new Restoration(client);
+    restore(restoration, version, live, present);
     pointToOlder(client, versions.subList(0, index), version, live);
+    restoration.requireComplete();
   }
 
   private List<Version> candidates(SandstoreClient client, String live) throws IOException {
@@ -95,13 +96,7 @@ public final class UndeleteCommand extends FileCommand {
     if (!version.stat().isDirectory() || !present.get().isDirectory()) {
       return !version.hasContentsOf(present.get());
     }
-    TreeDiff diff = new TreeDiff(client, version.path(), live, "");
-    while (diff.hasMore()) {
-      if (diff.nextPage().stream().anyMatch(entry -> entry.kind() == TreeDiff.Kind.REMOVED)) {
-        return true;
-      }
-    }
-    return false;
+    return !new MissingEntries(client, (_, _) -> false, _ -> {}).search(version.path(), live);
   }
 
   private void restore(

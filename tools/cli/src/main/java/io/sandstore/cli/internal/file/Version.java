@@ -89,6 +89,10 @@ record Version(Instant time, String path, FileStat stat) {
 
   /** Judges by type, size and modification time, as {@code sync} does. Not for directories. */
   boolean hasContentsOf(FileStat other) {
+    return haveSameContents(stat, other);
+  }
+
+  static boolean haveSameContents(FileStat stat, FileStat other) {
     return stat.type() == other.type()
         && stat.size() == other.size()
         && (stat.size() == 0 || stat.mtime().equals(other.mtime()));
