@@ -54,6 +54,7 @@ public final class FileRequests {
   private final WriteBackSpace writeBack;
   private final ClusterSpace space;
   private final RangeReads rangeReads;
+  private final SpaceHolders spaceHolders;
 
   public FileRequests(
       Clock clock,
@@ -73,6 +74,7 @@ public final class FileRequests {
     this.writeBack = writeBack;
     this.space = space;
     this.rangeReads = new RangeReads(clock);
+    this.spaceHolders = new SpaceHolders(clock, ask -> namespace.ask(ask));
   }
 
   /** Validates a command and has the primary apply it. */
@@ -113,10 +115,8 @@ public final class FileRequests {
     } catch (PosixException e) {
       throw mutate.getForwarded()
           ? e
-          : SpaceHolders.explain(
-              e,
-              namespace,
-              Optional.of(effective.getCredentials()).filter(_ -> effective.hasCredentials()));
+          : spaceHolders.explain(
+              e, Optional.of(effective.getCredentials()).filter(_ -> effective.hasCredentials()));
     }
   }
 
@@ -205,10 +205,8 @@ public final class FileRequests {
           evictor.whereRoomIsMade(
               deadline, () -> store(request, requireNonEmpty(payload), deadline));
     } catch (PosixException e) {
-      throw SpaceHolders.explain(
-          e,
-          namespace,
-          effectiveCredentials(principal.caller(), false, Credentials.getDefaultInstance()));
+      throw spaceHolders.explain(
+          e, effectiveCredentials(principal.caller(), false, Credentials.getDefaultInstance()));
     }
     Header.Builder answer = Header.newBuilder().setWriteBlockReply(stored);
     capabilities(principal)
