@@ -85,6 +85,22 @@ class SchedulesTest {
   }
 
   @Test
+  void listingsShowTheCurrentPathToThoseWhoMayReadIt() {
+    trees.ok(mkdir("/home/d"), put("/home/d/f", "one"));
+    trees.ok(TestTrees.as(7, schedule("/home/d", MINUTE, MINUTE)));
+    trees.ok(set("/home/d/f", "size: 0"));
+    trees.ok(TestTrees.rename("/home/d", "/home/e"), mkdir("/home/d"));
+    trees.ok(TestTrees.rename("/home", "/house"));
+    assertThat(askAs(7, "list_schedules {}").getSchedules(0).getPath()).isEqualTo("/house/e");
+    assertThat(askAs(7, "get_held_space {}").getHeldSpace().getLargest(0).getSourcePath())
+        .isEqualTo("/house/e");
+
+    trees.ok(mkdir("/x"), set("/x", "mode: 0711"), TestTrees.rename("/house/e", "/x/secret"));
+    assertThat(askAs(7, "list_schedules {}").getSchedules(0).getPath()).isEqualTo("/home/d");
+    assertThat(askAs(0, "list_schedules {}").getSchedules(0).getPath()).isEqualTo("/x/secret");
+  }
+
+  @Test
   void scheduleRunsOncePerIntervalAndSkipsMissedOnes() {
     trees.ok(schedule("/home", MINUTE, 60 * MINUTE), put("/home/f", "two"), run("/home", 0));
     assertThat(snapshots("/home")).hasSize(1);

@@ -34,6 +34,7 @@ final class HeldSpaceQuery {
         total = Usage.saturate(total + bytes);
         holders.add(
             TreeRecord.newBuilder()
+                .setSource(snapshot.getSource())
                 .setSourcePath(snapshot.getSourcePath())
                 .setName(snapshot.getName())
                 .setHeldBytes(bytes)
@@ -41,12 +42,22 @@ final class HeldSpaceQuery {
       }
     }
     holders.sort(Comparator.comparingLong(TreeRecord::getHeldBytes).reversed());
+    DirectoryPaths paths = new DirectoryPaths(state.tree, caller);
+    List<TreeRecord> largest =
+        holders.stream()
+            .limit(LARGEST_MAX)
+            .map(
+                each ->
+                    each.toBuilder()
+                        .setSourcePath(paths.of(each.getSource(), each.getSourcePath()))
+                        .build())
+            .toList();
     return Answer.newBuilder()
         .setHeldSpace(
             HeldSpace.newBuilder()
                 .setBytes(total)
                 .setSnapshots(holders.size())
-                .addAllLargest(holders.subList(0, Math.min(holders.size(), LARGEST_MAX))))
+                .addAllLargest(largest))
         .build();
   }
 

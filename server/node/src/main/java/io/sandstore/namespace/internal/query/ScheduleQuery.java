@@ -44,12 +44,17 @@ final class ScheduleQuery {
             .toList();
     Set<Long> aboveCaches = page.isEmpty() ? Set.of() : aboveCaches(state);
     Answer.Builder answer = Answer.newBuilder().setMore(page.size() == PAGE);
+    DirectoryPaths paths = new DirectoryPaths(state.tree, caller);
     for (ScheduleRecord schedule : page) {
       boolean overCache =
           aboveCaches.contains(schedule.getDirectory())
               || state.tree.scopes(schedule.getDirectory(), DEPTH_MAX).stream()
                   .anyMatch(id -> isCache(state, id));
-      answer.addSchedules(schedule.toBuilder().clearCredentials().setOverCache(overCache));
+      answer.addSchedules(
+          schedule.toBuilder()
+              .clearCredentials()
+              .setOverCache(overCache)
+              .setPath(paths.of(schedule.getDirectory(), schedule.getPath())));
     }
     return answer.build();
   }
