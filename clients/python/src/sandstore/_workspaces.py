@@ -87,7 +87,7 @@ class Snapshots(_Routes):
         return [_parse(Snapshot, each) for each in found]
 
     def restore(self, directory: str, name: str) -> None:
-        """Atomically makes a directory's contents equal to its snapshot, which remains."""
+        """Makes a directory equal to its snapshot, which remains. Atomic up to 100,000 changes."""
         self._call("POST", "restore", directory=directory, name=name)
 
     def delete(self, directory: str, name: str) -> None:

@@ -31,7 +31,8 @@ import java.util.concurrent.TimeUnit;
  * source and is readable at {@code DIRECTORY/.snapshots/NAME}. Listings omit {@code .snapshots},
  * and changes below it fail with EROFS. A directory that has snapshots cannot be removed.
  *
- * <p>Every method is atomic, and fails with EPROTO below feature level 10. Thread-safe.
+ * <p>Every method is atomic, except for a large {@link #restore}, and fails with EPROTO below
+ * feature level 10. Thread-safe.
  */
 public final class Snapshots {
   /** The name of the hidden directory that holds a directory's snapshots. */
@@ -81,7 +82,7 @@ public final class Snapshots {
    */
   public record Held(long bytes, int snapshots, List<Holder> largest) {}
 
-  /** A snapshot, by its path when it was taken, and its part of {@link Held}. */
+  /** A snapshot, by its path, and its part of {@link Held}. */
   public record Holder(String path, long bytes) {}
 
   private final MetadataClient metadata;
@@ -196,12 +197,39 @@ public final class Snapshots {
    * Makes a directory, with its own mode and owner, equal to a snapshot, which remains. Unchanged
    * files and directories keep their inodes. The caller needs the permissions for each change.
    *
+   * <p>Above 100,000 changed entries or 64 MiB of metadata it takes several commands, and is not
+   * atomic. Hard links between files that different commands restore become separate files. If it
+   * fails midway, call it again. Below feature level 11 it fails with E2BIG instead.
+   *
    * @throws PosixException ENOTEMPTY if it would remove a subdirectory that has snapshots; EPERM if
    *     a subdirectory would lose a grant or quota
    */
   public void restore(String directory, String name) throws IOException {
     var op = RestoreSnapshot.newBuilder().setDirectory(location(directory)).setName(name);
-    metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op));
+    try {
+      metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.E2BIG || !level.includes(ClusterLevel.RELEASE_0_4)) {
+        throw e;
+      }
+      restoreInParts(op.setAfter(""));
+    }
+  }
+
+  private void restoreInParts(RestoreSnapshot.Builder op) throws IOException {
+    try {
+      do {
+        op.setAfter(
+            metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op)).getResumeAfter());
+      } while (!op.getAfter().isEmpty());
+    } catch (PosixException e) {
+      throw op.getAfter().isEmpty()
+          ? e
+          : new PosixException(
+              e.errno(),
+              "%s; restored only the paths up to %s: run the restore again to complete it"
+                  .formatted(e.getMessage(), op.getAfter()));
+    }
   }
 
   /**

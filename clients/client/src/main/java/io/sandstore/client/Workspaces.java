@@ -4,7 +4,9 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CloneTree;
@@ -29,8 +31,9 @@ import java.util.Optional;
  * discarded. A clone shares all blocks with its source.
  *
  * <p>A {@link #version}, and the changes of one promotion, may cover 100,000 entries and 64 MiB of
- * metadata, or a tenth of that in an in-memory cluster (E2BIG). Below feature level 11 that is the
- * limit for the whole tree. Every method fails with EPROTO below feature level 10. Thread-safe.
+ * metadata, or a tenth of that in an in-memory cluster (E2BIG). The contents of directories that
+ * are new in the clone do not count. Below feature level 11 that is the limit for the whole tree.
+ * Every method fails with EPROTO below feature level 10. Thread-safe.
  */
 public final class Workspaces {
   /**
@@ -75,16 +78,21 @@ public final class Workspaces {
   private void create(CloneTree.Builder op) throws IOException {
     long root =
         metadata.copyTree(Command.newBuilder().setCloneTree(op.setInSteps(true))).getValue();
-    if (root == 0) {
-      return;
+    if (root != 0) {
+      var last = ContinueClone.newBuilder().setRoot(root).setTarget(op.getTarget());
+      var _ = copyInSteps(root, () -> proceed(last));
     }
+  }
+
+  /** Completes a copy that has been started, and then runs the command that uses it. */
+  private <T> T copyInSteps(long root, Uninterrupted.Action<T> last) throws IOException {
     ContinueClone step = ContinueClone.newBuilder().setRoot(root).build();
     try {
       boolean more = true;
       while (more) {
         more = proceed(step.toBuilder());
       }
-      proceed(step.toBuilder().setTarget(op.getTarget()));
+      return last.run();
     } catch (PosixException e) {
       try {
         proceed(step.toBuilder().setAbandon(true));
@@ -227,6 +235,18 @@ public final class Workspaces {
       }
       op.setVersion(ByteString.fromHex(version.get()));
     }
+    try {
+      return send(op);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.E2BIG || !client.level.includes(ClusterLevel.RELEASE_0_4)) {
+        throw e;
+      }
+      long root = send(op.setPrepare(true)).getValue();
+      return copyInSteps(root, () -> send(op.setPrepared(root)));
+    }
+  }
+
+  private Outcome send(PromoteClone.Builder op) throws IOException {
     return metadata.copyTree(Command.newBuilder().setPromoteClone(op));
   }
 

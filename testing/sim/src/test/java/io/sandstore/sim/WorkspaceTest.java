@@ -423,6 +423,29 @@ class WorkspaceTest {
   }
 
   @Test
+  void treeAboveTheLimitOfOneCommandIsPromotedAndRestored() throws Exception {
+    run(
+        Map.of("SANDSTORE_PROFILE", "chain"),
+        () -> {
+          workspaces.clone("/src", "/w");
+          admin.mkdir("/w/modules", 0755);
+          for (int i = 0; i < 14; i++) {
+            workspaces.clone(i == 0 ? "/src/d" : "/w/modules", "/next");
+            admin.rename("/next", "/w/modules/" + i);
+          }
+          String deepest = "/src/modules/13/12/11/10/9/8/7/6/5/4/3/2/1/0/f";
+          workspaces.promote("/w");
+          assertThat(read(deepest)).isEqualTo("old");
+
+          snapshots.create("/src", "s");
+          admin.rename("/src/modules", "/gone");
+          snapshots.restore("/src", "s");
+          assertThat(read(deepest)).isEqualTo("old");
+          assertThat(workspaces.diff("/src/.snapshots/s", "/src")).isEmpty();
+        });
+  }
+
+  @Test
   void gatewayWithAUsersCertificateCanStageUploads() throws Exception {
     run(
         () -> {

@@ -93,12 +93,14 @@ final class WorkspaceOperations {
     RestoreSnapshotOp(Command command, RestoreSnapshot op) {
       Charge cost = copies(command);
       List<Location> trees = List.of(op.getDirectory());
-      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
+      FeatureLevel level = op.hasAfter() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.RELEASE_0_3;
+      super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
     @Override
     public void validate() {
       super.validate();
+      Tree.checkPath(op.getAfter());
       checkName(op.getName());
     }
 
@@ -150,7 +152,10 @@ final class WorkspaceOperations {
     PromoteCloneOp(Command command, PromoteClone op) {
       Charge cost = copies(command);
       List<Location> trees = List.of(op.getWorkspace(), op.getSource());
-      FeatureLevel level = op.getMerge() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.RELEASE_0_3;
+      FeatureLevel level =
+          op.getMerge() || op.hasPrepare() || op.hasPrepared()
+              ? FeatureLevel.RELEASE_0_4
+              : FeatureLevel.RELEASE_0_3;
       super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 

@@ -59,6 +59,8 @@ final class CloneStep {
   /** By original. On disk, a search costs as much as a page. */
   private final Map<Long, Listing> listings = new HashMap<>();
 
+  private final Map<Long, Boolean> insideNew = new HashMap<>();
+
   /** The directory that is being filled. */
   private Inode target;
 
@@ -123,7 +125,10 @@ final class CloneStep {
     if (listing.entries.hasNext()) {
       Map.Entry<Keys.Dentry, Long> entry = listing.entries.next();
       progress.setAfter(entry.getKey().name());
-      copy(tree.inode(entry.getValue()), entry.getKey().name());
+      Inode source = tree.inode(entry.getValue());
+      if (progress.getSince() == 0 || isPrepared(source, directory)) {
+        copy(source, entry.getKey().name());
+      }
     } else if (listing.last == null) {
       leaveDirectory();
     } else {
@@ -148,6 +153,22 @@ final class CloneStep {
     var page = Table.head(tree.dentries.range(after.successor(), end), PAGE);
     rows += 1 + live.size() / 8;
     return new Listing(page.iterator(), page.size() < PAGE ? last : page.getLast().getKey().name());
+  }
+
+  /** A {@link PreparedCopy} has the new directories, and the changed ones that may lead to some. */
+  private boolean isPrepared(Inode source, long directory) {
+    long old = state.history.inSnapshot(progress.getSince(), source.id());
+    return insideNew.computeIfAbsent(directory, this::isInsideNew)
+        || (source.isDirectory() && !state.history.areSame(old, source.id()));
+  }
+
+  private boolean isInsideNew(long directory) {
+    for (long at = directory; at != progress.getTop(); at = tree.inode(at).parent()) {
+      if (state.history.inSnapshot(progress.getSince(), at) == 0) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private void leaveDirectory() {

@@ -7,13 +7,16 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.TreeRecord;
+import io.sandstore.wire.UnnamedTree;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 
 /** Applies the changes of a clone to its source, and removes the clone (decisions 59 and 72). */
 public final class Promotions {
@@ -65,6 +68,10 @@ public final class Promotions {
       throw new Refused(Errno.ESTALE, Reason.PROMOTE_CLONE_CHANGED);
     }
 
+    if (op.getPrepare()) {
+      return prepare(clone, source, heapBytesMax);
+    }
+
     CopyRules rules = CopyRules.ofPromotion(state.level, state.caller, clone);
     boolean saves = op.getForce() && state.level.includes(FeatureLevel.RELEASE_0_4);
     long number = saves ? unusedNumber(source) : 0;
@@ -73,6 +80,9 @@ public final class Promotions {
     // The snapshot takes up to two inode numbers first.
     TreeSync sync =
         new TreeSync(state, names, rules, heapBytesMax, tree.nextInode + (saves ? 2 : 0));
+    if (op.hasPrepared()) {
+      sync.use(new PreparedCopy(state, op.getPrepared(), clone));
+    }
     if (saved != null) {
       sync.reserve(saved.heapBytes());
       sync.expectSnapshot();
@@ -96,6 +106,26 @@ public final class Promotions {
     sync.apply();
     deletion.apply();
     return Outcomes.value(number);
+  }
+
+  /** Starts a {@link PreparedCopy}, which then continues as a clone does. */
+  private Outcome prepare(TreeRecord clone, Inode source, long heapBytesMax) {
+    if (clone.getStart() == 0) {
+      throw new Refused(Errno.E2BIG, Reason.TOO_MANY_ENTRIES, tree.walkLimit);
+    }
+    CloneTree.Builder request = CloneTree.newBuilder();
+    if (CopyRules.ofPromotion(state.level, state.caller, clone).equals(CopyRules.ADOPT)) {
+      request.setUid(source.uid()).setGid(source.gid());
+    }
+    Inode top = tree.inode(clone.getRoot());
+    Outcome started =
+        new SteppedClones(state, names)
+            .start(request.build(), top, source, TreeRecord.getDefaultInstance(), heapBytesMax);
+    UnnamedTree.Builder unnamed =
+        Objects.requireNonNull(tree.unnamed.records.get(started.getValue())).toBuilder();
+    unnamed.getCloneBuilder().setSince(clone.getStart());
+    tree.unnamed.records.put(unnamed.getRoot(), unnamed.build());
+    return started;
   }
 
   private void deleteOldestSaved(Inode source, int creator) {

@@ -192,6 +192,10 @@ public final class SnapshotCommands {
         && (state.caller.owns(directory) || Access.hidesMore(top, directory))) {
       sync.planTop(top, directory);
     }
+    if (op.hasAfter()) {
+      String last = new RestorePart(state, sync).run(snapshot, directory, op.getAfter());
+      return Outcome.newBuilder().setResumeAfter(last).build();
+    }
     sync.planOnto(snapshot, directory);
     sync.demand.require();
     sync.apply();

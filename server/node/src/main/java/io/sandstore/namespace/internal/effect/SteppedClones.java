@@ -145,7 +145,7 @@ public record SteppedClones(NamespaceState state, Names names) {
   }
 
   private Outcome finish(CloneProgress progress, Location target) {
-    if (!isCopied(progress)) {
+    if (!isCopied(progress) || progress.getSince() != 0) {
       throw new Refused(Errno.EINVAL, Reason.CLONE_INCOMPLETE);
     }
     Tree tree = state.tree;

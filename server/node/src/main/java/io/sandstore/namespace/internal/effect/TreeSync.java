@@ -9,6 +9,7 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
+import io.sandstore.namespace.internal.table.Cover;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Limits;
@@ -79,12 +80,13 @@ public final class TreeSync {
    */
   private final Set<Long> claimed = new HashSet<>();
 
-  private final UnchangedFiles unchanged;
+  final UnchangedFiles unchanged;
   private final SavedWeights saving;
 
   /** Hard links to files that a skipped part of the target may have. */
   private final List<Wanted> postponed = new ArrayList<>();
 
+  private @Nullable PreparedCopy prepared;
   private long heapBytes;
   private long fileBytes;
 
@@ -181,11 +183,7 @@ public final class TreeSync {
       }
       for (TreeWalk.Entry entry : sources.list(next.source, next.name, skipped)) {
         sourceEntries.accept(entry);
-        if (unchanged.isLinkedFile(entry.inode())) {
-          postponed.add(new Wanted(entry, next.target, present.remove(entry.name())));
-        } else {
-          plan(entry, next.target, present.remove(entry.name()));
-        }
+        planOrPostpone(entry, next.target, present.remove(entry.name()));
       }
       present.values().forEach(entry -> planRemoval(next.target, entry));
     }
@@ -198,11 +196,33 @@ public final class TreeSync {
     }
   }
 
+  void planOrPostpone(TreeWalk.Entry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
+    if (unchanged.isLinkedFile(wanted.inode())) {
+      postponed.add(new Wanted(wanted, directory, present));
+    } else {
+      plan(wanted, directory, present);
+    }
+  }
+
+  /** Returns the counterpart of the directory just planned, whose entries the caller plans. */
+  Inode takeDirectory() {
+    return pending.removeLast().target;
+  }
+
+  boolean isHalfFull() {
+    return heapBytes + deletion.savedBytes() > heapBytesMax / 2;
+  }
+
+  /** Lets the plan move directories out of a copy instead of copying them. */
+  void use(PreparedCopy copy) {
+    prepared = copy;
+  }
+
   void planRemoval(Inode directory, TreeWalk.Entry entry) {
     deletion.add(directory, entry);
   }
 
-  private boolean isNew(long inode) {
+  boolean isNew(long inode) {
     return inode >= firstInode;
   }
 
@@ -312,6 +332,10 @@ public final class TreeSync {
     }
     Keys.Dentry key = new Keys.Dentry(directory.id(), name);
     reserve(Weights.dentry(key, 0L) + TreeCopies.weight(state, source));
+    if (prepared != null && prepared.planMove(source, result, key)) {
+      reserve(Weights.pin(Cover.NONE));
+      return;
+    }
     demand.change(null, rebinding.charged(result));
     fileBytes = Usage.saturate(fileBytes + (source.isRegular() ? source.size() : 0));
     copies.add(new Copy(key, source, result));
@@ -342,6 +366,10 @@ public final class TreeSync {
     deletion.apply();
     copies.forEach(copy -> link(copy.name, copy.result));
     hardLinks.forEach(this::addHardLink);
+    if (prepared != null) {
+      prepared.apply(this::link);
+      prepared.release();
+    }
   }
 
   private void update(Update update) {

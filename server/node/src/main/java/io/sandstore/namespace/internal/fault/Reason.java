@@ -127,6 +127,8 @@ public enum Reason {
   NUL_IN_NAME(90, "NUL in a name"),
   PATH_TOO_LONG(91, "path over {} bytes"),
   PROMOTE_CLONE_CHANGED(92, "cannot promote: the clone has changed since the given version"),
+  PROMOTE_COPY_OUTDATED(
+      235, "cannot promote: the clone changed, or its client paused, during the copy; try again"),
   PROMOTE_SNAPSHOT_FAILED(93, "cannot take the snapshot before a forced promotion"),
   PROMOTE_SOURCE_CHANGED(
       94,

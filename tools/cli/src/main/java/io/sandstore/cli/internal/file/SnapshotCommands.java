@@ -118,7 +118,7 @@ public final class SnapshotCommands {
   @Command(
       name = "restore",
       description = {
-        "Return a directory to the state of a snapshot, atomically.",
+        "Return a directory to the state of a snapshot, atomically up to 100,000 changes.",
         "Later changes are lost, unless another snapshot has them."
       })
   static final class Restore extends OnSnapshot {

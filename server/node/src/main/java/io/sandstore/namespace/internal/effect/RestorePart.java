@@ -1,0 +1,188 @@
+package io.sandstore.namespace.internal.effect;
+
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.TreeRecord;
+import java.util.ArrayDeque;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies one part of a restore that is too large for one command (decision 73). It walks the
+ * snapshot and the live tree depth first and in name order, and passes each name to a {@link
+ * TreeSync}. The client keeps the position, so an interrupted restore leaves nothing to clean up.
+ */
+final class RestorePart {
+
+  /** A directory of the snapshot and its live counterpart. */
+  private final class Level {
+    final String prefix;
+    final Inode source;
+    final Inode target;
+    final Listing wanted;
+    final Listing present;
+    int subdirectories;
+
+    Level(String prefix, Inode source, Inode target, String after) {
+      this.prefix = prefix;
+      this.source = source;
+      this.target = target;
+      TreeWalk.requireRead(state.caller, source, prefix);
+      if (!sync.isNew(target.id())) {
+        TreeWalk.requireRead(state.caller, target, prefix);
+      }
+      LongPredicate skipped = sync.unchanged.between(source, target);
+      this.wanted = new Listing(source, after, skipped);
+      this.present = new Listing(target, after, skipped);
+    }
+  }
+
+  /** The remaining entries of a directory that may have changed. */
+  private final class Listing {
+    private final Inode directory;
+    private final LongPredicate skipped;
+    private final Iterator<Map.Entry<Keys.Dentry, Long>> rows;
+    TreeWalk.@Nullable Entry head;
+
+    Listing(Inode directory, String after, LongPredicate skipped) {
+      this.directory = directory;
+      this.skipped = skipped;
+      this.rows = tree.entriesAfter(new Keys.Dentry(directory.id(), after)).entrySet().iterator();
+      this.head = read();
+    }
+
+    private TreeWalk.@Nullable Entry read() {
+      while (rows.hasNext()) {
+        Map.Entry<Keys.Dentry, Long> row = rows.next();
+        Inode inode = skipped.test(row.getValue()) ? null : tree.inode(row.getValue());
+        if (inode != null && !inode.isHiddenIn(directory)) {
+          return new TreeWalk.Entry(row.getKey(), inode);
+        }
+      }
+      return null;
+    }
+
+    /** Removes and returns the first entry if it has this name. */
+    TreeWalk.@Nullable Entry take(String name) {
+      TreeWalk.Entry first = head;
+      if (first == null || !first.name().equals(name)) {
+        return null;
+      }
+      head = read();
+      return first;
+    }
+  }
+
+  private final NamespaceState state;
+  private final Tree tree;
+  private final TreeSync sync;
+  private final ArrayDeque<Level> levels = new ArrayDeque<>();
+  private String position = "";
+
+  RestorePart(NamespaceState state, TreeSync sync) {
+    this.state = state;
+    this.tree = state.tree;
+    this.sync = sync;
+  }
+
+  /** Restores the names that follow a path. Returns the last one, or "" if no more follow. */
+  String run(TreeRecord snapshot, Inode directory, String after) {
+    seek(tree.inode(snapshot.getRoot()), directory, after);
+    List<Level> resumed = levels.stream().skip(1).toList();
+    sync.planChanges(snapshot, this::plan);
+    Tree.checkPath(position);
+    sync.reserve(3L * position.length()); // The outcome is stored.
+    sync.demand.require();
+    sync.apply();
+    resumed.forEach(this::keepTime);
+    levels.forEach(this::correctLinks);
+    return position;
+  }
+
+  private void seek(Inode top, Inode directory, String after) {
+    String prefix = "";
+    Inode source = top;
+    Inode target = directory;
+    for (String name : (after + "/").split("/", -1)) {
+      levels.add(new Level(prefix, source, target, name));
+      source = subdirectory(source, name);
+      target = subdirectory(target, name);
+      if (source == null || target == null) {
+        return;
+      }
+      prefix += name + "/";
+    }
+  }
+
+  private @Nullable Inode subdirectory(Inode directory, String name) {
+    return tree.child(directory.id(), name)
+        .filter(inode -> inode.isDirectory() && !inode.isHiddenIn(directory))
+        .orElse(null);
+  }
+
+  private void plan() {
+    int left = tree.walkLimit / 4;
+    while (!levels.isEmpty()) {
+      Level level = levels.getLast();
+      String name = firstName(level.wanted.head, level.present.head);
+      if (name == null) {
+        levels.removeLast();
+        continue;
+      }
+      planName(level, name);
+      if (--left <= 0 || sync.isHalfFull()) {
+        position = level.prefix + name;
+        return;
+      }
+    }
+  }
+
+  private static @Nullable String firstName(
+      TreeWalk.@Nullable Entry one, TreeWalk.@Nullable Entry other) {
+    boolean isOther =
+        one == null || (other != null && Keys.compareBytes(other.name(), one.name()) < 0);
+    TreeWalk.Entry first = isOther ? other : one;
+    return first == null ? null : first.name();
+  }
+
+  private void planName(Level level, String name) {
+    TreeWalk.Entry wanted = level.wanted.take(name);
+    TreeWalk.Entry present = level.present.take(name);
+    if (wanted == null) {
+      sync.planRemoval(level.target, Objects.requireNonNull(present));
+      return;
+    }
+    sync.planOrPostpone(wanted, level.target, present);
+    if (wanted.inode().isDirectory()) {
+      level.subdirectories++;
+      levels.add(new Level(level.prefix + name + "/", wanted.inode(), sync.takeDirectory(), ""));
+    }
+  }
+
+  /** A directory that an earlier part has created keeps the snapshot's time while it is filled. */
+  private void keepTime(Level level) {
+    Inode old = level.target;
+    if (old.mtimeMs() != level.source.mtimeMs() || old.mtimeNs() != level.source.mtimeNs()) {
+      return;
+    }
+    Inode now = tree.inode(old.id());
+    Inode dated = now.withTimes(now.atimeMs(), now.atimeNs(), old.mtimeMs(), old.mtimeNs());
+    if (!dated.equals(now) && state.caller.owns(now)) {
+      tree.inodes.put(now.id(), dated);
+    }
+  }
+
+  /** A copy has the link count of its original, but this one still lacks some subdirectories. */
+  private void correctLinks(Level level) {
+    if (sync.isNew(level.target.id())) {
+      Inode copy = tree.inode(level.target.id());
+      tree.inodes.put(copy.id(), copy.withLinks(2 + level.subdirectories, copy.ctimeMs()));
+    }
+  }
+}
