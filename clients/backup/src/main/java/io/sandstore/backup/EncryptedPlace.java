@@ -154,12 +154,13 @@ public final class EncryptedPlace implements BackupPlace {
     byte[] header = headers.get(name);
     if (header == null) {
       header = place.read(PREFIX + name, 0, FileCipher.HEADER_BYTES);
-      headers.put(name, header);
     }
     FileCipher.Span span = FileCipher.span(size, offset, length);
     byte[] segments = place.read(PREFIX + name, span.start(), span.length());
     try {
-      return cipher.decrypt(name, size, header, segments, offset, length);
+      byte[] plain = cipher.decrypt(name, size, header, segments, offset, length);
+      headers.put(name, header);
+      return plain;
     } catch (GeneralSecurityException e) {
       throw new DamagedBackupException(name, "fails authentication at offset " + offset);
     }

@@ -82,16 +82,31 @@ class EncryptedPlaceTest {
       changed[at] ^= 1;
       assertEndIsRejected("packs/a", changed);
     }
-    for (int size : new int[] {0, 47, 48, 64, 65, 4096, 8192, 8193, 8208, intact.length - 1}) {
+    for (int size : new int[] {0, 47, 48, 64, 65, 4096, 8192, intact.length - 1}) {
       byte[] truncated = Arrays.copyOf(intact, size);
-      stored.files.put("encrypted-packs/a", truncated);
-      if (size != 8193 && size != 8208) { // Their remainder holds no plaintext.
-        assertEndIsRejected("packs/a", truncated);
-      }
+      assertEndIsRejected("packs/a", truncated);
       assertThatThrownBy(() -> open().read("packs/a", DATA.length - 1, 1))
           .isInstanceOf(DamagedBackupException.class);
     }
     assertEndIsRejected("packs/b", intact);
+  }
+
+  /** Otherwise the contents of a backed-up file could pass for the index at the end of a pack. */
+  @ParameterizedTest
+  @ValueSource(ints = {8193, 8208})
+  void truncationJustAfterASegmentDoesNotPassForAShorterFile(int size) throws IOException {
+    assertEndIsRejected("packs/a", Arrays.copyOf(putPack(), size));
+  }
+
+  @Test
+  void headerThatWasReadWronglyOnceIsNotCached() throws IOException {
+    byte[] file = putPack();
+    BackupPlace place = open();
+    file[20] ^= 1;
+    assertThatThrownBy(() -> place.read("packs/a", 0, 1))
+        .isInstanceOf(DamagedBackupException.class);
+    file[20] ^= 1;
+    assertThat(place.read("packs/a", 0, DATA.length)).isEqualTo(DATA);
   }
 
   private void assertEndIsRejected(String name, byte[] file) throws IOException {

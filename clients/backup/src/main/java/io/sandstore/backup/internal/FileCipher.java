@@ -105,6 +105,10 @@ public final class FileCipher {
     decrypter.init(
         ByteBuffer.wrap(header, MAGIC.length, HEADER_BYTES - MAGIC.length), name.getBytes(UTF_8));
     Span span = span(size, offset, length);
+    if (size > span.end && size - span.end <= TAG_BYTES) {
+      // The plaintext seems to end with this span, but its last segment does not prove that.
+      throw new GeneralSecurityException("truncated");
+    }
     ByteBuffer plain = ByteBuffer.allocate(segments.length);
     for (long at = span.start; at < span.end; ) {
       int number = Math.toIntExact(at / SEGMENT_BYTES);
