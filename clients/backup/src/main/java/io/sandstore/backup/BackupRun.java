@@ -72,6 +72,9 @@ final class BackupRun {
       String name, BackupSource source, ReusableRanges reusable, Progress progress)
       throws IOException, InterruptedException {
     TreeBackup.Base base = loadRepository(source, reusable);
+    if (base != null) {
+      reusable.limitIndexReads();
+    }
     PackWriter packs =
         writer(
             BackupFiles.PACKS,
@@ -86,13 +89,13 @@ final class BackupRun {
     DataCopy data =
         new DataCopy(source, suspects, reusable, packs, verify, settings.parallel(), progress);
     TreePath top = new TreePath(tree.getSource());
-    Entry root = new TreeBackup(source, suspects, data, pages).run(top, base);
+    Entry root = new TreeBackup(source, suspects, data, pages, settings.parallel()).run(top, base);
     if (base != null && suspects.corruptPageFiles().isEmpty()) {
       tree.addAllFiles(base.pageFiles());
     } else if (base != null) {
       // The reused subtrees were not read, and may be corrupt as well.
       data.forgetUnconfirmed();
-      root = new TreeBackup(source, suspects, data, pages).run(top, null);
+      root = new TreeBackup(source, suspects, data, pages, settings.parallel()).run(top, null);
     }
     source.requirePresent();
     packs.flush();

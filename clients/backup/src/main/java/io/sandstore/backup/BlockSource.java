@@ -39,6 +39,11 @@ final class BlockSource {
   /** Neither the cluster nor the repository can supply the range. */
   record Lost() implements Decision {}
 
+  /** With this many small ranges, reading a block is faster than requesting each checksum. */
+  private static final int MANY_RANGES = 16;
+
+  private static final int SMALL_RANGE_BYTES = 16 << 10;
+
   private final TreeReader tree;
   private final SuspectPacks repository;
   private final ReusableRanges reusable;
@@ -74,6 +79,9 @@ final class BlockSource {
     private final Map<StoredRange, Optional<byte[]>> contents = new HashMap<>();
     private boolean lost;
 
+    /** The bytes from the first range to the last, if {@link #clusterChecksum} has read them. */
+    private byte @Nullable [] live;
+
     Reading(LiveBlock block) {
       this.block = block;
     }
@@ -83,7 +91,8 @@ final class BlockSource {
       List<Decision> decisions = new ArrayList<>(Collections.nCopies(ranges.size(), new Lost()));
       NavigableMap<Integer, List<StoredRange>> toRead = new TreeMap<>();
       for (int i = 0; i < ranges.size(); i++) {
-        List<StoredRange> candidates = reusable.covering(block.sample().getBlock(), ranges.get(i));
+        List<StoredRange> candidates =
+            reusable.covering(block.sample().getBlock(), ranges.get(i), salvage);
         StoredRange match = findWithoutReading(candidates);
         if (match == null) {
           toRead.put(i, candidates);
@@ -125,14 +134,29 @@ final class BlockSource {
       }
       Boolean equal = matches.get(stored);
       if (equal == null) {
-        Optional<Integer> crc =
-            Attempts.get(
-                () -> tree.checksum(block.sample(), stored.start(), stored.length()), Errno.EIO);
+        Optional<Integer> crc = clusterChecksum(stored);
         lost = crc.isEmpty();
         equal = crc.equals(Optional.of(stored.crc()));
         matches.put(stored, equal);
       }
       return equal;
+    }
+
+    private Optional<Integer> clusterChecksum(StoredRange stored) throws IOException {
+      List<LiveBlock.Range> ranges = block.ranges();
+      int start = ranges.getFirst().start();
+      int length = ranges.getLast().end() - start;
+      int offset = stored.start() - start;
+      if (ranges.size() < MANY_RANGES
+          || length / ranges.size() > SMALL_RANGE_BYTES
+          || !Manifest.fits(offset, stored.length(), length)) {
+        return Attempts.get(
+            () -> tree.checksum(block.sample(), stored.start(), stored.length()), Errno.EIO);
+      }
+      if (live == null) {
+        live = readCluster(start, start + length);
+      }
+      return Optional.ofNullable(live).map(all -> BackupFiles.crc(all, offset, stored.length()));
     }
 
     private Decision compare(LiveBlock.Range range, byte[] current, List<StoredRange> candidates)

@@ -2,7 +2,6 @@ package io.sandstore.backup;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.NewFile;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandInode;
@@ -34,11 +33,23 @@ final class EntryWriter {
   private static final int DISPLACED_CODE_POINTS = 55;
 
   /**
-   * A name in a restored directory.
+   * A directory that is being restored.
    *
-   * @param path computes the full path, for messages
+   * @param before its attributes before its contents were restored
+   * @param wasEmpty none of its entries can have a conflict
    */
-  record Location(SandDirectory directory, String name, Supplier<String> path) {}
+  record Directory(SandDirectory handle, TreePath path, FileStat before, boolean wasEmpty) {}
+
+  /** A name in a restored directory. */
+  record Location(Directory parent, String name) {
+    SandDirectory directory() {
+      return parent.handle;
+    }
+
+    TreePath path() {
+      return parent.path.resolve(name);
+    }
+  }
 
   private interface Creator {
     FileStat create(String name) throws IOException;
@@ -68,22 +79,31 @@ final class EntryWriter {
     this.log = log;
   }
 
+  /** Opens the directory that a backup is restored into. */
+  Directory openTarget(String path, Attributes wanted) throws IOException {
+    SandDirectory handle = client.openDirectory(path);
+    FileStat old = client.inode(handle.inode()).stat();
+    reportIfWider(() -> path, old, wanted);
+    return new Directory(handle, new TreePath(path), old, emptyTarget);
+  }
+
   /** Creates or reuses a directory, which its owner can write until it gets its attributes. */
-  SandDirectory createDirectory(Location at, Attributes wanted) throws IOException {
+  Directory createDirectory(Location at, Attributes wanted) throws IOException {
     FileStat old = existing(at);
     if (old == null || !old.isDirectory()) {
       if (old != null) {
         requireReplaceable();
-        at.directory.unlink(at.name);
+        at.directory().unlink(at.name);
       }
-      return client.directory(at.directory.mkdir(at.name, OWNER_ACCESS).inode());
+      FileStat created = at.directory().mkdir(at.name, OWNER_ACCESS);
+      return new Directory(client.directory(created.inode()), at.path(), created, true);
     }
-    reportIfWider(at.path, old, wanted);
+    reportIfWider(at.path()::toString, old, wanted);
     if ((old.mode() & OWNER_ACCESS) != OWNER_ACCESS) {
       tryChange(
           client.inode(old.inode()), AttributeChange.NONE.withMode(old.mode() | OWNER_ACCESS));
     }
-    return client.directory(old.inode());
+    return new Directory(client.directory(old.inode()), at.path(), old, false);
   }
 
   /** Returns the file at a location if an earlier run completed it. Its times are set last. */
@@ -93,8 +113,11 @@ final class EntryWriter {
   }
 
   private boolean isRestored(FileStat old, FileStat wanted) {
+    return old.ctimeMs() >= resumedSinceMs && hasAttributes(old, wanted);
+  }
+
+  static boolean hasAttributes(FileStat old, FileStat wanted) {
     return old.type() == wanted.type()
-        && old.ctimeMs() >= resumedSinceMs
         && old.mtime().equals(wanted.mtime())
         && old.atime().equals(wanted.atime())
         && old.size() == wanted.size()
@@ -103,23 +126,12 @@ final class EntryWriter {
         && old.gid() == wanted.gid();
   }
 
-  /**
-   * Reads a small file for a batch, which creates it without its attributes. Returns null if the
-   * entry exists or needs {@link #create}.
-   */
-  @Nullable NewFile readForBatch(Location at, Entry entry, FileData data) throws IOException {
-    // With keepExisting, the next run would report each file of an interrupted batch as a conflict.
-    if (keepExisting
-        || entry.metadata().getAttributes().getType() != FileType.REGULAR
-        || !data.isSmall(entry, RestoreBatches.FILE_BYTES_MAX)) {
-      return null;
-    }
-    FileStat old = existing(at);
-    if (old != null) {
-      return null; // An interruption would leave a whole batch of live files without their modes.
-    }
-    NewFile file = NewFile.in(at.directory, at.name, data.read(entry)).withMode(0600);
-    return emptyTarget ? file.exclusive() : file;
+  /** Returns true if a batch can create a file. It needs no request if the directory was empty. */
+  boolean allowsBatch(Location at) throws IOException {
+    // A batch may not set all attributes. After an interruption, the next run would report its
+    // files
+    // as conflicts if it keeps existing ones, and files that it replaced would lack their modes.
+    return !keepExisting && existing(at) == null;
   }
 
   /** Creates anything but a directory, without its attributes. */
@@ -135,8 +147,8 @@ final class EntryWriter {
         existing(at),
         name ->
             type == FileStat.Type.SYMLINK
-                ? at.directory.symlink(entry.getTarget(), name)
-                : at.directory.makeNode(name, type, 0600, attributes.getDevice()));
+                ? at.directory().symlink(entry.getTarget(), name)
+                : at.directory().makeNode(name, type, 0600, attributes.getDevice()));
   }
 
   private FileStat createFile(Location at, Entry entry, FileData data) throws IOException {
@@ -144,17 +156,17 @@ final class EntryWriter {
       requireReplaceable();
     }
     WholeFiles.Condition condition =
-        emptyTarget || keepExisting ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
+        at.parent.wasEmpty || keepExisting ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
     byte[] small = data.readIfSmall(entry);
     if (small != null) {
       prepareToReplace(at, entry);
-      return at.directory.publish(at.name, small, 0600, condition);
+      return at.directory().publish(at.name, small, 0600, condition);
     }
-    try (SandFile file = at.directory.createUnnamed(0600)) {
+    try (SandFile file = at.directory().createUnnamed(0600)) {
       data.write(entry, file);
       file.fsync();
       prepareToReplace(at, entry);
-      return at.directory.publish(at.name, file, condition);
+      return at.directory().publish(at.name, file, condition);
     }
   }
 
@@ -162,12 +174,12 @@ final class EntryWriter {
     FileStat old = existing(at);
     displaceIfDirectory(at, old);
     if (old != null && old.isFile()) {
-      reportIfWider(at.path, old, entry.metadata().getAttributes());
+      reportIfWider(at.path()::toString, old, entry.metadata().getAttributes());
     }
   }
 
   /** Logs an entry that predates the restore, if the backup opens it to other users. */
-  void reportIfWider(Supplier<String> path, FileStat old, Attributes wanted) {
+  private void reportIfWider(Supplier<String> path, FileStat old, Attributes wanted) {
     boolean wider =
         (wanted.getMode() & ~old.mode() & 077) != 0
             || wanted.getUid() != old.uid()
@@ -180,7 +192,7 @@ final class EntryWriter {
   void link(long inode, Location at) throws IOException {
     FileStat old = existing(at);
     if (old == null || old.inode() != inode) {
-      replace(at, old, name -> client.inode(inode).link(at.directory, name));
+      replace(at, old, name -> client.inode(inode).link(at.directory(), name));
     }
   }
 
@@ -192,13 +204,13 @@ final class EntryWriter {
     requireReplaceable();
     // The same name in every run, so that a resumed restore removes what an interrupted one left.
     String temporary = ".sandstore-restore-%x-%x".formatted(old.inode(), at.name.hashCode());
-    Attempts.run(() -> at.directory.unlink(temporary), Errno.ENOENT);
+    Attempts.run(() -> at.directory().unlink(temporary), Errno.ENOENT);
     FileStat created = creator.create(temporary);
     try {
       displaceIfDirectory(at, old);
-      at.directory.rename(temporary, at.directory, at.name, false);
+      at.directory().rename(temporary, at.directory(), at.name, false);
     } catch (PosixException e) {
-      Attempts.run(() -> at.directory.unlink(temporary), Errno.ENOENT);
+      Attempts.run(() -> at.directory().unlink(temporary), Errno.ENOENT);
       throw e;
     }
     return created;
@@ -216,20 +228,20 @@ final class EntryWriter {
     if (old == null || !old.isDirectory()) {
       return;
     }
-    if (!Attempts.run(() -> at.directory.rmdir(at.name), Errno.ENOTEMPTY)) {
+    if (!Attempts.run(() -> at.directory().rmdir(at.name), Errno.ENOTEMPTY)) {
       int kept = Math.min(DISPLACED_CODE_POINTS, at.name.codePointCount(0, at.name.length()));
       String name =
           at.name.substring(0, at.name.offsetByCodePoints(0, kept)) + ".displaced-" + old.inode();
-      at.directory.rename(at.name, at.directory, name, true);
-      log.warn(at.path.get() + ": renamed the non-empty directory at this path to " + name);
+      at.directory().rename(at.name, at.directory(), name, true);
+      log.warn(at.path() + ": renamed the non-empty directory at this path to " + name);
     }
   }
 
   private @Nullable FileStat existing(Location at) throws IOException {
-    if (emptyTarget) {
+    if (at.parent.wasEmpty) {
       return null;
     }
-    return Attempts.get(() -> at.directory.lstat(at.name), Errno.ENOENT).orElse(null);
+    return Attempts.get(() -> at.directory().lstat(at.name), Errno.ENOENT).orElse(null);
   }
 
   /**

@@ -4,6 +4,10 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /** Supplies the contents of restored files. Thread-safe while no range is being staged. */
@@ -26,12 +30,37 @@ final class FileData {
         && file.pieces().stream().noneMatch(shared::isStaged);
   }
 
+  /**
+   * Reads the data of several files that are {@link #isSmall}, with as few requests as possible.
+   */
+  Map<StoredRange, byte[]> readAhead(List<Entry> files, int parallel)
+      throws IOException, InterruptedException {
+    List<StoredRange> ranges = new ArrayList<>();
+    for (Entry file : files) {
+      for (Entry.Piece piece : file.pieces()) {
+        // A larger range could take far more memory than its file.
+        if (piece.range() != null && piece.range().length() == piece.length()) {
+          ranges.add(piece.range());
+        }
+      }
+    }
+    Map<StoredRange, byte[]> read = new ConcurrentHashMap<>();
+    Parallel.untilFailure(
+        parallel, SuspectPacks.spans(ranges), span -> read.putAll(repository.readSpan(span)));
+    return read;
+  }
+
   /** Returns the contents of a file that {@link #isSmall}, without reporting progress. */
-  byte[] read(Entry file) throws IOException {
+  byte[] read(Entry file, Map<StoredRange, byte[]> readAhead) throws IOException {
     byte[] contents = new byte[(int) file.size()];
     for (Entry.Piece piece : file.pieces()) {
+      byte[] range = piece.range() == null ? null : readAhead.get(piece.range());
       System.arraycopy(
-          readRange(piece), piece.rangeOffset(), contents, (int) piece.offset(), piece.length());
+          range == null ? readRange(piece) : range,
+          piece.rangeOffset(),
+          contents,
+          (int) piece.offset(),
+          piece.length());
     }
     return contents;
   }
@@ -41,7 +70,7 @@ final class FileData {
     if (!isSmall(file, WholeFiles.PUBLISHED_BYTES_MAX)) {
       return null;
     }
-    byte[] contents = read(file);
+    byte[] contents = read(file, Map.of());
     progress.bytes(contents.length);
     return contents;
   }

@@ -4,14 +4,18 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.wire.BackupPage;
 import java.io.IOException;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the entries of one directory from its pages, with one page of entries in memory. */
+/** Reads the entries of one directory from its pages, a few pages at a time. */
 final class PageReader implements Manifest.Listing {
 
   /** Enough for more than 10^12 entries. */
   private static final int DEPTH_MAX = 5;
+
+  private static final int READ_AHEAD_BYTES = 128 << 10;
 
   /** A page of entries, and their number. */
   record Leaf(StoredRange location, int entries) {}
@@ -21,6 +25,7 @@ final class PageReader implements Manifest.Listing {
   private final SuspectPacks repository;
   private final ArrayDeque<Unread> unread = new ArrayDeque<>();
   private final ArrayDeque<Entry> entries = new ArrayDeque<>();
+  private Map<StoredRange, byte[]> readAhead = Map.of();
   private @Nullable Leaf leaf;
 
   /**
@@ -46,11 +51,34 @@ final class PageReader implements Manifest.Listing {
     return leaf;
   }
 
+  /** Returns the number of known pages after that of {@link #leaf}. */
+  int unreadPages() {
+    return unread.size();
+  }
+
+  /** Reads the pages that directly follow in the same file with the same request. */
+  private byte[] read(StoredRange page) throws IOException {
+    if (!readAhead.containsKey(page)) {
+      List<StoredRange> span = new ArrayList<>(List.of(page));
+      for (Unread next : unread) {
+        if (!next.page.pack().equals(page.pack())
+            || next.page.offset() != span.getLast().packEnd()
+            || next.page.packEnd() > page.offset() + READ_AHEAD_BYTES) {
+          break;
+        }
+        span.add(next.page);
+      }
+      readAhead = span.size() == 1 ? Map.of() : repository.readSpan(span);
+    }
+    byte[] bytes = readAhead.get(page);
+    return bytes == null ? repository.readPage(page) : bytes;
+  }
+
   private void load(Unread next) throws IOException {
     String file = next.page.pack();
     BackupPage page;
     try {
-      page = BackupPage.parseFrom(repository.readPage(next.page));
+      page = BackupPage.parseFrom(read(next.page));
     } catch (InvalidProtocolBufferException e) {
       throw new DamagedBackupException(file, "has a page that cannot be parsed");
     }

@@ -109,7 +109,7 @@ public final class Parallel {
     }
   }
 
-  private static IOException failure(ExecutionException e) {
+  static IOException failure(ExecutionException e) {
     return e.getCause() instanceof IOException io ? io : new IOException(e);
   }
 }

@@ -86,13 +86,20 @@ final class RepositoryCheck implements AutoCloseable {
       return;
     }
     boolean pack = BackupFiles.isIn(BackupFiles.PACKS, file);
-    int failed = 0;
-    for (BackupBlock block : index) {
-      StoredRange range = StoredRange.of(file, block);
-      boolean intact = Manifest.fits(range.offset(), range.length(), size) && verify(range);
-      failed += intact ? 0 : 1;
-      if (pack && range.length() >= 0) {
-        states.set(row(range), 0, intact ? INTACT : CORRUPT);
+    List<StoredRange> ranges =
+        index.stream()
+            .map(block -> StoredRange.of(file, block))
+            .filter(range -> Manifest.fits(range.offset(), range.length(), size))
+            .toList();
+    int failed = index.size() - ranges.size();
+    for (List<StoredRange> span : SuspectPacks.spans(ranges)) {
+      Set<StoredRange> verified = suspects.readSpan(span).keySet();
+      for (StoredRange range : span) {
+        boolean intact = verified.contains(range) || verify(range);
+        failed += intact ? 0 : 1;
+        if (pack) {
+          states.set(row(range), 0, intact ? INTACT : CORRUPT);
+        }
       }
     }
     if (failed > 0) {

@@ -157,8 +157,9 @@ public final class Restore {
         new EntryWriter(
             client, empty, keepExisting, resumed.isPresent() ? startMs : Long.MAX_VALUE, log);
     QuotaRestore quotas = new QuotaRestore(client, manifest, log);
-    try (TreeRestore tree =
-        new TreeRestore(client, place, target, writer, log, parallel, progress)) {
+    EntryWriter.Directory top =
+        writer.openTarget(target, manifest.root().metadata().getAttributes());
+    try (TreeRestore tree = new TreeRestore(client, place, top, writer, log, parallel, progress)) {
       tree.run(manifest, new Bindings(quotas, accounts));
       quotas.finishDirectories();
       int restoredAccounts = 0;

@@ -34,6 +34,12 @@ final class ReusableRanges implements AutoCloseable {
   private static final int PACK_AND_OFFSET = 1;
   private static final int CRC = 2;
 
+  /** Loading one range of an index takes about as long as copying this many bytes. */
+  private static final int BYTES_PER_INDEXED_RANGE = 32;
+
+  /** The cost of the indexes that are read before {@link #limitIndexReads} has an effect. */
+  private static final long FREE_INDEX_BYTES = 1 << 20;
+
   private final BackupPlace place;
   private final String cluster;
   private final ScratchTable table = new ScratchTable(3);
@@ -47,6 +53,9 @@ final class ReusableRanges implements AutoCloseable {
 
   /** Bit n is set if the table has a range of that order. */
   private int orders;
+
+  /** The bytes that were searched for in indexes, less the cost of the indexes that were read. */
+  private long credit = Long.MAX_VALUE / 2;
 
   ReusableRanges(BackupPlace place, String cluster) {
     this.place = place;
@@ -80,6 +89,14 @@ final class ReusableRanges implements AutoCloseable {
         (name, pack) -> suspect.test(name) ? pack.toBuilder().setSuspect(true).build() : pack);
   }
 
+  /**
+   * Copies a few small ranges again rather than reading many indexes for them. Otherwise one moved
+   * file could make an incremental backup load the location of every file.
+   */
+  synchronized void limitIndexReads() {
+    credit = FREE_INDEX_BYTES;
+  }
+
   private void readIndex(String pack, long size) throws IOException {
     BackupPack index;
     try {
@@ -89,6 +106,7 @@ final class ReusableRanges implements AutoCloseable {
     }
     List<BackupBlock> own =
         index.getClusterId().equals(cluster) ? index.getBlocksList() : List.of();
+    credit -= (long) BYTES_PER_INDEXED_RANGE * own.size();
     for (BackupBlock block : own) {
       if (Manifest.fits(block.getSourceOffset(), block.getLength(), Manifest.BLOCK_BYTES_MAX)) {
         add(StoredRange.of(pack, block));
@@ -153,11 +171,18 @@ final class ReusableRanges implements AutoCloseable {
     return List.copyOf(packs.values());
   }
 
-  /** Returns stored ranges that contain a range of a block, those of later packs first. */
-  synchronized List<StoredRange> covering(long block, LiveBlock.Range range) throws IOException {
+  /**
+   * Returns stored ranges that contain a range of a block, those of later packs first.
+   *
+   * @param exhaustive ignore {@link #limitIndexReads}
+   */
+  synchronized List<StoredRange> covering(long block, LiveBlock.Range range, boolean exhaustive)
+      throws IOException {
     List<StoredRange> found = search(block, range);
+    credit += found.isEmpty() ? range.length() : 0;
     int next = 0;
-    while (found.stream().noneMatch(this::isSound)
+    while ((exhaustive || credit > 0)
+        && found.stream().noneMatch(this::isSound)
         && next < unread.size()
         && unread.get(next).getLastBlock() >= block) {
       if (unread.get(next).getFirstBlock() > block) {

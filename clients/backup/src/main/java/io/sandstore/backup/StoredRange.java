@@ -22,6 +22,11 @@ record StoredRange(long block, int start, int length, String pack, long offset, 
         record.getCrc());
   }
 
+  /** Returns the offset in the pack that follows the range. */
+  long packEnd() {
+    return offset + length;
+  }
+
   /** Returns the same range in a copy of its file. */
   StoredRange in(String file) {
     return new StoredRange(block, start, length, file, offset, crc);

@@ -3,8 +3,13 @@ package io.sandstore.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -17,6 +22,14 @@ final class SuspectPacks {
 
   private static final byte[] MARKER =
       "The pack or page file of this name had corrupt data.\n".getBytes(UTF_8);
+
+  /** Reading this many unwanted bytes costs less than another request. */
+  private static final int GAP_BYTES_MAX = 16 << 10;
+
+  private static final int SPAN_BYTES_MAX = 1 << 20;
+
+  private static final Comparator<StoredRange> BY_LOCATION =
+      Comparator.comparing(StoredRange::pack).thenComparingLong(StoredRange::offset);
 
   private final BackupPlace place;
   private final Set<String> found = ConcurrentHashMap.newKeySet();
@@ -47,6 +60,54 @@ final class SuspectPacks {
       found.add(range.pack());
       throw e;
     }
+  }
+
+  /**
+   * Groups ranges into spans for {@link #readSpan}. A span has ranges that are close together
+   * within 1 MiB of a file, or one larger range.
+   */
+  static List<List<StoredRange>> spans(List<StoredRange> ranges) {
+    List<List<StoredRange>> spans = new ArrayList<>();
+    List<StoredRange> span = List.of();
+    for (StoredRange range : ranges.stream().sorted(BY_LOCATION).toList()) {
+      if (span.isEmpty()
+          || !range.pack().equals(span.getFirst().pack())
+          || range.offset() > span.getLast().packEnd() + GAP_BYTES_MAX
+          || Math.max(range.packEnd(), span.getLast().packEnd())
+              > span.getFirst().offset() + SPAN_BYTES_MAX) {
+        span = new ArrayList<>();
+        spans.add(span);
+      }
+      span.add(range);
+    }
+    return spans;
+  }
+
+  /**
+   * Reads one of the {@link #spans} with one request, and returns the ranges that it has verified.
+   * An omitted range may be intact: {@link #read} decides that, and records the corruption.
+   */
+  Map<StoredRange, byte[]> readSpan(List<StoredRange> span) throws IOException {
+    long start = span.getFirst().offset();
+    long end = span.stream().mapToLong(StoredRange::packEnd).max().orElseThrow();
+    byte[] bytes;
+    try {
+      bytes = place.read(span.getFirst().pack(), start, (int) (end - start));
+    } catch (DamagedBackupException e) {
+      return Map.of();
+    }
+    Map<StoredRange, byte[]> intact = HashMap.newHashMap(span.size());
+    for (StoredRange range : span) {
+      int at = (int) (range.offset() - start);
+      if (BackupFiles.crc(bytes, at, range.length()) == range.crc()) {
+        intact.put(
+            range,
+            range.length() == bytes.length
+                ? bytes
+                : Arrays.copyOfRange(bytes, at, at + range.length()));
+      }
+    }
+    return intact;
   }
 
   /** Reads a page like {@link #read}, from its spare copy if necessary. */

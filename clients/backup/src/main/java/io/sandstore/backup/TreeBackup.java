@@ -22,12 +22,19 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A page needs the locations of its files' data and of its subdirectories' pages. Entries
  * therefore wait in a bounded window, whose data is copied in parallel before they are written.
+ * Meanwhile the walk fills the next window.
  */
 final class TreeBackup {
 
   private static final int WINDOW_ENTRIES = 4096;
   private static final int WINDOW_WEIGHT = 4 << 20;
   private static final int LIST_ATTEMPTS_MAX = 8;
+
+  /** A directory with more stored pages is first listed without contents. */
+  private static final int FEW_PAGES = 3;
+
+  /** The contents of 1, 4, 16 and then this many entries are read at a time, and then of all. */
+  private static final int CONTENTS_MAX = 64;
 
   private static final Comparator<ByteString> NAME_ORDER =
       ByteString.unsignedLexicographicalComparator();
@@ -55,16 +62,22 @@ final class TreeBackup {
   private final SuspectPacks repository;
   private final DataCopy data;
   private final PackWriter pageFiles;
-  private final List<Step> window = new ArrayList<>();
-  private final List<DataCopy.File> files = new ArrayList<>();
+  private final int parallel;
+  private List<Step> window = new ArrayList<>();
   private long weight;
   private long since;
 
-  TreeBackup(BackupSource source, SuspectPacks repository, DataCopy data, PackWriter pageFiles) {
+  TreeBackup(
+      BackupSource source,
+      SuspectPacks repository,
+      DataCopy data,
+      PackWriter pageFiles,
+      int parallel) {
     this.source = source;
     this.repository = repository;
     this.data = data;
     this.pageFiles = pageFiles;
+    this.parallel = parallel;
   }
 
   /** Returns the entry of the top directory. */
@@ -72,49 +85,73 @@ final class TreeBackup {
     since = base == null ? 0 : base.snapshot;
     Directory top = new Directory(path, source.reader().root(), base == null ? null : base.root);
     ArrayDeque<Directory> open = new ArrayDeque<>(List.of(top));
-    while (!open.isEmpty()) {
-      Directory at = open.getFirst();
-      DirectoryEntry entry = at.next();
-      if (entry == null) {
-        open.pop();
-        if (!open.isEmpty()) {
-          add(new Finished(open.getFirst().pages, at.pages, at.metadata), at.metadata);
+    try (Background background = new Background(parallel)) {
+      while (!open.isEmpty()) {
+        visitNext(open);
+        if (window.size() >= WINDOW_ENTRIES || weight >= WINDOW_WEIGHT) {
+          List<Step> full = window;
+          window = new ArrayList<>();
+          weight = 0;
+          background.start(() -> write(full));
         }
-        continue;
       }
-      Entry previous = at.previous(entry);
-      if (previous != null && isUnchanged(entry, previous)) {
-        add(new Reused(at.pages, previous, at.stored.leaf()), entry);
-      } else if (entry.getAttributes().getType() == FileType.DIRECTORY) {
-        open.push(new Directory(at.path.resolve(entry.getName()), entry, previous));
-      } else {
-        if (previous != null) {
-          data.offer(previous);
-        }
-        files.add(new DataCopy.File(at.path.resolve(entry.getName()), entry));
-        add(new Copied(at.pages, files.getLast()), entry);
-      }
+      background.await();
     }
-    flush();
+    write(window);
     return top.pages.finish(top.metadata);
   }
 
-  /** The metadata includes the inode: the unchanged file may have had another name. */
-  private boolean isUnchanged(DirectoryEntry entry, Entry previous) {
-    return entry.getUnchanged() && source.metadata(entry).equals(previous.metadata());
-  }
-
-  private void add(Step step, DirectoryEntry entry) throws IOException, InterruptedException {
-    window.add(step);
-    weight += entry.getSerializedSize();
-    if (window.size() >= WINDOW_ENTRIES || weight >= WINDOW_WEIGHT) {
-      flush();
+  private void visitNext(ArrayDeque<Directory> open) throws IOException {
+    Directory at = open.getFirst();
+    DirectoryEntry entry = at.peek();
+    if (entry == null) {
+      open.pop();
+      if (!open.isEmpty()) {
+        add(
+            new Finished(open.getFirst().pages, at.pages, at.metadata),
+            at.metadata.getSerializedSize());
+      }
+      return;
     }
+    Entry previous = at.previous(entry);
+    if (previous != null && isUnchanged(entry, previous)) {
+      add(new Reused(at.pages, previous, at.stored.leaf()), previous.weight());
+    } else if (!at.hasContents()) {
+      at.listContents();
+      return;
+    } else if (entry.getAttributes().getType() == FileType.DIRECTORY) {
+      open.push(new Directory(at.path.resolve(entry.getName()), entry, previous));
+    } else {
+      if (previous != null) {
+        data.offer(previous);
+      }
+      add(
+          new Copied(at.pages, new DataCopy.File(at.path.resolve(entry.getName()), entry)),
+          entry.getSerializedSize());
+    }
+    at.advance();
   }
 
-  private void flush() throws IOException, InterruptedException {
+  /** The attributes include the inode: the unchanged file may have had another name. */
+  private boolean isUnchanged(DirectoryEntry entry, Entry previous) {
+    return entry.getUnchanged()
+        && source.metadata(entry).getAttributes().equals(previous.metadata().getAttributes());
+  }
+
+  private void add(Step step, long stepWeight) {
+    window.add(step);
+    weight += stepWeight;
+  }
+
+  private void write(List<Step> steps) throws IOException, InterruptedException {
+    List<DataCopy.File> files = new ArrayList<>();
+    for (Step step : steps) {
+      if (step instanceof Copied copied) {
+        files.add(copied.file);
+      }
+    }
     data.copy(files);
-    for (Step step : window) {
+    for (Step step : steps) {
       switch (step) {
         case Reused reused -> reused.parent.add(reused.entry, reused.page);
         case Finished done -> done.parent.add(done.pages.finish(done.metadata), null);
@@ -126,9 +163,6 @@ final class TreeBackup {
         }
       }
     }
-    window.clear();
-    files.clear();
-    weight = 0;
   }
 
   /** A directory that is being listed, together with its version in the previous backup. */
@@ -139,9 +173,18 @@ final class TreeBackup {
     final PageReader stored;
     private final long inode;
     private final ArrayDeque<DirectoryEntry> listed = new ArrayDeque<>();
+
+    /** Entries without extents, link targets and extended attributes, which follow those. */
+    private final ArrayDeque<DirectoryEntry> outline = new ArrayDeque<>();
+
+    /** The name of the last entry that was visited. */
     private String after = "";
+
     private boolean more = true;
     private @Nullable Entry candidate;
+
+    /** The number of entries whose contents are read after the next change. */
+    private int contentsLimit = 1;
 
     Directory(TreePath path, DirectoryEntry entry, @Nullable Entry previous) {
       this.path = path;
@@ -151,14 +194,63 @@ final class TreeBackup {
       this.inode = entry.getAttributes().getInode();
     }
 
-    @Nullable DirectoryEntry next() throws IOException {
-      while (listed.isEmpty() && more) {
-        FrozenTree.Page page = list();
-        listed.addAll(page.entries());
-        more = page.more();
-        after = listed.isEmpty() ? after : listed.getLast().getName();
+    /** Returns the next entry, or null at the end. */
+    @Nullable DirectoryEntry peek() throws IOException {
+      while (listed.isEmpty() && outline.isEmpty() && more) {
+        if (!listOutline()) {
+          FrozenTree.Page page = list();
+          listed.addAll(page.entries());
+          more = page.more();
+        }
       }
-      return listed.pollFirst();
+      return (hasContents() ? listed : outline).peekFirst();
+    }
+
+    /** Returns true if the entry that {@link #peek} returned is complete. */
+    boolean hasContents() {
+      return !listed.isEmpty();
+    }
+
+    void advance() {
+      after = (hasContents() ? listed : outline).removeFirst().getName();
+    }
+
+    /** Most entries of a large directory are unchanged, and their contents cost most to list. */
+    private boolean listOutline() throws IOException {
+      if (since == 0 || contentsLimit > CONTENTS_MAX) {
+        return false;
+      }
+      if (candidate == null) {
+        candidate = nextStored();
+      }
+      if (stored.unreadPages() < FEW_PAGES) {
+        return false;
+      }
+      Optional<FrozenTree.Page> page =
+          Attempts.get(
+              () -> source.reader().outline(inode, after, since), Errno.ESTALE, Errno.ENOENT);
+      if (page.isPresent()) {
+        outline.addAll(page.get().entries());
+        more = page.get().more();
+      }
+      return page.isPresent();
+    }
+
+    /** Replaces the first entries of the outline, which is of a snapshot, with complete ones. */
+    void listContents() throws IOException {
+      int limit = contentsLimit > CONTENTS_MAX ? 0 : Math.min(contentsLimit, outline.size());
+      contentsLimit *= 4;
+      if (limit > 0) {
+        Attempts.get(
+                () -> source.reader().list(inode, after, since, limit), Errno.ESTALE, Errno.ENOENT)
+            .ifPresent(page -> listed.addAll(page.entries()));
+      }
+      listed.forEach(_ -> outline.removeFirst());
+      if (listed.isEmpty()) {
+        outline.clear();
+        more = true;
+        contentsLimit = CONTENTS_MAX + 1;
+      }
     }
 
     private FrozenTree.Page list() throws IOException {
@@ -199,16 +291,22 @@ final class TreeBackup {
     @Nullable Entry previous(DirectoryEntry entry) throws IOException {
       while (candidate == null
           || NAME_ORDER.compare(candidate.metadata().getNameBytes(), entry.getNameBytes()) < 0) {
-        try {
-          candidate = stored.next();
-        } catch (DamagedBackupException e) {
-          continue; // The entries of that page are backed up again.
-        }
+        candidate = nextStored();
         if (candidate == null) {
           return null;
         }
       }
       return candidate.name().equals(entry.getName()) ? candidate : null;
+    }
+
+    private @Nullable Entry nextStored() throws IOException {
+      while (true) {
+        try {
+          return stored.next();
+        } catch (DamagedBackupException e) {
+          // The entries of that page are backed up again.
+        }
+      }
     }
   }
 }

@@ -1,10 +1,11 @@
 package io.sandstore.backup;
 
+import io.sandstore.backup.EntryWriter.Directory;
+import io.sandstore.backup.EntryWriter.Location;
 import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.NewFile;
-import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.wire.DirectoryEntry;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Restores the entries of a backup in two walks. The first finds the totals and the shared ranges.
  * The second creates the directories, and collects the files in a bounded window that is restored
- * in parallel. A directory gets its attributes after its contents.
+ * while the next one fills. A directory gets its attributes after its contents.
  */
 final class TreeRestore implements Closeable {
 
@@ -33,17 +34,22 @@ final class TreeRestore implements Closeable {
     void created(Entry directory, long inode, TreePath path) throws IOException;
   }
 
-  private record Directory(SandDirectory handle, TreePath path) {}
-
   private record Finished(Directory directory, Entry entry) {}
 
   /** The names that one file has in the window. */
-  private final class File implements SharedRanges.Candidate {
+  private final class File implements SharedRanges.Candidate, RestoreBatches.Item {
     final Entry entry;
-    final List<EntryWriter.Location> names = new ArrayList<>(1);
+    final List<Location> names = new ArrayList<>(1);
 
     /** The restored file, or 0. */
-    volatile long inode;
+    long inode;
+
+    boolean allowsBatch;
+
+    /** A batch has created it under its first name, which is not counted yet. */
+    boolean batched;
+
+    @Nullable DirectoryEntry missingAttributes;
 
     File(Entry entry) {
       this.entry = entry;
@@ -58,6 +64,31 @@ final class TreeRestore implements Closeable {
     public @Nullable FileStat findRestored() throws IOException {
       return writer.findRestored(names.getFirst(), entry.metadata());
     }
+
+    @Override
+    public Location location() {
+      return names.getFirst();
+    }
+
+    @Override
+    public void created(long created, @Nullable DirectoryEntry missing) {
+      inode = created;
+      batched = true;
+      missingAttributes = missing;
+    }
+
+    boolean needsRequests() {
+      return !batched || missingAttributes != null || names.size() > 1;
+    }
+  }
+
+  /** Entries that are restored together. */
+  private static final class Window {
+    final List<File> files = new ArrayList<>();
+    final Map<Long, File> linked = new HashMap<>();
+    final List<Finished> finished = new ArrayList<>();
+    int entries;
+    long weight;
   }
 
   private final SandstoreClient client;
@@ -69,15 +100,10 @@ final class TreeRestore implements Closeable {
   private final Progress progress;
   private final SharedRanges shared;
   private final FileData data;
+  private final RestoreBatches batches;
 
   /** For each file with hard links, its restored inode or 0. */
   private final ScratchTable linked = new ScratchTable(1);
-
-  private final List<File> window = new ArrayList<>();
-  private final Map<Long, File> linkedInWindow = new HashMap<>();
-  private final List<Finished> finished = new ArrayList<>();
-  private int windowEntries;
-  private long windowWeight;
 
   private final AtomicLong files = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
@@ -85,7 +111,7 @@ final class TreeRestore implements Closeable {
   TreeRestore(
       SandstoreClient client,
       BackupPlace place,
-      String target,
+      Directory top,
       EntryWriter writer,
       RestoreLog log,
       int parallel,
@@ -93,27 +119,25 @@ final class TreeRestore implements Closeable {
       throws IOException {
     this.client = client;
     this.repository = new SuspectPacks(place);
-    this.top = new Directory(client.openDirectory(target), new TreePath(target));
+    this.top = top;
     this.writer = writer;
     this.log = log;
     this.parallel = parallel;
     this.progress = progress;
-    this.shared = new SharedRanges(client, repository, top.handle);
+    this.shared = new SharedRanges(client, repository, top.handle());
     this.data = new FileData(repository, shared, progress);
+    this.batches = new RestoreBatches(client, data, parallel);
   }
 
   void run(Manifest manifest, Listener listener) throws IOException, InterruptedException {
-    writer.reportIfWider(
-        top.path::toString,
-        client.inode(top.handle.inode()).stat(),
-        manifest.root().metadata().getAttributes());
-    try {
+    try (Background background = new Background(parallel)) {
       Survey survey = new Survey(listener);
       manifest.walk(repository, top, survey);
       progress.begins(survey.totalBytes, survey.totalFiles);
-      listener.created(manifest.root(), top.handle.inode(), top.path);
-      manifest.walk(repository, top, new Creation(listener));
-      flush();
+      listener.created(manifest.root(), top.handle().inode(), top.path());
+      Creation creation = new Creation(listener, background);
+      manifest.walk(repository, top, creation);
+      creation.finish();
     } finally {
       repository.markFound(log::warn);
     }
@@ -171,154 +195,162 @@ final class TreeRestore implements Closeable {
 
   private final class Creation implements Manifest.Visitor<Directory> {
     private final Listener listener;
+    private final Background background;
+    private Window window = new Window();
 
-    Creation(Listener listener) {
+    Creation(Listener listener, Background background) {
       this.listener = listener;
+      this.background = background;
     }
 
     @Override
     public @Nullable Directory enter(Directory parent, Entry entry) throws IOException {
-      TreePath path = parent.path.resolve(entry.name());
-      SandDirectory created;
+      Location at = new Location(parent, entry.name());
+      Directory created;
       try {
-        created = writer.createDirectory(location(parent, entry), entry.metadata().getAttributes());
+        created = writer.createDirectory(at, entry.metadata().getAttributes());
       } catch (IOException e) {
-        log.failOrThrow(path + " and its contents", e);
+        log.failOrThrow(at.path() + " and its contents", e);
         return null;
       }
-      listener.created(entry, created.inode(), path);
-      return new Directory(created, path);
+      listener.created(entry, created.handle().inode(), created.path());
+      return created;
     }
 
     @Override
     public void file(Directory parent, Entry entry) throws IOException, InterruptedException {
-      File file = entry.isLinked() ? linkedInWindow.get(entry.inode()) : null;
+      File file = entry.isLinked() ? window.linked.get(entry.inode()) : null;
       if (file == null) {
         file = new File(entry);
-        window.add(file);
+        window.files.add(file);
         if (entry.isLinked()) {
-          file.inode = linked.get(linked.findOrAdd(entry.inode(), 0), 0);
-          linkedInWindow.put(entry.inode(), file);
+          window.linked.put(entry.inode(), file);
         }
       }
-      file.names.add(location(parent, entry));
+      file.names.add(new Location(parent, entry.name()));
       added(entry);
     }
 
     @Override
     public void leave(Directory directory, Entry entry) throws IOException, InterruptedException {
-      finished.add(new Finished(directory, entry));
+      window.finished.add(new Finished(directory, entry));
       added(entry);
     }
 
     @Override
     public void damaged(Directory directory, DamagedBackupException error) throws IOException {
-      log.failOrThrow("some entries of " + directory.path, error);
+      log.failOrThrow("some entries of " + directory.path(), error);
+    }
+
+    private void added(Entry entry) throws IOException, InterruptedException {
+      window.weight += entry.weight();
+      if (++window.entries >= WINDOW_ENTRIES || window.weight >= WINDOW_WEIGHT) {
+        Window full = window;
+        window = new Window();
+        background.start(() -> restore(full));
+      }
+    }
+
+    void finish() throws IOException, InterruptedException {
+      background.await();
+      restore(window);
     }
   }
 
-  private static EntryWriter.Location location(Directory parent, Entry entry) {
-    TreePath path = parent.path.resolve(entry.name());
-    return new EntryWriter.Location(parent.handle, entry.name(), path::toString);
-  }
-
-  private void added(Entry entry) throws IOException, InterruptedException {
-    windowWeight += entry.weight();
-    if (++windowEntries >= WINDOW_ENTRIES || windowWeight >= WINDOW_WEIGHT) {
-      flush();
+  private void restore(Window window) throws IOException, InterruptedException {
+    for (File file : window.linked.values()) {
+      file.inode = linked.get(linked.findOrAdd(file.entry.inode(), 0), 0);
     }
-  }
-
-  private void flush() throws IOException, InterruptedException {
-    shared.stage(window.stream().filter(file -> file.inode == 0).toList(), parallel);
-    RestoreBatches batches = new RestoreBatches(client, parallel);
-    try {
-      Parallel.untilFailure(parallel, window, file -> batchOrRestore(file, batches));
-    } catch (IOException e) {
-      batches.flushAfter(e);
-      throw e;
+    List<File> missing = window.files.stream().filter(file -> file.inode == 0).toList();
+    shared.stage(missing, parallel);
+    if (client.supportsBatches()) {
+      createInBatches(missing.stream().filter(file -> batches.accepts(file.entry)).toList());
     }
-    batches.flush();
-    for (File file : linkedInWindow.values()) {
+    List<File> remaining = new ArrayList<>();
+    for (File file : window.files) {
+      if (file.needsRequests()) {
+        remaining.add(file);
+      } else {
+        restore(file);
+      }
+    }
+    Parallel.untilFailure(parallel, remaining, this::restore);
+    for (File file : window.linked.values()) {
       linked.set(linked.find(file.entry.inode(), 0), 0, file.inode);
     }
-    Parallel.untilFailure(parallel, finished, this::setAttributes);
-    window.clear();
-    linkedInWindow.clear();
-    finished.clear();
-    windowEntries = 0;
-    windowWeight = 0;
+    Parallel.untilFailure(parallel, window.finished, this::setAttributes);
   }
 
-  private void batchOrRestore(File file, RestoreBatches batches) throws IOException {
-    NewFile small = file.inode == 0 && client.supportsBatches() ? readForBatch(file) : null;
-    if (small == null) {
-      restore(file, null);
-    } else {
-      batches.add(small, created -> restore(file, created));
-    }
+  private void createInBatches(List<File> small) throws IOException, InterruptedException {
+    boolean needsLookups = small.stream().anyMatch(file -> !file.location().parent().wasEmpty());
+    Parallel.untilFailure(needsLookups ? parallel : 1, small, this::checkName);
+    batches.create(small.stream().filter(file -> file.allowsBatch).toList());
   }
 
-  private @Nullable NewFile readForBatch(File file) throws IOException {
+  private void checkName(File file) throws IOException {
     try {
-      return writer.readForBatch(file.names.getFirst(), file.entry, data);
+      file.allowsBatch = writer.allowsBatch(file.location());
     } catch (IOException e) {
+      // An error of one entry recurs in restore, which reports it for each name.
       if (!RestoreLog.affectsOneEntry(e)) {
         throw e;
       }
-      return null; // The error recurs in restore, which reports it for each name.
     }
   }
 
-  /**
-   * Creates a file under the first name that works, and links the others to it.
-   *
-   * @param batched the file, if a batch has already created it under the first name
-   */
-  private void restore(File file, @Nullable FileStat batched) throws IOException {
+  /** Creates a file under the first name that works, and links the others to it. */
+  private void restore(File file) throws IOException {
     DamagedBackupException damage = null;
-    for (EntryWriter.Location name : file.names) {
+    for (Location name : file.names) {
       try {
         if (damage != null) {
           throw damage;
         }
-        if (file.inode != 0) {
+        if (file.batched) {
+          completeBatched(file);
+        } else if (file.inode != 0) {
           writer.link(file.inode, name);
         } else {
-          create(file, name, batched);
+          create(file, name);
         }
         files.incrementAndGet();
         progress.file();
       } catch (DamagedBackupException e) {
         damage = e;
-        log.failOrThrow(name.path().get(), e);
+        log.failOrThrow(name.path().toString(), e);
       } catch (IOException e) {
-        log.failOrThrow(name.path().get(), e);
+        log.failOrThrow(name.path().toString(), e);
       }
     }
   }
 
-  private void create(File file, EntryWriter.Location name, @Nullable FileStat batched)
-      throws IOException {
+  private void completeBatched(File file) throws IOException {
+    file.batched = false;
+    progress.bytes(file.entry.size());
+    if (file.missingAttributes != null) {
+      writer.setAttributes(file.inode, file.missingAttributes);
+    }
+    bytes.addAndGet(file.entry.size());
+  }
+
+  private void create(File file, Location name) throws IOException {
     Entry entry = file.entry;
-    FileStat present = batched != null ? batched : writer.findRestored(name, entry.metadata());
+    FileStat present = writer.findRestored(name, entry.metadata());
     if (present == null) {
       file.inode = writer.create(name, entry, data).inode();
+      writer.setAttributes(file.inode, entry.metadata());
     } else {
       file.inode = present.inode();
       progress.bytes(entry.bytes());
-    }
-    if (present == null || batched != null) {
-      writer.setAttributes(file.inode, entry.metadata());
     }
     bytes.addAndGet(entry.bytes());
   }
 
   private void setAttributes(Finished done) throws IOException {
     try {
-      writer.setAttributes(done.directory.handle.inode(), done.entry.metadata());
+      writer.setAttributes(done.directory.handle().inode(), done.entry.metadata());
     } catch (IOException e) {
-      log.failOrThrow(done.directory.path.toString(), e);
+      log.failOrThrow(done.directory.path().toString(), e);
     }
   }
 

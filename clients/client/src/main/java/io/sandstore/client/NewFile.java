@@ -62,6 +62,23 @@ public final class NewFile {
         exactMode);
   }
 
+  /** Sets the access time. A cluster below feature level 11 ignores it. */
+  public NewFile withAtime(Instant atime) {
+    return new NewFile(
+        step.toBuilder()
+            .setAtimeMs(atime.toEpochMilli())
+            .setAtimeNs(atime.get(ChronoField.NANO_OF_SECOND) % 1_000_000),
+        exactMode);
+  }
+
+  /**
+   * Sets the owner and group, if the client is an admin that acts as no other identity. Otherwise
+   * the file belongs to the caller. A set-group-ID directory overrides the group.
+   */
+  public NewFile withOwner(int uid, int gid) {
+    return with(publish().setUid(uid).setGid(gid));
+  }
+
   /** Adds an extended attribute, whose name must begin with {@code user.}. */
   public NewFile withXattr(String name, byte[] value) {
     return with(

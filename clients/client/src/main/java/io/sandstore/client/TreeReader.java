@@ -110,7 +110,23 @@ public final class TreeReader {
    *     that are unchanged since then; or 0
    */
   public FrozenTree.Page list(long directory, String after, long since) throws IOException {
-    ReadDirectory.Builder op = contents(directory).setAfter(after).setSince(since);
+    return list(directory, after, since, 0);
+  }
+
+  /**
+   * @param limit the most entries to return, or 0 for a full page
+   */
+  public FrozenTree.Page list(long directory, String after, long since, int limit)
+      throws IOException {
+    return list(contents(directory).setAfter(after).setSince(since).setLimit(limit));
+  }
+
+  /** Like {@link #list}, but faster: it omits extents, link targets and extended attributes. */
+  public FrozenTree.Page outline(long directory, String after, long since) throws IOException {
+    return list(contents(directory).clearContents().setAfter(after).setSince(since));
+  }
+
+  private FrozenTree.Page list(ReadDirectory.Builder op) throws IOException {
     Answer answer = metadata.query(Query.newBuilder().setReadDirectory(op));
     List<DirectoryEntry> entries = new ArrayList<>();
     for (DirectoryEntry entry : answer.getEntriesList()) {

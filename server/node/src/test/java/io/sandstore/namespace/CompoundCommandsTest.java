@@ -142,6 +142,22 @@ class CompoundCommandsTest {
   }
 
   @Test
+  void publishedFileGetsItsAccessTimeFromLevelEleven() throws IOException {
+    String step = "steps { publish { to { path: '/d/a' } } atime_ms: 7 atime_ns: %d }";
+    var file = compound(step.formatted(8)).getSteps(0).getAttributes();
+    assertThat(file.getAtimeMs()).isEqualTo(7);
+    assertThat(file.getAtimeNs()).isEqualTo(8);
+    assertThat(compound(step.formatted(1_000_000)).getSteps(0).getAttributes().getAtimeNs())
+        .isEqualTo(999_999);
+
+    test = new TestNamespace(FeatureLevel.RELEASE_0_3);
+    prepare();
+    file = compound(step.formatted(8)).getSteps(0).getAttributes();
+    assertThat(file.getAtimeMs()).isEqualTo(file.getCtimeMs());
+    assertThat(file.getAtimeNs()).isZero();
+  }
+
+  @Test
   void reservedNumberIsUsedOnceInAscendingOrderByItsSession() throws IOException {
     long next = admin("create { location { path: '/plain' } }").getAttributes().getInode();
     assertThat(next).isEqualTo(first + 10);

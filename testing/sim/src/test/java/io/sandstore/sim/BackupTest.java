@@ -377,7 +377,10 @@ class BackupTest {
           Backup.Done done = backup(client, "/data");
           assertThat(done.bytes()).isLessThanOrEqualTo(310_000 - 2 * PACK_BYTES);
 
-          place.failsAtRead = place.reads + 60;
+          int start = place.reads;
+          restore(client, "/whole");
+          int allReads = place.reads - start;
+          place.failsAtRead = place.reads + allReads;
           assertThatThrownBy(() -> restore(client, "/back")).hasMessage("killed");
           place.failsAtRead = Integer.MAX_VALUE;
           client.unlink("/data/many/1");
@@ -385,7 +388,7 @@ class BackupTest {
           int reads = place.reads;
           restore(client, "/back");
           assertThat(all(client, "/back")).isEqualTo(before);
-          assertThat(place.reads - reads).as("not all is read again").isLessThan(70);
+          assertThat(place.reads - reads).as("not all is read again").isLessThan(allReads);
         });
   }
 

@@ -229,9 +229,15 @@ public record CompoundCommands(
         shared.length() > 0
             ? contents.begin(empty, shared)
             : contents.begin(empty, step.getPublish().getData());
-    return step.hasMtimeMs()
-        ? file.withTimes(file.atimeMs(), 0, step.getMtimeMs(), step.getMtimeNs())
-        : file;
+    if (step.hasMtimeMs()) {
+      file = file.withTimes(file.atimeMs(), 0, step.getMtimeMs(), step.getMtimeNs());
+    }
+    if (step.hasAtimeMs() && state.level.includes(FeatureLevel.RELEASE_0_4)) {
+      // Not validated, because a primary of an earlier release would accept any value.
+      int nanos = Math.clamp(step.getAtimeNs(), 0, 999_999);
+      file = file.withTimes(step.getAtimeMs(), nanos, file.mtimeMs(), file.mtimeNs());
+    }
+    return file;
   }
 
   private Outcome create(Command command, long session, long inode) {
