@@ -27,7 +27,7 @@ class ReusableRangesTest {
                 written.addWrittenPack(name, length, index);
               });
       for (int i = 0; i < PACKS * RANGES; i++) {
-        long block = 1L + i % RANGES * PACKS + i / RANGES;
+        long block = 1 + (long) (i % RANGES) * PACKS + i / RANGES;
         packs.add(block, new LiveBlock.Range(block, 0, 1), new byte[1]);
       }
       return written.packs();
