@@ -7,12 +7,15 @@ import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.replication.SortedStore;
 import io.sandstore.rocksdb.RocksStore;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -89,6 +92,52 @@ class DiskTableTest {
     }
     // The store is closed, so a cache miss would throw.
     assertThat(keys).map(disk::get).containsExactly(2L, 3L, null);
+  }
+
+  @Test
+  void aWalkReadsPagesAndSeesLaterCommits(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      AtomicInteger reads = new AtomicInteger();
+      DiskTables tables = new DiskTables(counting(store, reads));
+      Table<Keys.Offset, Keys.Run> disk = tables.tables.extents();
+      Table<Keys.Offset, Keys.Run> heap = new FrozenMap<>(Weights::extent);
+      for (int round = 1; round <= 3; round++) {
+        for (int i = 0; i < 1500; i++) {
+          // Inode 70 has more extents than a page holds.
+          long inode = i < 300 ? 70 : random.nextInt(1280);
+          Keys.Offset key = new Keys.Offset(inode, random.nextInt(i < 300 ? 10_000 : 2));
+          Keys.Run run = new Keys.Run(1, i, round);
+          if (i % 5 == 0) {
+            assertThat(disk.remove(key)).isEqualTo(heap.remove(key));
+          } else {
+            disk.put(key, run);
+            heap.put(key, run);
+          }
+        }
+        tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+        reads.set(0);
+        for (long inode = 0; inode < 1280; inode++) {
+          Keys.Offset from = new Keys.Offset(inode, 0);
+          Keys.Offset to = new Keys.Offset(inode + 1, 0);
+          assertThat(disk.get(from)).isEqualTo(heap.get(from));
+          assertThat(disk.last(from, to)).isEqualTo(heap.last(from, to));
+          assertThat(Table.head(disk.range(from, to), 50))
+              .isEqualTo(Table.head(heap.range(from, to), 50));
+        }
+        assertThat(reads).hasValueBetween(20, 400); // Without pages, three per inode.
+      }
+    }
+  }
+
+  private static SortedStore counting(SortedStore store, AtomicInteger calls) {
+    return (SortedStore)
+        Proxy.newProxyInstance(
+            SortedStore.class.getClassLoader(),
+            new Class<?>[] {SortedStore.class},
+            (_, method, arguments) -> {
+              calls.incrementAndGet();
+              return method.invoke(store, arguments);
+            });
   }
 
   private static void addRows(Table<Keys.Dentry, Long> table) {

@@ -18,11 +18,15 @@ import static io.sandstore.namespace.TestTrees.unlink;
 import static io.sandstore.namespace.TestTrees.xattr;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.PathDifference;
+import io.sandstore.wire.Query;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -96,6 +100,102 @@ class SteppedCloneTest {
   private void complete(long root) {
     assertThat(copy(root)).isEqualTo(Errno.OK);
     apply(finish(root));
+  }
+
+  private void fillDirectories() {
+    for (int directory = 0; directory < 30; directory++) {
+      trees.ok(mkdir("/src/" + directory));
+      for (int file = 0; file < 40; file++) {
+        trees.ok(put("/src/" + directory + "/" + file, "x"));
+      }
+    }
+  }
+
+  private List<String> contentDifferences(String before, String now) {
+    return trees.diff(before, now).stream()
+        .filter(each -> each.getCompareBytes() || each.getKind() != PathDifference.Kind.ATTRIBUTES)
+        .map(PathDifference::getPath)
+        .toList();
+  }
+
+  @Test
+  void diffSkipsWhatNeitherSideHasChanged() {
+    fillDirectories();
+    complete(start("/src"));
+    trees.ok(put("/home/w/3/3", "ours"), unlink("/src/20/1"));
+    Answer page =
+        trees.namespace.ask(
+            TestTrees.query("diff_trees { before { path: '/src' } now { path: '/home/w' } }"));
+    assertThat(page.getMore()).isFalse();
+    assertThat(page.getDifferencesList())
+        .map(PathDifference::getPath)
+        .containsExactly("20/1", "3/3");
+  }
+
+  @Test
+  void diffAgreesWithThatOfTwoUnrelatedCopies() {
+    fillDirectories();
+    complete(start("/src"));
+    Random random = new Random(1);
+    for (int round = 0; round < 30; round++) {
+      String top = random.nextBoolean() ? "/src/" : "/home/w/";
+      String one = top + random.nextInt(8);
+      String other = top + random.nextInt(8);
+      String file = "/" + random.nextInt(3);
+      switch (round % 4) {
+        case 0 -> trees.apply(put(one + file, "changed" + round));
+        case 1 -> trees.apply(TestTrees.rename(one + file, other + "/" + random.nextInt(3)));
+        case 2 -> trees.apply(TestTrees.link(one + file, other + "/link"));
+        default ->
+            trees.ok(
+                TestTrees.rename(one, top + "aside"),
+                one.equals(other) ? mkdir("/unused" + round) : TestTrees.rename(other, one),
+                TestTrees.rename(top + "aside", other));
+      }
+      trees.ok(cloneOf("/src", "/a" + round), cloneOf("/home/w", "/b" + round));
+      assertThat(contentDifferences("/src", "/home/w"))
+          .isEqualTo(contentDifferences("/a" + round, "/b" + round));
+    }
+    assertThat(contentDifferences("/src", "/home/w")).isNotEmpty();
+  }
+
+  @Test
+  void theVersionOfALargeCloneFollowsEveryChange() {
+    fillDirectories();
+    complete(start("/src"));
+    state.tree.walkLimit = 100;
+    Query query = TestTrees.query("describe_tree { directory { path: '/home/w' } version: true }");
+    List<ByteString> versions = new ArrayList<>(List.of(trees.namespace.ask(query).getValue()));
+    for (Command change :
+        List.of(
+            put("/home/w/1/1", "ours"),
+            unlink("/home/w/2/2"),
+            unlink("/home/w/2/3"),
+            TestTrees.rename("/home/w/3", "/home/w/moved"))) {
+      trees.ok(change);
+      versions.add(trees.namespace.ask(query).getValue());
+    }
+    assertThat(versions).doesNotHaveDuplicates().doesNotContain(ByteString.EMPTY);
+
+    Command.Builder promotion = TestTrees.promote("/home/w", "/src", false).toBuilder();
+    promotion.getPromoteCloneBuilder().setVersion(versions.getFirst());
+    trees.fails(Errno.ESTALE, promotion.build());
+    promotion.getPromoteCloneBuilder().setVersion(versions.getLast());
+    trees.ok(promotion.build());
+    assertThat(trees.inode("/src/1/1").size()).isEqualTo(4);
+  }
+
+  @Test
+  void aRestoreIsChargedForWhatItMayDelete() {
+    fillDirectories();
+    trees.ok(TestTrees.snapshot("/src", "s"));
+    Command restore = TestTrees.restore("/src", "s");
+    assertThat(trees.namespace.affectedBytes(restore)).isZero();
+    trees.ok(put("/src/1/1", "changed"));
+    long ofOneFile = trees.namespace.affectedBytes(restore);
+    assertThat(ofOneFile).isBetween(1L, 1000L);
+    trees.ok(TestTrees.rename("/src/2", "/src/moved"));
+    assertThat(trees.namespace.affectedBytes(restore) - ofOneFile).isBetween(40 * 128L, 50 * 128L);
   }
 
   private List<Long> sizes() {

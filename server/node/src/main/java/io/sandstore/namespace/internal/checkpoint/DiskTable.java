@@ -23,6 +23,10 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
 
   private static final int OPTIONAL_BYTES = 16;
 
+  // The rows of the first read from the store. Starting a read costs as much as about 30 rows.
+  private static final int SEARCH_ROWS = 2;
+  private static final int RANGE_ROWS = 32;
+
   /** No budget counts the row caches, so they halve with the heap, from 32,768 rows at 256 MiB. */
   private static final int LOADED_SET_BITS =
       Math.clamp(
@@ -30,7 +34,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
           10,
           13);
 
-  private final SortedStore store;
+  private final StoredPages store;
   private final RowFormat<K, V> format;
   private final Weight<K, V> weight;
   private final Comparator<? super K> order;
@@ -55,7 +59,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   private Observer<V> observer = (_, _) -> {};
 
   DiskTable(
-      SortedStore store, RowFormat<K, V> format, Weight<K, V> weight, Comparator<? super K> order) {
+      StoredPages store, RowFormat<K, V> format, Weight<K, V> weight, Comparator<? super K> order) {
     this.store = store;
     this.format = format;
     this.weight = weight;
@@ -153,7 +157,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
 
   @Override
   public Map<K, V> range(K from, K to) {
-    return new RangeView<>(() -> rows(from, to, false));
+    return new RangeView<>(() -> rows(from, to, false, RANGE_ROWS));
   }
 
   @Override
@@ -163,21 +167,21 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
 
   @Override
   public Map.@Nullable Entry<K, V> first(K from, K to) {
-    return rows(from, to, false).peek();
+    return rows(from, to, false, SEARCH_ROWS).peek();
   }
 
   @Override
   public Map.@Nullable Entry<K, V> last(K from, K to) {
-    return rows(from, to, true).peek();
+    return rows(from, to, true, SEARCH_ROWS).peek();
   }
 
-  private MergedRows<K, V> rows(K from, K to, boolean backward) {
+  private MergedRows<K, V> rows(K from, K to, boolean backward, int firstRows) {
     List<MergedRows.Layer<K, V>> layers = new ArrayList<>(3);
     if (order.compare(from, to) < 0) {
       layers.add(layer(recent, from, to, backward));
       if (size > 0 && !isNew(from)) {
         layers.add(layer(frozen, from, to, backward));
-        layers.add(new StoredRows<>(store, format, from, to, backward));
+        layers.add(new StoredRows<>(store, format, from, to, backward, firstRows));
       }
     }
     return new MergedRows<>(layers, backward ? order.reversed() : order);
@@ -225,7 +229,8 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   void attach(long rows) {
     clear();
     size = rows;
-    var last = new StoredRows<>(store, format, format.lowest(), format.highest(), true).after(null);
+    var last =
+        new StoredRows<>(store, format, format.lowest(), format.highest(), true, 1).after(null);
     oldKeysEnd = last == null ? oldKeysEnd : last.getKey();
   }
 
@@ -261,6 +266,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
 
   /** Forgets the frozen changes, once the store has them. */
   void dropFrozen() {
+    store.clear();
     frozen = newLayer();
     frozenBytes = 0;
   }

@@ -16,6 +16,9 @@ public final class DiskTables {
   /** With the default settings, 16 MiB of changes make a snapshot due. */
   private static final int LOG_BYTES_PER_HEAP_BYTE = 4;
 
+  /** A cached page has the rows of 64 inodes or blocks, or the entries of one directory. */
+  private static final int PAGE_BITS = 6;
+
   public final SortedStore store;
   public final Tables tables;
   final List<DiskTable<?, ?>> all = new ArrayList<>();
@@ -40,7 +43,9 @@ public final class DiskTables {
 
   private <K extends Comparable<K>, V> Table<K, V> add(
       RowFormat<K, V> format, Table.Weight<K, V> weight, Comparator<K> order) {
-    DiskTable<K, V> table = new DiskTable<>(store, format, weight, order);
+    int pageBits = format.equals(RowFormat.DENTRIES) ? 0 : PAGE_BITS;
+    DiskTable<K, V> table =
+        new DiskTable<>(new StoredPages(store, format, pageBits), format, weight, order);
     all.add(table);
     return table;
   }

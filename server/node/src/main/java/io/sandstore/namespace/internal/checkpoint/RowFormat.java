@@ -108,11 +108,21 @@ public record RowFormat<K, V>(
         .array();
   }
 
+  /** Returns an encoded key that precedes all those with a number. */
+  byte[] start(long number) {
+    return ByteBuffer.allocate(SUFFIX_AT).put((byte) table).putLong(flip(number)).array();
+  }
+
+  static long number(byte[] key) {
+    return flip(ByteBuffer.wrap(key).getLong(1));
+  }
+
+  static boolean hasSuffix(byte[] key) {
+    return key.length > SUFFIX_AT;
+  }
+
   K decodeKey(byte[] bytes) {
-    return join.apply(
-        new Key(
-            flip(ByteBuffer.wrap(bytes).getLong(1)),
-            Arrays.copyOfRange(bytes, SUFFIX_AT, bytes.length)));
+    return join.apply(new Key(number(bytes), Arrays.copyOfRange(bytes, SUFFIX_AT, bytes.length)));
   }
 
   /** An absent value becomes an empty one. */

@@ -13,17 +13,19 @@ import org.jspecify.annotations.Nullable;
 final class StoredRows<K, V> implements MergedRows.Layer<K, V> {
   private static final int PAGE_MAX = 512;
 
-  private final SortedStore store;
+  private final StoredPages store;
   private final RowFormat<K, V> format;
   private final boolean backward;
   private byte[] from;
   private byte[] to;
   private Iterator<SortedStore.Row> page = Collections.emptyIterator();
-  private int pageRows = 2;
+  private int pageRows;
   private boolean more = true;
   private Map.@Nullable Entry<K, Optional<V>> current;
 
-  StoredRows(SortedStore store, RowFormat<K, V> format, K from, K to, boolean backward) {
+  StoredRows(
+      StoredPages store, RowFormat<K, V> format, K from, K to, boolean backward, int firstRows) {
+    this.pageRows = firstRows;
     this.store = store;
     this.format = format;
     this.backward = backward;
@@ -49,8 +51,7 @@ final class StoredRows<K, V> implements MergedRows.Layer<K, V> {
   }
 
   private void readPage() {
-    List<SortedStore.Row> rows =
-        backward ? store.scanBackward(from, to, pageRows) : store.scan(from, to, pageRows);
+    List<SortedStore.Row> rows = store.scan(from, to, pageRows, backward);
     page = rows.iterator();
     more = rows.size() == pageRows;
     pageRows = Math.min(PAGE_MAX, 16 * pageRows);

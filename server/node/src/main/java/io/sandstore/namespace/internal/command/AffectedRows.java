@@ -20,8 +20,11 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.SetQuota;
 import io.sandstore.wire.Write;
 import java.util.ArrayDeque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
@@ -55,10 +58,16 @@ public final class AffectedRows {
   /** The estimate that is 0 in every state, so that it needs no lock. */
   public static final Estimate NONE = _ -> 0;
 
+  /** The directories at one path in a snapshot, in its live tree and in the target of a change. */
+  private record Versions(Inode saved, Inode live, Inode target) {}
+
   public final NamespaceState state;
   private final Tree tree;
   private final boolean onDisk;
   private final Command request;
+
+  /** How many entries the walk of the current tree has counted. */
+  private int entries;
 
   private AffectedRows(NamespaceState state, boolean onDisk, Command request) {
     this.state = state;
@@ -86,7 +95,7 @@ public final class AffectedRows {
     return Callers.identify(state, request.hasCredentials(), request.getCredentials());
   }
 
-  private Inode find(Location location) {
+  Inode find(Location location) {
     return tree.find(location, true, caller());
   }
 
@@ -95,13 +104,68 @@ public final class AffectedRows {
   }
 
   long ofDeletedTree(Location top) {
+    entries = 0;
     return sum(find(top), _ -> true, this::deleted);
   }
 
   /** As {@link #ofDeletedTree}, for a tree that goes as a whole. A large one is only detached. */
   long ofDiscardedTree(Location top) {
     boolean detaches = state.level.includes(FeatureLevel.RELEASE_0_4);
-    return detaches && TreeWalk.isLarge(tree, find(top)) ? 0 : ofDeletedTree(top);
+    Inode inode = find(top);
+    boolean large =
+        detaches && (TreeWalk.isLargeClone(state, inode) || TreeWalk.isLarge(tree, inode));
+    return large ? 0 : ofDeletedTree(top);
+  }
+
+  /**
+   * Covers what a restore or a merge may delete in a target tree: the names that have changed in a
+   * live tree since its copy-on-write snapshot. For a restore, the live tree is the target.
+   */
+  long ofChanges(Inode snapshot, Inode live, Inode target) {
+    ArrayDeque<Versions> pending = new ArrayDeque<>(List.of(new Versions(snapshot, live, target)));
+    long bytes = 0;
+    entries = 0;
+    while (!pending.isEmpty() && entries <= tree.walkLimit) {
+      Versions at = pending.removeFirst();
+      for (String name : changedNames(at)) {
+        Inode present = tree.child(at.target.id(), name).orElse(null);
+        if (present == null || present.has(Inode.READ_ONLY)) {
+          continue;
+        }
+        entries++;
+        bytes += deleted(new TreeWalk.Entry(new Keys.Dentry(at.target.id(), name), present));
+        if (present.isDirectory()) {
+          Inode saved = tree.child(at.saved.id(), name).orElse(null);
+          Inode now = tree.child(at.live.id(), name).orElse(null);
+          if (saved != null
+              && now != null
+              && now.isDirectory()
+              && state.history.original(saved.id()) == now.id()) {
+            pending.add(new Versions(saved, now, present));
+          } else {
+            bytes += sum(present, _ -> true, this::deleted);
+          }
+        }
+      }
+    }
+    return bytes;
+  }
+
+  private Set<String> changedNames(Versions at) {
+    LongPredicate unchanged = state.history.unchangedEntries(at.saved.id());
+    Set<String> names = new HashSet<>();
+    // A name that only the snapshot has is deleted by a merge, but created by a restore.
+    for (Inode side : at.live.equals(at.target) ? List.of(at.live) : List.of(at.live, at.saved)) {
+      for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(side.id()).entrySet()) {
+        if (names.size() > tree.walkLimit) {
+          return names;
+        }
+        if (!unchanged.test(entry.getValue())) {
+          names.add(entry.getKey().name());
+        }
+      }
+    }
+    return names;
   }
 
   long truncated(long id, Location location, long size) {
@@ -151,6 +215,7 @@ public final class AffectedRows {
   }
 
   private long moved(Inode top) {
+    entries = 0;
     return sum(
         top,
         directory -> directory.project() == top.project(),
@@ -173,7 +238,6 @@ public final class AffectedRows {
   private long sum(Inode top, Predicate<Inode> descends, ToLongFunction<TreeWalk.Entry> weight) {
     ArrayDeque<Long> pending = new ArrayDeque<>(List.of(top.id()));
     long bytes = 0;
-    int entries = 0;
     while (!pending.isEmpty()) {
       for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(pending.removeFirst()).entrySet()) {
         Inode inode = tree.inode(entry.getValue());

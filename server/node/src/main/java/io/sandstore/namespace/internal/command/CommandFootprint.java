@@ -78,7 +78,8 @@ final class CommandFootprint {
     try {
       Inode top = tree.find(location, true, Access.unchecked());
       wholeDirectory(top);
-      if (state.level.includes(FeatureLevel.RELEASE_0_4) && TreeWalk.isLarge(tree, top)) {
+      if (state.level.includes(FeatureLevel.RELEASE_0_4)
+          && (everything || TreeWalk.isLargeClone(state, top) || TreeWalk.isLarge(tree, top))) {
         everything();
         return;
       }

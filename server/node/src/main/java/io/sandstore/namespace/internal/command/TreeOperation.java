@@ -132,9 +132,13 @@ abstract class TreeOperation<T> extends Operation<T> {
     }
 
     @Override
-    public AffectedRows.Estimate affectedRows(boolean onDisk) {
-      return rows ->
-          maySucceed(rows.state) ? trees.stream().mapToLong(rows::ofDeletedTree).sum() : 0;
+    public final AffectedRows.Estimate affectedRows(boolean onDisk) {
+      return rows -> maySucceed(rows.state) ? deletedRows(rows) : 0;
+    }
+
+    /** Returns the heap for the rows that the command may delete. Its snapshot or clone exists. */
+    long deletedRows(AffectedRows rows) {
+      return trees.stream().mapToLong(rows::ofDeletedTree).sum();
     }
   }
 }

@@ -32,6 +32,7 @@ import io.sandstore.wire.RestoreSnapshot;
 import io.sandstore.wire.SetQuota;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
+import java.util.Objects;
 import java.util.OptionalLong;
 
 /** The commands for snapshots, clones, quotas and tree copies. */
@@ -118,6 +119,16 @@ final class WorkspaceOperations {
     boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
       return new SnapshotDirectories(state).find(tops.getFirst(), op.getName()).isPresent();
     }
+
+    @Override
+    long deletedRows(AffectedRows rows) {
+      Inode live = rows.find(op.getDirectory());
+      TreeRecord snapshot =
+          new SnapshotDirectories(rows.state).find(live, op.getName()).orElseThrow();
+      return snapshot.getInodes() == 0
+          ? super.deletedRows(rows)
+          : rows.ofChanges(rows.state.tree.inode(snapshot.getRoot()), live, live);
+    }
   }
 
   static final class CloneTreeOp extends TreeOperation<CloneTree> {
@@ -184,6 +195,17 @@ final class WorkspaceOperations {
       TreeRecord clone = state.copies.get(tops.getFirst().id());
       return clone != null && clone.getName().isEmpty() && clone.getSource() == tops.getLast().id();
     }
+
+    @Override
+    long deletedRows(AffectedRows rows) {
+      Inode live = rows.find(op.getWorkspace());
+      Tree tree = rows.state.tree;
+      TreeRecord clone = Objects.requireNonNull(rows.state.copies.get(live.id()));
+      return Promotions.visitsChangesOnly(tree, op, clone)
+          ? rows.ofDiscardedTree(op.getWorkspace())
+              + rows.ofChanges(tree.inode(clone.getStart()), live, rows.find(op.getSource()))
+          : super.deletedRows(rows);
+    }
   }
 
   static final class DiscardCloneOp extends TreeOperation.Replacing<DiscardClone> {
@@ -202,8 +224,8 @@ final class WorkspaceOperations {
     }
 
     @Override
-    public AffectedRows.Estimate affectedRows(boolean onDisk) {
-      return rows -> maySucceed(rows.state) ? rows.ofDiscardedTree(op.getWorkspace()) : 0;
+    long deletedRows(AffectedRows rows) {
+      return rows.ofDiscardedTree(op.getWorkspace());
     }
 
     @Override

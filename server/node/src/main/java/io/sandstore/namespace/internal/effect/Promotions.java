@@ -64,7 +64,7 @@ public final class Promotions {
           op.getSource().getPath());
     }
     if (!op.getVersion().isEmpty()
-        && !TreeVersion.of(state, workspace, state.caller).equals(op.getVersion())) {
+        && !TreeVersion.toReview(state, workspace, state.caller).equals(op.getVersion())) {
       throw new Refused(Errno.ESTALE, Reason.PROMOTE_CLONE_CHANGED);
     }
 
@@ -87,8 +87,7 @@ public final class Promotions {
       sync.reserve(saved.heapBytes());
       sync.expectSnapshot();
     }
-    if (merges
-        || (!op.getForce() && clone.getStart() != 0 && clone.getFiles() > tree.walkLimit / 2)) {
+    if (visitsChangesOnly(tree, op, clone)) {
       TreeMerge merge = new TreeMerge(state, sync, clone, !merges);
       sync.planChanges(
           clone, () -> merge.plan(source, Math.clamp(heapBytesMax / 4, 0, CONFLICT_CHARS_MAX)));
@@ -126,6 +125,12 @@ public final class Promotions {
     unnamed.getCloneBuilder().setSince(clone.getStart());
     tree.unnamed.records.put(unnamed.getRoot(), unnamed.build());
     return started;
+  }
+
+  /** Returns true if a promotion visits what the clone has changed, instead of both trees. */
+  public static boolean visitsChangesOnly(Tree tree, PromoteClone op, TreeRecord clone) {
+    return clone.getStart() != 0
+        && (op.getMerge() || (!op.getForce() && clone.getFiles() > tree.walkLimit / 2));
   }
 
   private void deleteOldestSaved(Inode source, int creator) {

@@ -96,6 +96,9 @@ final class TreeDeletion {
 
   /** A tree that does not fit halves the budget, which bounds the work of counting many. */
   private boolean takeFromBudget(Inode top) {
+    if (TreeWalk.isLargeClone(state, top)) {
+      return false;
+    }
     int weight = saving.isSaved(top.id()) ? SAVED_WEIGHT : 1;
     int entries = weight * TreeWalk.count(tree, top, budget / weight);
     boolean fits = entries <= budget;

@@ -12,6 +12,8 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Packed;
 import java.security.MessageDigest;
 import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 
 /**
@@ -35,6 +37,24 @@ public final class TreeVersion {
     this.history = state.history;
     buffer.unsigned(history.original(top.id()));
     digest = Digests.create("SHA-256");
+  }
+
+  /** As {@link #of}, but a large clone is identified by its changes alone. */
+  public static ByteString toReview(NamespaceState state, Inode top, Access caller) {
+    if (!TreeWalk.isLargeClone(state, top)) {
+      return of(state, top, caller);
+    }
+    TreeVersion version = new TreeVersion(state, top);
+    Inode start = state.tree.inode(Objects.requireNonNull(state.copies.get(top.id())).getStart());
+    for (Inode side : List.of(start, top)) {
+      new TreeWalk(state.tree, side.equals(top) ? caller : Access.unchecked())
+          .forEach(
+              side,
+              new UnchangedFiles(state).between(start, top),
+              (_, entry) -> version.add(entry));
+      version.buffer.unsigned(0);
+    }
+    return version.finish();
   }
 
   public static ByteString of(NamespaceState state, Inode top, Access caller) {

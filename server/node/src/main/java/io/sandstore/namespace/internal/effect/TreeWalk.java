@@ -9,6 +9,7 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -85,6 +86,12 @@ public final class TreeWalk {
   /** Returns true if a tree has more entries than one command may walk. */
   public static boolean isLarge(Tree tree, Inode top) {
     return count(tree, top, tree.walkLimit) > tree.walkLimit;
+  }
+
+  /** Returns true if a tree is a clone that was too large to walk when it was made. */
+  public static boolean isLargeClone(NamespaceState state, Inode top) {
+    TreeRecord clone = state.copies.get(top.id());
+    return clone != null && clone.getStart() != 0 && clone.getFiles() - 1 > state.tree.walkLimit;
   }
 
   /** An owner needs no permission bits, because it could set them. */

@@ -10,13 +10,14 @@ import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DiffTrees;
 import io.sandstore.wire.PathDifference;
+import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Computes one page of the differences between two trees. The last path visited is the cursor. */
 final class DiffQuery {
-  static final int VISITS_MAX = 4096;
+  static final int VISITS_MAX = 1024;
   private static final int BYTES_MAX = 256 << 10;
 
   /** The path of the top directories, which come first. */
@@ -32,12 +33,18 @@ final class DiffQuery {
     final @Nullable Inode now;
     String lastName = "";
 
+    /** Null unless the trees are a source and its clone, and both had this directory at first. */
+    @Nullable Cloned cloned;
+
     Level(String prefix, @Nullable Inode before, @Nullable Inode now) {
       this.prefix = prefix;
       this.before = before;
       this.now = now;
     }
   }
+
+  /** The inodes that a source and its clone had at one path when the clone was made. */
+  private record Cloned(Inode original, Inode copy) {}
 
   private final NamespaceState state;
   private final Access caller;
@@ -59,7 +66,7 @@ final class DiffQuery {
     DiffQuery diff = new DiffQuery(state, caller, new AttributeDiff(state, caller, before, now));
     TreeWalk.requireRead(caller, before, "");
     TreeWalk.requireRead(caller, now, "");
-    if (diff.descend("", before, now)) {
+    if (diff.descend("", before, now, cloned(state, now))) {
       diff.seek(after);
     }
     Answer.Builder answer = Answer.newBuilder();
@@ -76,25 +83,48 @@ final class DiffQuery {
     return diff.page(answer);
   }
 
+  private static @Nullable Cloned cloned(NamespaceState state, Inode top) {
+    TreeRecord clone = state.copies.get(state.history.original(top.id()));
+    Inode original = clone == null ? null : state.tree.inodes.get(clone.getBase());
+    Inode copy = clone == null ? null : state.tree.inodes.get(clone.getStart());
+    return original == null || copy == null ? null : new Cloned(original, copy);
+  }
+
+  private @Nullable Cloned cloned(Level level, String name) {
+    Inode original = level.cloned == null ? null : child(level.cloned.original, name);
+    Inode copy = level.cloned == null ? null : child(level.cloned.copy, name);
+    return original == null || copy == null ? null : new Cloned(original, copy);
+  }
+
   private void seek(String path) {
     for (String name : path.split("/", -1)) {
       Level level = levels.getLast();
       level.lastName = name;
-      if (!descend(level.prefix + name + "/", child(level.before, name), child(level.now, name))) {
+      Inode before = child(level.before, name);
+      if (!descend(
+          level.prefix + name + "/", before, child(level.now, name), cloned(level, name))) {
         return;
       }
     }
+  }
+
+  /** Returns true if nothing at or below a path can differ. */
+  private boolean areSame(@Nullable Inode before, @Nullable Inode now, @Nullable Cloned cloned) {
+    return areSame(before, now)
+        || (cloned != null && areSame(cloned.copy, now) && areSame(cloned.original, before));
   }
 
   private boolean areSame(@Nullable Inode before, @Nullable Inode now) {
     return before != null && now != null && state.history.areSame(before.id(), now.id());
   }
 
-  private boolean descend(String prefix, @Nullable Inode before, @Nullable Inode now) {
-    if (areSame(before, now)) {
+  private boolean descend(
+      String prefix, @Nullable Inode before, @Nullable Inode now, @Nullable Cloned cloned) {
+    if (areSame(before, now, cloned)) {
       return false;
     }
     Level level = new Level(prefix, listable(before, prefix), listable(now, prefix));
+    level.cloned = cloned;
     return (level.before != null || level.now != null) && levels.add(level);
   }
 
@@ -124,8 +154,9 @@ final class DiffQuery {
       }
       Inode before = child(level.before, name);
       Inode now = child(level.now, name);
-      PathDifference difference =
-          areSame(before, now) ? null : compare(path, level.before, before, now);
+      Cloned cloned = cloned(level, name);
+      boolean same = areSame(before, now, cloned);
+      PathDifference difference = same ? null : compare(path, level.before, before, now);
       if (difference != null) {
         answer.addDifferences(difference);
         bytes += difference.getSerializedSize();
@@ -134,7 +165,9 @@ final class DiffQuery {
       if (visits + attributes.work() / LINKS_PER_VISIT >= VISITS_MAX || bytes > BYTES_MAX) {
         return answer.setMore(true).setTarget(path).build();
       }
-      descend(path + "/", before, now);
+      if (!same) {
+        descend(path + "/", before, now, cloned);
+      }
     }
     return answer.build();
   }

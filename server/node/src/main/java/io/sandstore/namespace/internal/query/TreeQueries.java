@@ -63,7 +63,7 @@ public final class TreeQueries {
         .map(record -> forClients(state, record))
         .ifPresent(answer::addTrees);
     if (op.getVersion()) {
-      answer.setValue(TreeVersion.of(state, directory, caller));
+      answer.setValue(TreeVersion.toReview(state, directory, caller));
     }
     return answer.build();
   }
