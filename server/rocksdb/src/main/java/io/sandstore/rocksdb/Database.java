@@ -37,7 +37,7 @@ final class Database implements AutoCloseable {
   private static final int BATCH_ROWS = 4096;
 
   /** Longer scans are mostly background work, which must not empty the cache. */
-  private static final int CACHED_SCAN_MAX = 64;
+  private static final int CACHED_SCAN_MAX = 256;
 
   private static final Duration STALL_LIMIT = Duration.ofSeconds(60);
   private static final Duration STALL_PAUSE = Duration.ofMillis(20);

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CloneStep {
   /** A step ends after this many entries, extents and extended attributes. */
-  private static final int ROWS_MAX = 1000;
+  private static final int ROWS_MAX = 400;
 
   private static final int PAGE = 32;
 
