@@ -293,7 +293,7 @@ class SteppedCloneTest {
       long before = state.tree.dentries.size() + state.extents.runs.size();
       more = apply(step(root)).getValue() == 1;
       assertThat(state.tree.dentries.size() + state.extents.runs.size() - before)
-          .isLessThanOrEqualTo(STEP + 1);
+          .isLessThanOrEqualTo(400 + 1);
       assertThat(state.tree.child(trees.inode("/home").id(), "w")).isEmpty();
       RandomTrees.restart(trees);
       restartAt = restartAt == 0 ? trees.log.size() : restartAt;

@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -71,8 +72,16 @@ class LargeTreesTest {
     host.clock().sleep(Duration.ofSeconds(seconds));
   }
 
-  /** Starts a clone in the process {@code cloner}, and returns when it has sent its third step. */
   private CompletableFuture<Boolean> startClone() throws Exception {
+    return start(own -> own.clone("/src", "/home/w"));
+  }
+
+  private interface Copy {
+    void run(Workspaces workspaces) throws IOException;
+  }
+
+  /** Starts a copy in the process {@code cloner}, and returns when it has sent its third step. */
+  private CompletableFuture<Boolean> start(Copy copy) throws Exception {
     CompletableFuture<Boolean> started = new CompletableFuture<>();
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     AtomicInteger steps = new AtomicInteger();
@@ -92,7 +101,7 @@ class LargeTreesTest {
             "clone",
             () -> {
               try {
-                new Workspaces(client).clone("/src", "/home/w");
+                copy.run(new Workspaces(client));
                 done.complete(true);
               } catch (IOException e) {
                 done.completeExceptionally(e);
@@ -116,6 +125,27 @@ class LargeTreesTest {
           assertThat(workspaces.diff("/src", "/home/w")).isEmpty();
           assertThat(workspaces.origin("/home/w").orElseThrow().files())
               .isEqualTo(1 + 100 * DIRECTORIES);
+        });
+  }
+
+  @Test
+  void mergeOfALargeNewDirectorySurvivesAFailover() throws Exception {
+    run(
+        "chain",
+        () -> {
+          admin.mkdirs("/project");
+          workspaces.clone("/project", "/home/w");
+          workspaces.clone("/src", "/home/w/modules");
+          admin.mkdir("/project/theirs", 0755);
+          String primary = cluster.primary(host);
+          CompletableFuture<Boolean> done =
+              start(own -> own.merge("/home/w", "/project", Optional.empty()));
+          cluster.kill(primary);
+          assertThat(done).isNotDone();
+          host.clock().await(done, Duration.ofSeconds(60));
+          assertThat(admin.readdir("/project")).hasSize(2);
+          assertThat(workspaces.diff("/src", "/project/modules")).isEmpty();
+          assertThat(admin.readdir("/home")).isEmpty();
         });
   }
 

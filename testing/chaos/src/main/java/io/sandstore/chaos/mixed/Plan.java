@@ -18,6 +18,7 @@ record Plan(long seed, String profile, List<Feature> features) {
         new GrantsFeature(),
         new SnapshotsFeature(),
         new ClonesFeature(),
+        new LargeTreesFeature(),
         new CachesFeature(),
         new EvictionFeature(),
         new LifecycleFeature(),
