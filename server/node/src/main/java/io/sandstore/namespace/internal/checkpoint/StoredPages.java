@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads one table from a store, and caches whole pages of neighboring inodes where reads cluster. A
  * walk over a tree searches several tables for each file, and mostly finds nothing; a page answers
- * those searches without the store. Scattered reads load no page.
+ * those searches without the store. Scattered reads load only sparse pages.
  *
  * <p>Readers may call it concurrently. {@link #clear} needs exclusive access.
  */
@@ -19,10 +19,12 @@ final class StoredPages {
   private static final int BYTES_MAX = 12 << 10;
   private static final int SLOT_BITS = 6;
 
-  // A page is loaded when the reads in it have cost about as much as that.
-  private static final int GET_COST = 1;
-  private static final int SCAN_COST = 3;
-  private static final int LOAD_COST = 6;
+  // Costs, in rows that a scan returns. A page is loaded once its reads cost as much as that.
+  private static final int GET_COST = 16;
+  private static final int SCAN_COST = 48;
+
+  /** So few further rows are worth reading with any scan. */
+  private static final int FREE_ROWS = 24;
 
   /**
    * @param spent the cost of the reads from the store; negative if the page is too large to keep
@@ -35,6 +37,9 @@ final class StoredPages {
   private final int pageBits;
   private final AtomicReferenceArray<@Nullable Page> slots =
       new AtomicReferenceArray<>(1 << SLOT_BITS);
+
+  /** A moving average of the rows per page. A lost update is harmless. */
+  private int usualRows;
 
   /**
    * @param pageBits a page has the keys whose numbers differ only in so many low bits
@@ -79,7 +84,8 @@ final class StoredPages {
     } else if (page.rows != null || page.spent < 0) {
       return page.rows;
     }
-    page = page.spent < LOAD_COST ? new Page(number, page.spent + cost, null) : load(number);
+    int spent = page.spent + cost;
+    page = spent + FREE_ROWS < SCAN_COST + usualRows ? new Page(number, spent, null) : load(number);
     slots.setRelease(slot, page);
     return page.rows;
   }
@@ -91,6 +97,7 @@ final class StoredPages {
     List<Row> rows =
         store.scan(
             format.start(number << pageBits), format.start((number + 1) << pageBits), ROWS_MAX + 1);
+    usualRows += (rows.size() - usualRows) / 4;
     long bytes = 0;
     for (Row row : rows) {
       bytes += row.key().length + row.value().length;

@@ -154,16 +154,16 @@ public final class AffectedRows {
   private Set<String> changedNames(Versions at) {
     LongPredicate unchanged = state.history.unchangedEntries(at.saved.id());
     Set<String> names = new HashSet<>();
-    // A name that only the snapshot has is deleted by a merge, but created by a restore.
-    for (Inode side : at.live.equals(at.target) ? List.of(at.live) : List.of(at.live, at.saved)) {
-      for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(side.id()).entrySet()) {
-        if (names.size() > tree.walkLimit) {
-          return names;
-        }
-        if (!unchanged.test(entry.getValue())) {
-          names.add(entry.getKey().name());
-        }
+    for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(at.live.id()).entrySet()) {
+      if (names.size() > tree.walkLimit) {
+        return names;
       }
+      if (!unchanged.test(entry.getValue())) {
+        names.add(entry.getKey().name());
+      }
+    }
+    if (!at.live.equals(at.target)) { // A merge deletes these, but a restore creates them.
+      names.addAll(state.history.removedNames(tree, at.saved.id(), tree.walkLimit + 1));
     }
     return names;
   }

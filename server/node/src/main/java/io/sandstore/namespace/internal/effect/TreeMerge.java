@@ -107,9 +107,8 @@ final class TreeMerge {
     for (TreeWalk.Entry entry : ourWalk.list(ours, directory.path, skipped)) {
       merge(directory, entry.name(), child(base, entry.name()), entry);
     }
-    for (TreeWalk.Entry entry :
-        base == null ? List.<TreeWalk.Entry>of() : baseWalk.list(base, directory.path, skipped)) {
-      if (child(ours, entry.name()) == null) {
+    if (base != null) {
+      for (TreeWalk.Entry entry : baseWalk.removed(state.history, base, ours)) {
         merge(directory, entry.name(), entry.inode(), null);
       }
     }

@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.effect;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.History;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
@@ -124,14 +125,36 @@ public final class TreeWalk {
       if (inode.isHiddenIn(directory)) {
         continue;
       }
-      if (++entries > tree.walkLimit) {
-        throw new Refused(Errno.E2BIG, Reason.TOO_MANY_ENTRIES, tree.walkLimit);
-      }
+      countEntry();
       if (found.size() < KEPT_MAX) {
         found.add(new Entry(entry.getKey(), inode));
       }
     }
     return found.size() < KEPT_MAX ? found : () -> reread(directory, skipped);
+  }
+
+  /** Returns the entries of a snapshot's directory whose names a live directory lacks. */
+  List<Entry> removed(History history, Inode saved, Inode live) {
+    List<Entry> found = new ArrayList<>();
+    if (history.original(saved.id()) != live.id()) {
+      list(saved, "").forEach(found::add);
+      found.removeIf(
+          each ->
+              tree.child(live.id(), each.name()).filter(now -> !now.isHiddenIn(live)).isPresent());
+      return found;
+    }
+    for (String name : history.removedNames(tree, saved.id(), tree.walkLimit + 1)) {
+      countEntry();
+      found.add(
+          new Entry(new Keys.Dentry(saved.id(), name), tree.child(saved.id(), name).orElseThrow()));
+    }
+    return found;
+  }
+
+  private void countEntry() {
+    if (++entries > tree.walkLimit) {
+      throw new Refused(Errno.E2BIG, Reason.TOO_MANY_ENTRIES, tree.walkLimit);
+    }
   }
 
   private Iterator<Entry> reread(Inode directory, LongPredicate skipped) {

@@ -13,6 +13,7 @@ import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -301,6 +302,30 @@ public final class History {
           && (versionOrPin == null
               || (versionOrPin.getKey().kind() == Saved.Kind.PIN && contains(moment, inode)));
     };
+  }
+
+  /**
+   * Returns the names that a snapshot's directory has and its live version lacks, in order. It
+   * reads only names that have changed, and stops at a number of results.
+   */
+  public List<String> removedNames(Tree tree, long directory, int atMost) {
+    long id = original(directory);
+    List<String> names = new ArrayList<>();
+    var rows =
+        saved.rows.range(Saved.Key.of(id, Saved.Kind.ENTRY), Saved.Key.of(id, Saved.Kind.EXTENT));
+    String previous = "";
+    for (Saved.Key row : rows.keySet()) {
+      if (names.size() == atMost) {
+        break;
+      }
+      if (!row.name().equals(previous)
+          && tree.dentries.get(new Keys.Dentry(id, row.name())) == null
+          && tree.dentries.get(new Keys.Dentry(directory, row.name())) != null) {
+        names.add(row.name());
+      }
+      previous = row.name();
+    }
+    return names;
   }
 
   private boolean isUnchanged(long inode, long from, long to) {
