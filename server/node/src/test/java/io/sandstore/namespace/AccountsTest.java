@@ -268,6 +268,17 @@ class AccountsTest {
   }
 
   @Test
+  void assignedIdSkipsTheOwnersOfRestoredFiles() {
+    TestTrees trees = new TestTrees();
+    trees.ok(
+        TestTrees.mkdir("/restored"),
+        TestTrees.set("/restored", "uid: 1000001 gid: 1000003"),
+        add(user("new", "user")).build());
+    Account added = trees.state.accounts.find(Account.KindCase.USER, "new").orElseThrow();
+    assertThat(added.getUser().getUid()).isEqualTo(1_000_004);
+  }
+
+  @Test
   void assignedIdSkipsExplicitIdsButOldLogsReplayUnchanged() throws IOException {
     assertThat(assignedAfterExplicitIds(FeatureLevel.RELEASE_0_3)).isEqualTo(1_000_004);
     assertThat(assignedAfterExplicitIds(FeatureLevel.ACCOUNTS)).isEqualTo(1_000_001);

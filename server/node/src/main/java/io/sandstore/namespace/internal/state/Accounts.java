@@ -183,9 +183,14 @@ public final class Accounts {
   /** Keeps the IDs of a revoked or replaced account, which may still own files, from reuse. */
   private void advancePast(Account former) {
     for (int id : ids(former)) {
-      if (id > CHOSEN_ABOVE + chosen && id - CHOSEN_ABOVE - chosen <= SKIPPED_MAX) {
-        chosen = id - CHOSEN_ABOVE;
-      }
+      advancePast(id);
+    }
+  }
+
+  /** Keeps a uid or gid from being assigned to a new account. */
+  void advancePast(int id) {
+    if (id > CHOSEN_ABOVE + chosen && id - CHOSEN_ABOVE - chosen <= SKIPPED_MAX) {
+      chosen = id - CHOSEN_ABOVE;
     }
   }
 

@@ -70,9 +70,18 @@ public final class NamespaceState {
     this.extents = new Extents(history.tables, blocks);
     this.known = known;
     this.level = founded;
-    tree.inodes.observe(quotas::inodeChanged);
+    tree.inodes.observe(this::inodeChanged);
     tree.format();
     tree.setPosix(isPosix());
+  }
+
+  private void inodeChanged(@Nullable Inode before, @Nullable Inode after) {
+    quotas.inodeChanged(before, after);
+    if (after != null && level.includes(FeatureLevel.RELEASE_0_4)) {
+      // A restored or copied file may belong to an account of another cluster.
+      accounts.advancePast(after.uid());
+      accounts.advancePast(after.gid());
+    }
   }
 
   /** Returns true if the features of {@link FeatureLevel#POSIX} are enabled. */
