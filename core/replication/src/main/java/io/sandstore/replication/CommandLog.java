@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.sandstore.host.Deadline;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
 import io.sandstore.wire.Outcome;
 import java.io.Closeable;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 
 /**
  * A replicated, linearizable log of commands. What replicates it is the profile's choice; nothing
@@ -28,6 +30,12 @@ public interface CommandLog extends Closeable {
    * #start}. A log that survives restarts need not care.
    */
   default void refersTo(BooleanSupplier isHere) {}
+
+  /**
+   * Sets the test for unresponsive members whose removal could lose blocks. A log whose removed
+   * members restart empty waits longer for those. Call it once, before {@link #start}.
+   */
+  default void waitsFor(Predicate<List<Member>> haveLastReplicas) {}
 
   /** Begins to take part. */
   void start();

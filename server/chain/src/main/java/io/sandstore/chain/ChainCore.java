@@ -7,6 +7,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -119,6 +120,8 @@ public final class ChainCore {
 
   /** Whether all is here that entries refer to and do not hold. */
   private BooleanSupplier whole = () -> true;
+
+  private Predicate<List<ChainView.Link>> haveAllBlocks = _ -> true;
 
   /** Who is to be head; 0: nobody but who is. */
   private long handOverTo;
@@ -482,9 +485,12 @@ public final class ChainCore {
     long turn = rest.stream().map(ChainView.Link::id).toList().indexOf(self);
     long patience = (turn + 3L * (found.size() - 1)) * timing.beatNanos();
     if (now >= suspectedAt + patience && now >= leases.promisedTo(found)) {
+      boolean overdue = now >= suspectedAt + WHOLE_PATIENCE * timing.leaseNanos();
       if (whole.getAsBoolean()) {
-        want(rest, now);
-      } else if (now >= suspectedAt + WHOLE_PATIENCE * timing.leaseNanos()) {
+        if (overdue || haveAllBlocks.test(rest)) {
+          want(rest, now);
+        }
+      } else if (overdue) {
         stop("it lacks entries that other members had, and they are unresponsive");
       }
     }
@@ -496,6 +502,24 @@ public final class ChainCore {
    */
   public void refersTo(BooleanSupplier isHere) {
     whole = isHere;
+  }
+
+  /** Sets the test for members that may continue alone at once. Others wait for the suspects. */
+  public void suffice(Predicate<List<ChainView.Link>> test) {
+    haveAllBlocks = test;
+  }
+
+  /**
+   * Reports that this process has not run for a while. The others could not answer it meanwhile, so
+   * their timeouts start again. No lease or promise is extended.
+   */
+  public void resumed(long now) {
+    leases.excuseAll(now);
+    suspectedAt = now;
+    heardAt = now;
+    if (joiner != null) {
+      joiner.heardAt = now;
+    }
   }
 
   /**

@@ -5,6 +5,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
+import io.sandstore.host.internal.Suspends;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.LeftOutException;
 import io.sandstore.replication.Route;
@@ -18,6 +19,7 @@ import io.sandstore.wire.ChainRoom;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
@@ -36,6 +38,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -84,11 +87,17 @@ public final class ChainLog implements CommandLog {
   private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
   private long applied;
 
+  /** A round is due with every heartbeat. After a gap this long, the process was not running. */
+  private final long pausedNanos;
+
+  private long roundAt;
+
   /** What was in the log when an epoch began: some of it may be committed, and not known to be. */
   private long inherited;
 
   private long inheritedEpoch;
   private final HeadPromises promises;
+  private final Suspends suspends;
   private volatile ChainStatus shown;
   private volatile boolean running = true;
   private volatile boolean closing;
@@ -114,6 +123,9 @@ public final class ChainLog implements CommandLog {
     this.traffic = site.traffic();
     this.core = new ChainCore(self, name, site.identity().getClusterId(), timing, clock.nanos());
     this.promises = new HeadPromises(clock, timing);
+    this.suspends = new Suspends(clock, timing.usableNanos());
+    this.pausedNanos = timing.beatNanos() + timing.leaseNanos() / 3;
+    this.roundAt = clock.nanos();
     this.copies = new Copies(self, traffic, host.memory());
     this.room = new Room(host.memory(), machine, core);
     this.proposals = new Proposals(host, core, room, machine);
@@ -128,6 +140,17 @@ public final class ChainLog implements CommandLog {
   @Override
   public void refersTo(BooleanSupplier isHere) {
     core.refersTo(isHere);
+  }
+
+  @Override
+  public void waitsFor(Predicate<List<Member>> haveLastReplicas) {
+    // The applied members may include some that an earlier view has removed.
+    core.suffice(
+        rest ->
+            !haveLastReplicas.test(
+                membership.applied().getMembersList().stream()
+                    .filter(member -> rest.stream().noneMatch(link -> link.id() == member.getId()))
+                    .toList()));
   }
 
   @Override
@@ -164,7 +187,12 @@ public final class ChainLog implements CommandLog {
   }
 
   private void round(List<Event> events) throws IOException {
+    suspends.check();
     long at = clock.nanos();
+    if (at - roundAt > pausedNanos) {
+      core.resumed(at);
+    }
+    roundAt = at;
     List<Proposals.Proposal> proposed = new ArrayList<>();
     for (Event event : events) {
       switch (event) {
@@ -410,13 +438,13 @@ public final class ChainLog implements CommandLog {
   public boolean mayReadAlone() {
     // Order matters: what is shown was so when its leases held.
     ChainStatus now = shown;
-    return now.clean() && now.readableUntil() > clock.nanos();
+    return now.clean() && now.readableUntil() > clock.nanos() && !suspends.isRecent();
   }
 
   @Override
   public OptionalLong promise() {
     ChainStatus now = shown;
-    return now.leads() && now.abreast()
+    return now.leads() && now.abreast() && !suspends.isRecent()
         ? promises.promise(now.readableUntil())
         : OptionalLong.empty();
   }
@@ -426,6 +454,7 @@ public final class ChainLog implements CommandLog {
     if (mayReadAlone()) {
       return;
     }
+    suspends.awaitTrust(); // The core also answers under its leases.
     CompletableFuture<Boolean> reached = new CompletableFuture<>();
     long id = lastBarrier.incrementAndGet();
     barriers.put(id, reached);

@@ -117,6 +117,11 @@ final class Leases {
     return peers.values().stream().mapToLong(peer -> peer.lease).min().orElse(Long.MAX_VALUE);
   }
 
+  /** Gives every member a full lease from now to answer, before it is suspected. */
+  void excuseAll(long now) {
+    peers.values().forEach(peer -> peer.heardUsAt = Math.max(peer.heardUsAt, now));
+  }
+
   boolean suspects(long id, long now) {
     Peer peer = peers.get(id);
     return peer != null && now > peer.heardUsAt + timing.leaseNanos();

@@ -43,7 +43,9 @@ import io.sandstore.node.internal.request.ServingState;
 import io.sandstore.node.internal.request.ServingState.Parts;
 import io.sandstore.node.internal.request.WriteBackSpace;
 import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.Catalog;
 import io.sandstore.replication.CommandLog;
+import io.sandstore.replication.Configurations;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Site;
@@ -78,6 +80,7 @@ public final class Node implements Closeable {
   public static final String VERSION = "0.4.0";
 
   private static final Logger log = LoggerFactory.getLogger(Node.class);
+  private static final int SAFE_REPLICAS = 3;
   private static final Duration HAND_OVER_LIMIT = Duration.ofSeconds(5);
   private static final Duration ANSWER_LIMIT = Duration.ofSeconds(5);
 
@@ -246,7 +249,15 @@ public final class Node implements Closeable {
     blocks.connect(namespace, router);
     LevelRaise level = new LevelRaise(clock(), router, namespace, namespace::level, build, outlook);
     Housekeeping chores =
-        new Housekeeping(clock(), router, commands, namespace, holds, level, config);
+        new Housekeeping(
+            clock(),
+            router,
+            commands,
+            namespace,
+            holds,
+            level,
+            config,
+            budget::isCrowdedBySessions);
     Evictor evictor =
         new Evictor(
             host,
@@ -278,6 +289,7 @@ public final class Node implements Closeable {
         new Parts(
             commands, namespace, blocks, router, files, members, level, evictor, chores, rewriter));
     commands.refersTo(() -> blocks.health().complete());
+    commands.waitsFor(silent -> haveLastReplicas(silent, namespace, blocks));
     if (profile.isResizable()) {
       UploadFence uploads = new UploadFence(clock(), router, holds);
       Duration outAfter = discovery.settings().outAfter();
@@ -446,6 +458,18 @@ public final class Node implements Closeable {
     } catch (IOException e) {
       log.warn("handover failed: {}", e.getMessage());
     }
+  }
+
+  /**
+   * Returns true if a block may exist only on some members. A cache with fewer replicas accepts
+   * that loss. The newest blocks may not be in this node's census yet, so the number counts too.
+   */
+  private static boolean haveLastReplicas(
+      List<Member> members, Catalog catalog, BlockPlane blocks) {
+    int replicas = blocks.replicas(Integer.MAX_VALUE);
+    return replicas >= SAFE_REPLICAS
+        && (members.stream().filter(member -> !member.getLearner()).count() >= replicas
+            || catalog.census().heldOnlyBy(Configurations.slots(members)).blocks() > 0);
   }
 
   @Override

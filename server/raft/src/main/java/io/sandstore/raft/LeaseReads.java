@@ -2,6 +2,7 @@ package io.sandstore.raft;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.internal.Suspends;
 import java.io.IOException;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -31,6 +32,7 @@ final class LeaseReads {
   private final RaftInbox inbox;
   private final RaftCore core;
   private final Applier applier;
+  private final Suspends suspends;
   private final Map<Long, CompletableFuture<Long>> barriers = new ConcurrentHashMap<>();
   private final AtomicLong nextBarrier = new AtomicLong();
 
@@ -58,6 +60,7 @@ final class LeaseReads {
     this.inbox = inbox;
     this.core = core;
     this.applier = applier;
+    this.suspends = new Suspends(clock, timing.leaseNanos(0));
   }
 
   void enableFollowerReads() {
@@ -76,6 +79,7 @@ final class LeaseReads {
    * index first, or it could return older data than a follower already has.
    */
   void publishLease() {
+    suspends.check();
     long readableFrom =
         followerReads ? Math.max(core.termStart(), core.commit()) : core.termStart();
     lease = new Lease(core.leaseUntil(), readableFrom, core.term());
@@ -94,7 +98,9 @@ final class LeaseReads {
   private boolean mayReadAlone(Lease now) {
     // Order matters. While the lease holds, every acknowledged entry was either applied by this
     // leader before it was acknowledged, or precedes the first entry of this leader's term.
-    return now.untilNanos > clock.nanos() && applier.applied() >= now.readableFrom;
+    return now.untilNanos > clock.nanos()
+        && applier.applied() >= now.readableFrom
+        && !suspends.isRecent();
   }
 
   /** Returns the time until which no other member can become leader, or empty if there is none. */
@@ -142,6 +148,7 @@ final class LeaseReads {
     if (mayReadAlone()) {
       return;
     }
+    suspends.awaitTrust(); // The core also answers under its lease.
     long id = nextBarrier.incrementAndGet();
     CompletableFuture<Long> reached = new CompletableFuture<>();
     barriers.put(id, reached);

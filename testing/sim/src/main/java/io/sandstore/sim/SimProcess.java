@@ -34,6 +34,9 @@ final class SimProcess {
   static final class Clocks {
     double rate = 1;
     long wallMillis;
+
+    /** For how long the machine was suspended, which its monotonic clock does not count. */
+    long suspendedNanos;
   }
 
   private static final long WALL_EPOCH_MILLIS = 1_700_000_000_000L;
@@ -183,7 +186,7 @@ final class SimProcess {
   private final class SimClock implements Clock {
     @Override
     public long nanos() {
-      return (long) (world.nowNanos() * clocks.rate);
+      return (long) ((world.nowNanos() - clocks.suspendedNanos) * clocks.rate);
     }
 
     @Override

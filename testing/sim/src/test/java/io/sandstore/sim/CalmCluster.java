@@ -21,6 +21,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * Three shipped nodes and some clients in virtual time, without any fault but those that a test
@@ -37,6 +38,7 @@ final class CalmCluster {
   }
 
   private final Views views = new ViewsInMemory();
+  private final List<String> names;
   private final World world;
   private final SimNetwork network;
   private final Map<String, SimDisk> disks = new LinkedHashMap<>();
@@ -55,7 +57,11 @@ final class CalmCluster {
 
   /** One in which other things happen at the same time. */
   CalmCluster(Map<String, String> settings, long seed) {
-    this(settings, Build.THIS, name -> Telemetry.NONE, seed);
+    this(settings, seed, NAMES.size());
+  }
+
+  CalmCluster(Map<String, String> settings, long seed, int nodes) {
+    this(settings, Build.THIS, name -> Telemetry.NONE, seed, nodes);
   }
 
   CalmCluster(Map<String, String> settings, Build build) {
@@ -71,17 +77,22 @@ final class CalmCluster {
 
   private CalmCluster(
       Map<String, String> settings, Build build, Function<String, Telemetry> telemetry) {
-    this(settings, build, telemetry, 1);
+    this(settings, build, telemetry, 1, NAMES.size());
   }
 
   private CalmCluster(
-      Map<String, String> settings, Build build, Function<String, Telemetry> telemetry, long seed) {
+      Map<String, String> settings,
+      Build build,
+      Function<String, Telemetry> telemetry,
+      long seed,
+      int nodes) {
+    this.names = IntStream.range(0, nodes).mapToObj(i -> "sandstore-" + i).toList();
     this.world = new World(seed);
     this.network = new SimNetwork(world);
     this.settings = settings;
     this.telemetry = telemetry;
     network.maxDelayNanos = 1_000_000;
-    for (String name : NAMES) {
+    for (String name : names) {
       disks.put(name, new SimDisk(new Random(1)));
       start(name, build);
     }
@@ -102,7 +113,7 @@ final class CalmCluster {
     }
     environment.put(
         "SANDSTORE_MEMBERS",
-        String.join(",", NAMES.stream().map(n -> n + "=" + address(n)).toList()));
+        String.join(",", names.stream().map(n -> n + "=" + address(n)).toList()));
     environment.putAll(settings);
     environment.putAll(more);
     return NodeConfig.of(environment);
@@ -141,7 +152,7 @@ final class CalmCluster {
   private void main(SimProcess process, NodeConfig config, Build build) {
     try {
       Map<String, String> addresses = new LinkedHashMap<>();
-      NAMES.forEach(name -> addresses.put(name, address(name)));
+      names.forEach(name -> addresses.put(name, address(name)));
       Node node =
           new Node(
               process.host,
@@ -180,7 +191,7 @@ final class CalmCluster {
 
   /** A node and the others do not hear each other any more; the test's process hears all. */
   void isolate(String name) {
-    for (String other : NAMES) {
+    for (String other : names) {
       if (!other.equals(name)) {
         network.cut(other, name);
         network.cut(name, other);
@@ -215,8 +226,25 @@ final class CalmCluster {
 
   /** All processes stand still for a while, as on machines that sleep. */
   void pauseAll(Duration time) {
-    NAMES.forEach(name -> processes.get(name).pause());
-    world.after(time.toNanos(), () -> NAMES.forEach(name -> processes.get(name).resume()));
+    names.forEach(name -> pause(name, time));
+  }
+
+  void pause(String name, Duration time) {
+    SimProcess process = processes.get(name);
+    process.pause();
+    world.after(time.toNanos(), process::resume);
+  }
+
+  /** As {@link #pause}, but the node's monotonic clock stops as well. */
+  void suspend(String name, Duration time) {
+    SimProcess process = processes.get(name);
+    process.pause();
+    world.after(
+        time.toNanos(),
+        () -> {
+          process.clocks.suspendedNanos += time.toNanos();
+          process.resume();
+        });
   }
 
   /** Begins a process beside the test's own, another client's for instance. */
@@ -247,7 +275,7 @@ final class CalmCluster {
 
   /** Leaves no memory for the state to grow. */
   void fillMemory() {
-    NAMES.forEach(name -> processes.get(name).stateBytesMax = inspect(name).namespace().bytes());
+    names.forEach(name -> processes.get(name).stateBytesMax = inspect(name).namespace().bytes());
   }
 
   SimDisk disk(String name) {
@@ -268,8 +296,8 @@ final class CalmCluster {
   }
 
   void restartAll() {
-    NAMES.forEach(this::kill);
-    NAMES.forEach(name -> start(name));
+    names.forEach(this::kill);
+    names.forEach(name -> start(name));
   }
 
   /** From now on this node's wall clock shows so much more than real time. */
@@ -279,7 +307,7 @@ final class CalmCluster {
   }
 
   List<String> names() {
-    return NAMES;
+    return names;
   }
 
   /** What runs and belongs to the cluster. */
@@ -303,7 +331,7 @@ final class CalmCluster {
 
   /** Waits until every node belongs to the cluster and is whole. */
   void awaitAll(Host host) throws InterruptedException {
-    while (inspections().size() < NAMES.size()
+    while (inspections().size() < names.size()
         || !inspections().stream().allMatch(Inspection::ready)) {
       host.clock().sleep(Duration.ofMillis(50));
     }

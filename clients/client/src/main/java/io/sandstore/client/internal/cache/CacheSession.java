@@ -1,10 +1,10 @@
 package io.sandstore.client.internal.cache;
 
 import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.client.internal.transport.Moment;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.Moment;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.CacheRenewal;

@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.io;
 
 import io.sandstore.client.internal.session.LockRecord;
-import io.sandstore.client.internal.transport.Moment;
+import io.sandstore.host.internal.Moment;
 import io.sandstore.lock.internal.FileLocks;
 import io.sandstore.lock.internal.FileLocks.Held;
 import io.sandstore.lock.internal.LockMessages;

@@ -57,6 +57,11 @@ public record Budget(
     return fits;
   }
 
+  /** Returns true if sessions take half of their reserve. */
+  public boolean isCrowdedBySessions() {
+    return heapShortage(2 * RESERVE_DIVISOR * namespace.sessionBytes()).isPresent();
+  }
+
   /** Returns the limit that holds {@code bytes} together with this many reserves. */
   private static long withoutReserves(long bytes, int reserves) {
     return bytes - bytes * reserves / (RESERVE_DIVISOR + reserves);

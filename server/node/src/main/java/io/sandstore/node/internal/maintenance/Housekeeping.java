@@ -4,6 +4,7 @@ import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.internal.ExpiryView;
+import io.sandstore.namespace.internal.state.Sessions;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.rpc.PosixException;
@@ -19,6 +20,7 @@ import io.sandstore.wire.ReapOrphans;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.function.BooleanSupplier;
 
 /**
  * What one node sees to for all now and then: forgets silent clients, removes unlinked files that
@@ -44,6 +46,10 @@ public final class Housekeeping extends PeriodicJob {
   private final BlockHolds holds;
   private final LevelRaise level;
   private final NodeConfig config;
+
+  /** True if sessions take so much heap that they could block deletes. */
+  private final BooleanSupplier crowded;
+
   private final ScheduleRunner schedules;
   private final ArrayDeque<Sample> samples = new ArrayDeque<>();
   private final Age age = new Age();
@@ -56,7 +62,8 @@ public final class Housekeeping extends PeriodicJob {
       ExpiryView namespace,
       BlockHolds holds,
       LevelRaise level,
-      NodeConfig config) {
+      NodeConfig config,
+      BooleanSupplier crowded) {
     super("chores", clock, min(EVERY, config.orphanGrace().dividedBy(2)));
     this.cluster = cluster;
     this.commands = commands;
@@ -64,6 +71,7 @@ public final class Housekeeping extends PeriodicJob {
     this.holds = holds;
     this.level = level;
     this.config = config;
+    this.crowded = crowded;
     this.schedules = new ScheduleRunner(clock, cluster);
   }
 
@@ -186,7 +194,8 @@ public final class Housekeeping extends PeriodicJob {
   }
 
   private void expireSessions() throws IOException, InterruptedException {
-    long before = age.millis() - config.sessionTtl().toMillis();
+    long ttlMs = crowded.getAsBoolean() ? Sessions.IDLE_MS : config.sessionTtl().toMillis();
+    long before = age.millis() - ttlMs;
     if (namespace.anySessionUnusedSince(before)) {
       propose(
           Command.newBuilder()

@@ -1,4 +1,4 @@
-package io.sandstore.client.internal.transport;
+package io.sandstore.host.internal;
 
 import io.sandstore.host.Clock;
 import java.time.Duration;
