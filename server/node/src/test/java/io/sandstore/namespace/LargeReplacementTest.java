@@ -91,6 +91,27 @@ class LargeReplacementTest {
     return lines;
   }
 
+  @Test
+  void aPartOfAVeryDeepTreeKeepsNoPaths() {
+    trees.state.tree.walkLimit = 100_000;
+    String name = "n".repeat(255);
+    long directory = trees.inode("/t").id();
+    for (int depth = 0; depth < 4000; depth++) { // Their paths would take 2 GB.
+      directory =
+          succeed(
+                  TestTrees.command(
+                      "mkdir { location { base: %d path: '%s' } mode: 0777 }", directory, name))
+              .getAttributes()
+              .getInode();
+    }
+    trees.ok(TestTrees.snapshot("/t", "s"), TestTrees.rename("/t/" + name, "/home/moved"));
+    long directories = trees.state.tree.directories;
+    Command.Builder part = TestTrees.restore("/t", "s").toBuilder();
+    part.getRestoreSnapshotBuilder().setAfter("");
+    assertThat(succeed(part.build()).getResumeAfter()).isEmpty();
+    assertThat(trees.state.tree.directories).isEqualTo(directories + 4000);
+  }
+
   private void empty(String top) {
     new TreeMap<>(below(trees, top))
         .descendingMap()

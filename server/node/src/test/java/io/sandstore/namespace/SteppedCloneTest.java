@@ -162,6 +162,7 @@ class SteppedCloneTest {
   @Test
   void theVersionOfALargeCloneFollowsEveryChange() {
     fillDirectories();
+    trees.ok(mkdir("/outside"), put("/outside/f", "x"));
     complete(start("/src"));
     state.tree.walkLimit = 100;
     Query query = TestTrees.query("describe_tree { directory { path: '/home/w' } version: true }");
@@ -171,6 +172,8 @@ class SteppedCloneTest {
             put("/home/w/1/1", "ours"),
             unlink("/home/w/2/2"),
             unlink("/home/w/2/3"),
+            TestTrees.rename("/outside", "/home/w/inside"),
+            TestTrees.set("/home/w/inside/f", "mode: 0600"),
             TestTrees.rename("/home/w/3", "/home/w/moved"))) {
       trees.ok(change);
       versions.add(trees.namespace.ask(query).getValue());

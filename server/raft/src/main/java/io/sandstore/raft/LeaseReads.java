@@ -134,6 +134,9 @@ final class LeaseReads {
    * @return false if the core must handle the request
    */
   boolean tryReply(Message.ReadIndex m, String from) {
+    if (suspends.isRecent()) {
+      return true; // The core would answer under its lease. The follower asks again.
+    }
     Lease now = lease;
     if (m.to() != self || m.term() != now.term || !mayReadAlone(now)) {
       return false;

@@ -77,7 +77,7 @@ final class StoredPages {
   }
 
   private @Nullable List<Row> page(long number, int cost) {
-    int slot = (int) (number * 0x9E3779B97F4A7C15L >>> (Long.SIZE - SLOT_BITS));
+    int slot = (int) ((number * 0x9E3779B97F4A7C15L) >>> (Long.SIZE - SLOT_BITS));
     Page page = slots.getAcquire(slot);
     if (page == null || page.number != number) {
       page = new Page(number, 0, null);

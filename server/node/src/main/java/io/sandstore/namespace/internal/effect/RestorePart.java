@@ -10,6 +10,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.StringJoiner;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -22,20 +23,20 @@ final class RestorePart {
 
   /** A directory of the snapshot and its live counterpart. */
   private final class Level {
-    final String prefix;
+    final String name;
     final Inode source;
     final Inode target;
     final Listing wanted;
     final Listing present;
     int subdirectories;
 
-    Level(String prefix, Inode source, Inode target, String after) {
-      this.prefix = prefix;
+    Level(String name, Inode source, Inode target, String after) {
+      this.name = name;
       this.source = source;
       this.target = target;
-      TreeWalk.requireRead(state.caller, source, prefix);
+      TreeWalk.requireRead(state.caller, source, name);
       if (!sync.isNew(target.id())) {
-        TreeWalk.requireRead(state.caller, target, prefix);
+        TreeWalk.requireRead(state.caller, target, name);
       }
       LongPredicate skipped = sync.unchanged.between(source, target);
       this.wanted = new Listing(source, after, skipped);
@@ -106,17 +107,17 @@ final class RestorePart {
   }
 
   private void seek(Inode top, Inode directory, String after) {
-    String prefix = "";
+    String own = "";
     Inode source = top;
     Inode target = directory;
     for (String name : (after + "/").split("/", -1)) {
-      levels.add(new Level(prefix, source, target, name));
+      levels.add(new Level(own, source, target, name));
       source = subdirectory(source, name);
       target = subdirectory(target, name);
       if (source == null || target == null) {
         return;
       }
-      prefix += name + "/";
+      own = name;
     }
   }
 
@@ -137,10 +138,23 @@ final class RestorePart {
       }
       planName(level, name);
       if (--left <= 0 || sync.isHalfFull()) {
-        position = level.prefix + name;
+        position = path(level, name);
         return;
       }
     }
+  }
+
+  private String path(Level directory, String name) {
+    StringJoiner path = new StringJoiner("/");
+    for (Level level : levels) {
+      if (!level.name.isEmpty()) {
+        path.add(level.name);
+      }
+      if (level.equals(directory)) {
+        break;
+      }
+    }
+    return path.add(name).toString();
   }
 
   private static @Nullable String firstName(
@@ -161,7 +175,7 @@ final class RestorePart {
     sync.planOrPostpone(wanted, level.target, present);
     if (wanted.inode().isDirectory()) {
       level.subdirectories++;
-      levels.add(new Level(level.prefix + name + "/", wanted.inode(), sync.takeDirectory(), ""));
+      levels.add(new Level(name, wanted.inode(), sync.takeDirectory(), ""));
     }
   }
 

@@ -15,6 +15,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.LongPredicate;
 
 /**
  * Hashes the names, contents and permissions below a directory. An inode's number, size and count
@@ -46,12 +47,13 @@ public final class TreeVersion {
     }
     TreeVersion version = new TreeVersion(state, top);
     Inode start = state.tree.inode(Objects.requireNonNull(state.copies.get(top.id())).getStart());
+    History history = state.history;
+    // A directory that was moved in has entries which are unchanged, but not in the snapshot.
+    LongPredicate unchanged =
+        id -> history.areSame(history.inSnapshot(start.id(), id), history.original(id));
     for (Inode side : List.of(start, top)) {
       new TreeWalk(state.tree, side.equals(top) ? caller : Access.unchecked())
-          .forEach(
-              side,
-              new UnchangedFiles(state).between(start, top),
-              (_, entry) -> version.add(entry));
+          .forEach(side, unchanged, (_, entry) -> version.add(entry));
       version.buffer.unsigned(0);
     }
     return version.finish();

@@ -38,6 +38,9 @@ public final class Accounts {
   /** The sequence skips at most this many IDs to pass one that an account has given up. */
   private static final int SKIPPED_MAX = 100_000;
 
+  /** Files do not advance the sequence beyond this, so that it cannot overflow. */
+  private static final int OWNERS_END = 1 << 30;
+
   /** By kind and name. */
   public final FrozenMap<String, Account> all = new FrozenMap<>(Weights::account);
 
@@ -187,8 +190,14 @@ public final class Accounts {
     }
   }
 
-  /** Keeps a uid or gid from being assigned to a new account. */
-  void advancePast(int id) {
+  /** Keeps the uid or gid of a file from being assigned to a new account. */
+  void noteOwner(int id) {
+    if (id < OWNERS_END) {
+      advancePast(id);
+    }
+  }
+
+  private void advancePast(int id) {
     if (id > CHOSEN_ABOVE + chosen && id - CHOSEN_ABOVE - chosen <= SKIPPED_MAX) {
       chosen = id - CHOSEN_ABOVE;
     }

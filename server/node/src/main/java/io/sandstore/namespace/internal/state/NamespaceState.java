@@ -79,8 +79,8 @@ public final class NamespaceState {
     quotas.inodeChanged(before, after);
     if (after != null && level.includes(FeatureLevel.RELEASE_0_4)) {
       // A restored or copied file may belong to an account of another cluster.
-      accounts.advancePast(after.uid());
-      accounts.advancePast(after.gid());
+      accounts.noteOwner(after.uid());
+      accounts.noteOwner(after.gid());
     }
   }
 
