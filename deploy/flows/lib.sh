@@ -88,7 +88,7 @@ done
 require_profile() {
   case $PROFILE in
   */* | *.conf) if [ -f "$PROFILE" ] && [ "${PROFILE%.conf}" != "$PROFILE" ]; then return; fi ;;
-  *) if [ -f "profiles/$PROFILE.conf" ] || has_extensions; then return; fi ;;
+  *) if [ -f "profiles/${PROFILE%-r[123]}.conf" ] || [ -f "profiles/$PROFILE.conf" ] || has_extensions; then return; fi ;;
   esac
   die "unknown profile '$PROFILE'" \
     "profiles: $(for f in profiles/*.conf; do basename "$f" .conf; done | tr '\n' ' ')" \

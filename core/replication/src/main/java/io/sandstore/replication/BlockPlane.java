@@ -124,7 +124,10 @@ public interface BlockPlane extends Closeable {
     return "";
   }
 
-  /** Returns on how many of so many members each block is stored. */
+  /**
+   * Returns on how many of so many members each block should be stored: the profile's {@code
+   * replicas}, or all members if there are fewer. A block that came with a command may have more.
+   */
   default int replicas(int members) {
     return members;
   }

@@ -256,10 +256,17 @@ public interface Profile {
       }
     }
     return ofClass(name)
+        .or(() -> variant(name))
         .orElseThrow(
             () ->
                 new IllegalArgumentException(
                     "unknown profile '%s'; available profiles: %s".formatted(name, names())));
+  }
+
+  private static Optional<Profile> variant(String name) {
+    return ServiceLoader.load(ProfileSource.class).stream()
+        .flatMap(source -> source.get().variant(name).stream())
+        .findFirst();
   }
 
   private static Optional<Profile> ofClass(String name) {

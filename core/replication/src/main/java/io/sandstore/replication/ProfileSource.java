@@ -2,6 +2,7 @@ package io.sandstore.replication;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Profiles that are no classes, but made of what somebody wrote. Found by the class path, as {@link
@@ -23,6 +24,15 @@ public interface ProfileSource {
    * @throws IllegalArgumentException with a line that says why it is refused
    */
   Profile named(String name);
+
+  /**
+   * Returns the profile that a name derives from one of {@link #names}, such as {@code raft-r1}.
+   *
+   * @throws IllegalArgumentException if the name has that form but the result is invalid
+   */
+  default Optional<Profile> variant(String name) {
+    return Optional.empty();
+  }
 
   /**
    * One that is written in a file.

@@ -79,7 +79,7 @@ final class Adoption {
             .anyMatch(
                 where ->
                     !HolderMask.has(where, member)
-                        && Long.bitCount(where & counted) < Placement.REPLICAS);
+                        && Long.bitCount(where & counted) < local.placement.replicas());
   }
 
   private void scan() throws IOException, InterruptedException {

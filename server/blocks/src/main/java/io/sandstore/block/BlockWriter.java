@@ -130,9 +130,8 @@ public final class BlockWriter {
   }
 
   /**
-   * Writes to the three best members, and to the next best in place of each that fails. Members
-   * that failed recently, are draining or are out are used only if the block is not redundant
-   * otherwise.
+   * Writes to the best members, and to the next best in place of each that fails. Members that
+   * failed recently, are draining or are out are used only if the others are not enough.
    */
   private long writeToAny(Block block, Deadline deadline) throws IOException, InterruptedException {
     Topology topology = local.topology();
@@ -151,14 +150,14 @@ public final class BlockWriter {
         long stored = HolderMask.of(result.having);
         long next =
             topology.choose(
-                block.id, Placement.REPLICAS - result.having.size(), stored, healthy & untried, 0);
-        if (!topology.isRedundant(stored | next)) {
+                block.id, topology.replicas - result.having.size(), stored, healthy & untried, 0);
+        if (!topology.isEnough(stored | next)) {
           long others = untried & (result.full ? topology.active : topology.all);
           others &= result.having.size() > 1 ? ~topology.inZonesOf(stored) : others;
           next =
               topology.choose(
                   block.id,
-                  Math.max(1, Placement.REPLICAS - result.having.size()),
+                  Math.max(1, topology.replicas - result.having.size()),
                   stored,
                   Topology.narrow(others, topology.active),
                   healthy);
@@ -170,17 +169,19 @@ public final class BlockWriter {
         List<Copy> copies = topology.members(next).stream().map(Copy::new).toList();
         all.addAll(copies);
         start(block, copies, limit);
-        collect(
-            copies, more -> topology.isRedundant(stored | HolderMask.of(more)), deadline, result);
+        // Without a spare replica, one hung member would use up the time of its substitute.
+        boolean needsAll = topology.replicas < Placement.REPLICAS_MAX && (healthy & untried) != 0;
+        Deadline round = needsAll ? clock.deadline(deadline.left().dividedBy(2)) : deadline;
+        collect(copies, more -> topology.isEnough(stored | HolderMask.of(more)), round, result);
       } while (!deadline.passed()
-          && (!topology.isRedundant(HolderMask.of(result.having)) || !patience.passed()));
+          && (!topology.isEnough(HolderMask.of(result.having)) || !patience.passed()));
     } finally {
       release(all, limit);
     }
-    if (!topology.isRedundant(HolderMask.of(result.having))) {
+    if (!topology.isEnough(HolderMask.of(result.having))) {
       throw result.having.size() > 1
           ? refusal(result.failure, "one zone")
-          : refusal(result.failure, result.having.size(), Placement.REPLICAS);
+          : refusal(result.failure, result.having.size(), topology.replicas);
     }
     return HolderMask.of(result.having);
   }

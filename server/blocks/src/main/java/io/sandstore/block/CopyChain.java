@@ -63,7 +63,7 @@ final class CopyChain {
 
   /** False of a way that comes back to somebody, or has more members than there are copies. */
   boolean mayGoOn(List<String> then) {
-    return then.size() < Placement.REPLICAS
+    return then.size() < Placement.REPLICAS_MAX
         && !then.contains(cluster.self())
         && Set.copyOf(then).size() == then.size();
   }

@@ -63,7 +63,7 @@ final class GarbageCollector {
     nextStep += steps * (scanNanos / STEPS);
   }
 
-  private void step() throws IOException {
+  private void step() throws IOException, InterruptedException {
     long floor =
         local.catalog.blockFloor(); // before the references are read, see the class comment
     if (cursor == 0) {
@@ -84,7 +84,7 @@ final class GarbageCollector {
     }
   }
 
-  private void collect(long block) throws IOException {
+  private void collect(long block) throws IOException, InterruptedException {
     OptionalLong where = local.catalog.where(block);
     if (where.isEmpty()) {
       local.store.delete(block);

@@ -27,7 +27,7 @@ final class LocalMember {
   final Catalog catalog;
   final BlockStore store;
   final Placement placement;
-  private volatile Topology topology = new Topology(Configuration.getDefaultInstance());
+  private volatile Topology topology;
   private volatile boolean clientActivity;
   volatile boolean running = true;
 
@@ -46,6 +46,7 @@ final class LocalMember {
     this.catalog = catalog;
     this.store = store;
     this.placement = placement;
+    this.topology = new Topology(Configuration.getDefaultInstance(), placement.replicas());
   }
 
   Optional<Member> member() {
@@ -69,7 +70,7 @@ final class LocalMember {
     Configuration members = catalog.configuration();
     Topology known = topology;
     if (!known.configuration.equals(members)) {
-      known = new Topology(members);
+      known = new Topology(members, placement.replicas());
       topology = known;
     }
     return known;
@@ -77,7 +78,7 @@ final class LocalMember {
 
   /** Returns true if {@link Topology} places blocks, and false if {@link Placement} does. */
   boolean usesTopology() {
-    return catalog.movesBlocks() && catalog.configuration().getMembersCount() > Placement.REPLICAS;
+    return catalog.movesBlocks() && catalog.configuration().getMembersCount() > placement.replicas();
   }
 
   /** Returns a referenced block with its holders among the current members. */

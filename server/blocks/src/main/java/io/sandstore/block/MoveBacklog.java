@@ -44,7 +44,7 @@ record MoveBacklog(long misplacedBlocks, long misplacedBytes, long deficitBytes,
     double imbalance = 0;
     if (total > 0
         && (own & topology.active) != 0
-        && Long.bitCount(topology.active) > Placement.REPLICAS) {
+        && Long.bitCount(topology.active) > topology.replicas) {
       for (Member member : topology.members(topology.active)) {
         double share = Math.max(1, topology.share(member) * total);
         double excess = held[member.getSlot()] - share;

@@ -19,7 +19,7 @@ final class MovePlan {
   /** Returns true if a fully replicated block must move for another reason than balance. */
   static boolean isMisplaced(Topology topology, long where, boolean small) {
     long held = where & topology.counted;
-    if (Long.bitCount(held) < Placement.REPLICAS) {
+    if (Long.bitCount(held) < topology.replicas) {
       return false;
     }
     if ((where & topology.abandoned) != 0) {
@@ -28,7 +28,7 @@ final class MovePlan {
     if (held == inline(topology, held, small)) {
       return false;
     }
-    return Long.bitCount(held) > Placement.REPLICAS
+    return Long.bitCount(held) > topology.replicas
         || (held & ~topology.active) != 0
         || !topology.isSpread(held);
   }
@@ -36,19 +36,20 @@ final class MovePlan {
   /** Returns true if a mask has the bit of a removed member, and no repair will clear it. */
   static boolean listsRemovedMember(Topology topology, long where) {
     return (where & ~topology.all) != 0
-        && Long.bitCount(where & topology.counted) >= Placement.REPLICAS;
+        && Long.bitCount(where & topology.counted) >= topology.replicas;
   }
 
   /** Returns the voters on which an inline block may stay as the log left it, or else 0. */
   private static long inline(Topology topology, long where, boolean small) {
     long all = topology.voters & topology.active;
     long held = where & all;
-    // Only the log puts a block on more than three voters, whatever its size.
+    // Only the log puts a block on more than three voters, whatever its size. A profile with fewer
+    // replicas is chosen to save space, so its large blocks are trimmed.
+    boolean keepsLarge =
+        topology.replicas == Placement.REPLICAS_MAX && Long.bitCount(all) > topology.replicas;
     boolean stays =
-        held == all
-            ? small || Long.bitCount(all) > Placement.REPLICAS
-            : small && topology.isSpread(held);
-    return stays && Long.bitCount(held) >= Placement.REPLICAS ? held : 0;
+        held == all ? small || keepsLarge : small && topology.isSpread(held);
+    return stays && Long.bitCount(held) >= topology.replicas ? held : 0;
   }
 
   /**
@@ -65,14 +66,14 @@ final class MovePlan {
     }
     long skipped = isMisplaced(topology, row.where(), small) ? unavailable & ~row.where() : 0;
     return topology.choose(
-        row.block(), Placement.REPLICAS, 0, topology.active & ~skipped, small ? row.where() : 0);
+        row.block(), topology.replicas, 0, topology.active & ~skipped, small ? row.where() : 0);
   }
 
   /** Returns no moves for an under-replicated block: repair comes first. */
   static List<Move> of(Topology topology, Catalog.Row row, long unavailable) {
     List<Move> moves = new ArrayList<>();
     long held = row.where() & topology.counted;
-    if (Long.bitCount(held) < Placement.REPLICAS) {
+    if (Long.bitCount(held) < topology.replicas) {
       return moves;
     }
     long desired = desired(topology, row, unavailable);
@@ -80,7 +81,7 @@ final class MovePlan {
     long targets = desired & ~held;
     if (targets == 0 && desired != 0) {
       long dropped = row.where() & topology.abandoned;
-      for (int n = Long.bitCount(held); n > Placement.REPLICAS; n--) {
+      for (int n = Long.bitCount(held); n > topology.replicas; n--) {
         dropped |= Long.lowestOneBit(sources & ~dropped);
       }
       return dropped == 0

@@ -10,24 +10,28 @@ import java.util.stream.Stream;
 
 /**
  * Chooses the members that hold a block where blocks never move; see {@link Topology} otherwise.
- * Three replicas use rendezvous hashing (Thaler and Ravishankar 1998), so a change of members moves
- * only what it must. Fewer replicas are striped: a cache evicts when its fullest member is full,
- * and hashing fills members unevenly.
+ * It uses rendezvous hashing (Thaler and Ravishankar 1998), so a change of members moves only what
+ * it must. Fewer than three replicas in memory are striped: a cache evicts when its fullest member
+ * is full, and hashing fills members unevenly.
+ *
+ * @param replicas the number of members that should hold each block, as the profile sets it
  */
-record Placement(int replicas) {
+record Placement(int replicas, boolean inMemory) {
 
-  static final int REPLICAS = 3;
-  static final Placement DEFAULT = new Placement(REPLICAS);
+  /** The default, which is also the maximum. */
+  static final int REPLICAS_MAX = 3;
+
+  static final Placement DEFAULT = new Placement(REPLICAS_MAX, false);
 
   Placement {
-    if (replicas < 1 || replicas > REPLICAS) {
+    if (replicas < 1 || replicas > REPLICAS_MAX) {
       throw new IllegalArgumentException("replicas must be 1, 2 or 3, not " + replicas);
     }
   }
 
   /** Returns true if losing blocks is expected, so that nothing may wait for their repair. */
   boolean isLossy() {
-    return replicas < REPLICAS;
+    return inMemory && replicas < REPLICAS_MAX;
   }
 
   List<Member> of(long block, Configuration members) {

@@ -186,7 +186,7 @@ final class Rebalancer {
           rows.stream().filter(this::shouldClearRemoved).map(Catalog.Row::block).toList());
       for (Catalog.Row row : rows) {
         int copies = Long.bitCount(row.where() & topology.counted);
-        skipped |= copies > 0 && copies < Placement.REPLICAS;
+        skipped |= copies > 0 && copies < topology.replicas;
         if (!balancing
             && !MovePlan.isMisplaced(topology, row.where(), BlockUsage.isSmall(row.length()))) {
           continue;

@@ -66,8 +66,8 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   public static final List<Settings.Key> KEYS = List.of(RESERVE, SCRUB, COLLECT, REBALANCE);
 
-  /** Members that have each block, or all if there are fewer. */
-  public static final int COPIES = Placement.REPLICAS;
+  /** The default and highest number of replicas. See {@link #replicas} for a cluster's. */
+  public static final int COPIES = Placement.REPLICAS_MAX;
 
   /** Memory for blocks that are kept in it, with all that they need; see MemoryBlockStore. */
   public static final Settings.Key MEMORY =
@@ -113,7 +113,12 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   /** Over a store of this node's: a majority of the holders is enough for a block to be there. */
   public ReplicatedBlocks(Site site, BlockStore store) {
-    this(site, store, Placement.DEFAULT, false, false);
+    this(site, store, COPIES);
+  }
+
+  /** As {@link #ReplicatedBlocks(Site, BlockStore)}, with one to three replicas. */
+  public ReplicatedBlocks(Site site, BlockStore store, int replicas) {
+    this(site, store, new Placement(replicas, false), false);
   }
 
   /**
@@ -128,13 +133,12 @@ public final class ReplicatedBlocks implements BlockPlane {
   /** As {@link #inMemory(Site, BlockStore, boolean)}, with one to three replicas. */
   public static ReplicatedBlocks inMemory(
       Site site, BlockStore store, boolean chained, int replicas) {
-    return new ReplicatedBlocks(site, store, new Placement(replicas), true, chained);
+    return new ReplicatedBlocks(site, store, new Placement(replicas, true), chained);
   }
 
-  private ReplicatedBlocks(
-      Site site, BlockStore store, Placement placement, boolean onAll, boolean chained) {
+  private ReplicatedBlocks(Site site, BlockStore store, Placement placement, boolean chained) {
     this.placement = placement;
-    this.onAll = onAll;
+    this.onAll = placement.inMemory();
     this.chained = chained;
     this.host = site.host();
     this.self = site.memberId();
@@ -251,6 +255,10 @@ public final class ReplicatedBlocks implements BlockPlane {
     StoreBlock block = parse(request);
     if (block.getSpace()) {
       return PeerSpace.of(store).toByteString();
+    }
+    if (block.getConfirm()) {
+      parts().repair.surplus.confirm(block.getBlock());
+      return ByteString.EMPTY;
     }
     if (block.getDiscard() && parts().local.catalog.blockLength(block.getBlock()) == 0) {
       store.delete(block.getBlock());

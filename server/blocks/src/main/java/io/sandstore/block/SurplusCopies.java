@@ -1,9 +1,17 @@
 package io.sandstore.block;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.host.Deadline;
 import io.sandstore.replication.BlockUsage;
 import io.sandstore.replication.Catalog;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.RpcClient;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Member;
+import io.sandstore.wire.StoreBlock;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -25,6 +33,7 @@ final class SurplusCopies {
   private static final int WAITING_MAX = 1 << 16;
 
   private static final int UNRECORDED_MAX = 256;
+  private static final Duration CALL_LIMIT = Duration.ofSeconds(2);
 
   private final LocalMember local;
   private final Runnable onMissing;
@@ -72,7 +81,7 @@ final class SurplusCopies {
     return List.copyOf(blocks);
   }
 
-  void deleteDue() throws IOException {
+  void deleteDue() throws IOException, InterruptedException {
     if (!local.cluster.hasReplayed()) {
       return;
     }
@@ -97,11 +106,64 @@ final class SurplusCopies {
     return departed.containsKey(block);
   }
 
-  void deleteIfSurplus(long block) throws IOException {
+  void deleteIfSurplus(long block) throws IOException, InterruptedException {
+    if (needsConfirmation() && !(isSurplus(block) && holdersConfirm(block))) {
+      return;
+    }
     deleting.lock();
     try {
       if (!pinned.contains(block) && isSurplus(block) && !isInGrace(block)) {
         local.store.delete(block);
+      }
+    } finally {
+      deleting.unlock();
+    }
+  }
+
+  /**
+   * A delayed move can record a copy that its target has deleted meanwhile. With three replicas the
+   * target fetches it again from another holder; with fewer, this copy may be the last.
+   */
+  private boolean needsConfirmation() {
+    return local.catalog.movesBlocks() && local.placement.replicas() < Placement.REPLICAS_MAX;
+  }
+
+  /** Returns false if any holder does not confirm. The collector's next scan tries again. */
+  private boolean holdersConfirm(long block) throws InterruptedException {
+    Topology topology = local.topology();
+    ByteString call =
+        StoreBlock.newBuilder().setBlock(block).setConfirm(true).build().toByteString();
+    List<Member> holders =
+        topology.members(local.catalog.where(block).orElse(0) & topology.counted);
+    for (Member holder : holders) {
+      if (BlockReader.isSuspect(local.cluster, holder.getName())) {
+        return false;
+      }
+      try {
+        RpcClient peer = local.cluster.peer(holder.getName());
+        peer.call(Header.newBuilder().setBlockCall(call), local.clock.deadline(CALL_LIMIT)).close();
+      } catch (PosixException e) {
+        return false;
+      } catch (IOException e) {
+        BlockReader.markFailed(local.cluster, holder.getName());
+        return false;
+      }
+    }
+    return !holders.isEmpty();
+  }
+
+  /**
+   * Confirms that this member has a block and knows that it is a holder. Two members whose logs
+   * differ thus never delete their copies on each other's word.
+   *
+   * @throws PosixException ENOENT otherwise
+   */
+  void confirm(long block) throws PosixException {
+    deleting.lock();
+    try {
+      long own = local.topology().bit(local.id);
+      if ((local.catalog.where(block).orElse(0) & own) == 0 || !local.store.has(block)) {
+        throw new PosixException(Errno.ENOENT, "this node does not hold block " + block);
       }
     } finally {
       deleting.unlock();
@@ -121,7 +183,7 @@ final class SurplusCopies {
     if (!local.usesTopology()) {
       return local.placement.candidates(block, row.where(), topology.configuration).isEmpty();
     }
-    return Long.bitCount(row.where() & topology.counted) >= Placement.REPLICAS
+    return Long.bitCount(row.where() & topology.counted) >= topology.replicas
         && !mayMoveHere(topology, row, own);
   }
 

@@ -20,7 +20,14 @@ final class Topology {
 
   private static final int SAMPLES_PER_MEMBER = 512;
 
+  /** With fewer zones, the loss of one may stop the log, so writes need not outlast it. */
+  private static final int ZONES_FOR_QUORUM = 3;
+
   final Configuration configuration;
+
+  /** The number of members that should hold each block. */
+  final int replicas;
+
   final long all;
 
   /** Members whose replicas count: all that are not out. */
@@ -42,10 +49,12 @@ final class Topology {
   private final int zonesWanted;
   private final int hostsWanted;
   private final boolean onePerDomain;
+  private final boolean survivesZone;
   private double @Nullable [] shares;
 
-  Topology(Configuration configuration) {
+  Topology(Configuration configuration, int replicas) {
     this.configuration = configuration;
+    this.replicas = replicas;
     this.all = mask(configuration, _ -> true);
     this.counted = mask(configuration, member -> !member.getOut());
     this.active = mask(configuration, Configurations::isActive);
@@ -71,11 +80,11 @@ final class Topology {
               : zones[slot]
                   & mask(configuration, other -> other.getHost().equals(member.getHost()));
     }
-    this.zonesWanted = Math.min(Placement.REPLICAS, distinct(zones, active));
-    this.hostsWanted = Math.min(Placement.REPLICAS, distinct(hosts, active));
+    this.zonesWanted = Math.min(replicas, distinct(zones, active));
+    this.hostsWanted = Math.min(replicas, distinct(hosts, active));
     this.onePerDomain =
-        distinct(zones, active) == Placement.REPLICAS
-            || distinct(hosts, active) == Placement.REPLICAS;
+        replicas == 1 || distinct(zones, active) == replicas || distinct(hosts, active) == replicas;
+    this.survivesZone = distinct(zones, active) >= ZONES_FOR_QUORUM;
   }
 
   private static long mask(Configuration configuration, Predicate<Member> which) {
@@ -125,19 +134,22 @@ final class Topology {
     return union(hosts, mask);
   }
 
-  /** Returns true if these members span as many zones and hosts as three active ones can. */
+  /** Returns true if these members span as many zones and hosts as a block's replicas can. */
   boolean isSpread(long mask) {
     return distinct(zones, mask) >= zonesWanted && distinct(hosts, mask) >= hostsWanted;
   }
 
-  /** Returns true if a copy survives the loss of any member, and of one of three or more zones. */
-  boolean isRedundant(long mask) {
-    return (zonesWanted == Placement.REPLICAS ? distinct(zones, mask) : Long.bitCount(mask)) > 1;
+  /**
+   * Returns true if a write to these members may be acknowledged. Unless blocks have one replica, a
+   * copy must survive the loss of any member, and of one of three or more zones.
+   */
+  boolean isEnough(long mask) {
+    return (survivesZone ? distinct(zones, mask) : Long.bitCount(mask)) >= Math.min(2, replicas);
   }
 
   /** Returns the active members that should add the replicas which a block lacks. */
   long additions(long block, long where, long excluded) {
-    int missing = Placement.REPLICAS - Long.bitCount(where & counted);
+    int missing = replicas - Long.bitCount(where & counted);
     return choose(block, missing, where & active, active & ~excluded, 0);
   }
 

@@ -49,7 +49,7 @@ class PlacementTest {
     for (int replicas = 1; replicas <= 2; replicas++) {
       Map<String, Integer> counts = new HashMap<>();
       for (long block = 30; block < 60; block++) {
-        new Placement(replicas)
+        new Placement(replicas, true)
             .of(block, members(3))
             .forEach(member -> counts.merge(member.getName(), 1, Integer::sum));
       }
@@ -61,7 +61,7 @@ class PlacementTest {
   void everyThirdBlockDoesNotLandOnOneMember() {
     Map<Member, Integer> counts = new HashMap<>();
     for (long block = 3; block <= 9000; block += 3) {
-      counts.merge(new Placement(1).of(block, members(3)).getFirst(), 1, Integer::sum);
+      counts.merge(new Placement(1, true).of(block, members(3)).getFirst(), 1, Integer::sum);
     }
     assertThat(counts.values()).allMatch(count -> count > 900 && count < 1100);
   }

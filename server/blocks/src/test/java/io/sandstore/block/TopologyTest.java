@@ -21,7 +21,7 @@ class TopologyTest {
       members.addMembers(
           each.apply(Member.newBuilder().setId(i + 1L).setSlot(i).setName("sandstore-" + i)));
     }
-    return new Topology(members.build());
+    return new Topology(members.build(), 3);
   }
 
   @Test

@@ -25,8 +25,8 @@ public interface BlockKind {
   boolean survivesRestart();
 
   /**
-   * How many of so many members may be lost at once without a byte that was acknowledged. Blocks on
-   * disks set no limit: they come back with them.
+   * How many of so many members may be lost at once without a byte that was acknowledged. Three
+   * replicas on disks set no limit: they come back with them.
    */
   default int mayLose(int members) {
     return members;

@@ -155,6 +155,15 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
     return kind.orElseThrow();
   }
 
+  /**
+   * Returns these parts with another number of replicas.
+   *
+   * @throws IllegalArgumentException if the blocks do not support that number
+   */
+  Parts withReplicas(String count) {
+    return new Parts(log, store, withReplicas(blocks, Map.of("replicas", count)), copies, reads);
+  }
+
   private static <T> T chosen(Map<String, String> words, String key, Map<String, T> choices) {
     String word = words.get(key);
     if (word == null) {

@@ -11,7 +11,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.ZipFile;
 
@@ -25,6 +28,9 @@ public final class ProfileFiles implements ProfileSource {
 
   /** Built in since 0.3.0, so a cluster may already have a profile of its own with such a name. */
   private static final Set<String> UNRESERVED = Set.of("kvcache", "large", "training");
+
+  /** A built-in profile's name and a number of replicas, as in {@code raft-r1}. */
+  private static final Pattern VARIANT = Pattern.compile("(.+)-r([0-9]+)");
 
   private static List<String> find() {
     try {
@@ -81,6 +87,24 @@ public final class ProfileFiles implements ProfileSource {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  @Override
+  public Optional<Profile> variant(String name) {
+    Matcher match = VARIANT.matcher(name);
+    if (!Profile.isName(name) || !match.matches() || !NAMES.contains(match.group(1))) {
+      return Optional.empty();
+    }
+    ConfiguredProfile base = named(match.group(1));
+    Parts parts = base.made().withReplicas(match.group(2));
+    if (parts.equals(base.made())) {
+      throw new IllegalArgumentException(
+          "profile '%s' already has replicas = %s: use it instead of '%s'"
+              .formatted(base.name(), match.group(2), name));
+    }
+    String description = "%s with replicas = %s".formatted(base.name(), match.group(2));
+    return Optional.of(
+        new ConfiguredProfile(name, description, parts, base.keys(), base.ofNodes()));
   }
 
   /** Under the name of another profile, it would be taken for that one. */

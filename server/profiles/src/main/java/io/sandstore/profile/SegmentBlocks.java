@@ -7,6 +7,7 @@ import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * {@code blocks = segments}: many blocks in few large files on the disk of each of their holders.
@@ -22,6 +23,17 @@ final class SegmentBlocks extends FileBlocks {
           Settings.Unit.MEGABYTES,
           "size of one block segment file; smaller on a disk that cannot hold sixteen");
 
+  SegmentBlocks() {}
+
+  private SegmentBlocks(int replicas) {
+    super(replicas);
+  }
+
+  @Override
+  public Optional<BlockKind> withReplicas(int count) {
+    return Optional.of(new SegmentBlocks(count));
+  }
+
   @Override
   public String name() {
     return "segments";
@@ -29,7 +41,7 @@ final class SegmentBlocks extends FileBlocks {
 
   @Override
   public String form() {
-    return "blocks in segments, three copies by members' slots";
+    return "blocks in segments, " + replication();
   }
 
   @Override
@@ -58,6 +70,7 @@ final class SegmentBlocks extends FileBlocks {
             site.host(),
             site.disk(),
             settings.bytes(ReplicatedBlocks.RESERVE),
-            settings.bytes(SEGMENT)));
+            settings.bytes(SEGMENT)),
+        replicas());
   }
 }

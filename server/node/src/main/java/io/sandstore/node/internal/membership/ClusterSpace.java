@@ -23,8 +23,8 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
- * Computes how much file data the cluster can store with all its replicas. With up to three members
- * or a fixed membership, the node with the least space sets the limit. A larger cluster can fill
+ * Computes how much file data the cluster can store with all its replicas. If every member holds
+ * every block or the membership is fixed, the node with the least space sets the limit. A larger cluster can fill
  * all its active nodes. Nodes that share a file system divide it. Nodes that do not respond are
  * left out. Thread-safe.
  */
@@ -91,7 +91,7 @@ public final class ClusterSpace {
     }
     int members = Math.max(1, namespace.configuration().getMembersCount());
     int replicas = blocks.replicas(members);
-    if (resizable.getAsBoolean() && members > DrainRules.ACTIVE_MIN) {
+    if (resizable.getAsBoolean() && members > replicas) {
       describeLarge(stats, spaces, replicas);
     } else {
       stats.setCapacityBytes(smallestShare(spaces, Space::totalBytes) * members / replicas);

@@ -102,9 +102,10 @@ public final class DrainRules {
 
   /**
    * Marks members out after a silence, and in again when they have caught up. A member stays in if
-   * too few others could take its replicas.
+   * too few others could take its replicas or form a majority.
    */
-  static Configuration marked(MemberControl.Roster roster, Duration outAfter) {
+  static Configuration marked(MemberControl.Roster roster, Duration outAfter, int replicas) {
+    int activeMin = Math.max(replicas, VoterRules.FEW / 2 + 1);
     Configuration members = roster.members();
     for (Member member : roster.members().getMembersList()) {
       MemberControl.Contact contact = roster.contact(member);
@@ -112,7 +113,7 @@ public final class DrainRules {
           outAfter.isPositive() && !contact.alive() && contact.silence().compareTo(outAfter) >= 0;
       if (member.getOut() && contact.current()) {
         members = Configurations.with(members, member.toBuilder().setOut(false));
-      } else if (overdue && (member.getDraining() || activeCount(members) > ACTIVE_MIN)) {
+      } else if (overdue && (member.getDraining() || activeCount(members) > activeMin)) {
         members = Configurations.with(members, member.toBuilder().setOut(true));
       }
     }

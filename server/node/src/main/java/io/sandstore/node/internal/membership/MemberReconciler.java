@@ -80,8 +80,8 @@ public final class MemberReconciler {
     }
     MemberControl.Roster roster =
         control.change(MemberReconciler::withNextRole, clock.deadline(TIMEOUT));
-    if (!DrainRules.marked(roster, outAfter).equals(roster.members())) {
-      roster = control.change(now -> DrainRules.marked(now, outAfter), clock.deadline(TIMEOUT));
+    if (!marked(roster).equals(roster.members())) {
+      roster = control.change(this::marked, clock.deadline(TIMEOUT));
     }
     contacts = roster.contacts();
     long self = roster.primary();
@@ -97,6 +97,10 @@ public final class MemberReconciler {
       control.changeWhileIdle(this::withoutRemovable, clock.deadline(IDLE_TIMEOUT));
     }
     handOverIfFull(roster);
+  }
+
+  private Configuration marked(MemberControl.Roster roster) {
+    return DrainRules.marked(roster, outAfter, blocks.replicas(DrainRules.ACTIVE_MIN));
   }
 
   private static Configuration withNextRole(MemberControl.Roster roster) {
@@ -136,7 +140,7 @@ public final class MemberReconciler {
   /** Commands are admitted against the primary's disk, which in a large cluster is one of many. */
   private void handOverIfFull(MemberControl.Roster roster)
       throws IOException, InterruptedException {
-    if (roster.members().getMembersCount() <= DrainRules.ACTIVE_MIN
+    if (roster.members().getMembersCount() <= blocks.replicas(DrainRules.ACTIVE_MIN)
         || !nextSpaceCheck.passed()
         || (blocks.lacks().isEmpty() && blocks.capacity().availableBytes() > 0)) {
       return;

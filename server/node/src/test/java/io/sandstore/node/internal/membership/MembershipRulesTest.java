@@ -132,11 +132,11 @@ class MembershipRulesTest {
   @Test
   void markingOutHonorsTheDelayAndLeavesThreeActiveMembers() {
     MemberControl.Roster roster = roster(cluster("aaaa"), 3L, 4L);
-    assertThat(DrainRules.marked(roster, Duration.ofMinutes(10)).getMembersList())
+    assertThat(DrainRules.marked(roster, Duration.ofMinutes(10), 3).getMembersList())
         .filteredOn(Member::getOut)
         .hasSize(1);
-    assertThat(DrainRules.marked(roster, Duration.ofSeconds(601))).isEqualTo(roster.members());
-    assertThat(DrainRules.marked(roster, Duration.ZERO)).isEqualTo(roster.members());
+    assertThat(DrainRules.marked(roster, Duration.ofSeconds(601), 3)).isEqualTo(roster.members());
+    assertThat(DrainRules.marked(roster, Duration.ZERO, 3)).isEqualTo(roster.members());
   }
 
   @Test
