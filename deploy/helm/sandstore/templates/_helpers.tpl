@@ -9,10 +9,10 @@ app: sandstore, sandstore.io/instance: helm
   "laptop" (dict "nodeMb" 640 "cacheMb" 256 "cpus" 2 "claimGb" 20)
   "edge" (dict "nodeMb" 256 "cacheMb" 64 "cpus" 1 "claimGb" 4)
   "cloud" (dict "nodeMb" 2048 "cacheMb" 2048 "cpus" 4 "claimGb" 100)) .Values.environment }}
-{{- $inMemory := or (has .Values.profile (list "chain" "relay" "kvcache")) (and .Values.cacheMb (not (has .Values.profile (list "raft" "flash" "read" "training" "large")))) }}
+{{- $inMemory := or (has (include "sandstore.baseProfile" .) (list "chain" "relay" "kvcache")) (and .Values.cacheMb (not (has (include "sandstore.baseProfile" .) (list "raft" "flash" "read" "training" "large")))) }}
 nodeMb: {{ .Values.nodeMb | default $defaults.nodeMb | int }}
 cacheMb: {{ if $inMemory }}{{ .Values.cacheMb | default $defaults.cacheMb | int }}{{ else }}0{{ end }}
-{{- $metadata := dig "SANDSTORE_METADATA_MB" (ternary 128 0 (eq .Values.profile "large")) (default dict .Values.settings) }}
+{{- $metadata := dig "SANDSTORE_METADATA_MB" (ternary 128 0 (eq (include "sandstore.baseProfile" .) "large")) (default dict .Values.settings) }}
 {{- if and $metadata (not (int $metadata)) }}{{ fail "settings.SANDSTORE_METADATA_MB must be a number of MiB, without a unit" }}{{ end }}
 metadataMb: {{ if $metadata }}{{ add $metadata 64 }}{{ else }}0{{ end }}
 cpus: {{ .Values.cpus | default $defaults.cpus | int }}
@@ -66,14 +66,19 @@ topologySpreadConstraints:
       matchLabels: {app: sandstore, component: {{ . }}}
 {{- end }}
 
+{{/* The profile without a suffix that sets the replicas per block, as in raft-r1. */}}
+{{- define "sandstore.baseProfile" -}}
+{{- regexReplaceAll "-r[123]$" .Values.profile "" }}
+{{- end }}
+
 {{/* Not empty for the profiles whose members cannot change. */}}
 {{- define "sandstore.fixedSize" -}}
-{{- if has .Values.profile (list "chain" "relay" "kvcache") }}true{{ end }}
+{{- if has (include "sandstore.baseProfile" .) (list "chain" "relay" "kvcache") }}true{{ end }}
 {{- end }}
 
 {{/* The number of nodes that bootstrap the cluster. Further ones join it. A custom profile may not support that. */}}
 {{- define "sandstore.founders" -}}
-{{- $most := ternary 3 7 (has .Values.profile (list "raft" "flash" "read" "training" "large")) }}
+{{- $most := ternary 3 7 (has (include "sandstore.baseProfile" .) (list "raft" "flash" "read" "training" "large")) }}
 {{- dig "data" "SANDSTORE_NODES" (min .Values.replicas $most) (lookup "v1" "ConfigMap" .Release.Namespace "sandstore-config-helm") }}
 {{- end }}
 

@@ -65,6 +65,7 @@ class ChartTest {
         "PROFILE=raft | profile=raft",
         "PROFILE=large NODES=5 | profile=large replicas=5",
         "PROFILE=large ENVIRONMENT=edge NODE_MB=512 | profile=large environment=edge nodeMb=512",
+        "PROFILE=large-r1 NODES=4 | profile=large-r1 replicas=4",
         "NODES=32 | replicas=32",
         "PROFILE=flash S3=1 S3_PORT=31000 PULL_SECRET=login | profile=flash s3.enabled=true s3.nodePort=31000 imagePullSecrets={login}",
         "PROFILE=read REPLICAS=1 NODE_MB=1024 NODE_PORT=any | profile=read replicas=1 nodeMb=1024 nodePort=any",

@@ -86,6 +86,10 @@ final class BlockMover {
           ReadBlock.newBuilder().setBlock(task.row.block()).setLength(1).setLocal(true);
       peer.call(Header.newBuilder().setReadBlock(first), local.clock.deadline(CALL_LIMIT)).close();
     }
-    return fetcher.isIntact(task.row.block());
+    boolean intact = fetcher.isIntact(task.row.block());
+    if (intact && topology.replicas < Placement.REPLICAS_MAX) {
+      local.store.makeDurable(task.row.block()); // An inline block may be durable only in the log.
+    }
+    return intact;
   }
 }

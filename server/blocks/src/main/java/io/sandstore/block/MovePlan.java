@@ -41,14 +41,14 @@ final class MovePlan {
 
   /** Returns the voters on which an inline block may stay as the log left it, or else 0. */
   private static long inline(Topology topology, long where, boolean small) {
+    if (topology.replicas < Placement.REPLICAS_MAX) {
+      return 0; // Such a profile is chosen to save space.
+    }
     long all = topology.voters & topology.active;
     long held = where & all;
-    // Only the log puts a block on more than three voters, whatever its size. A profile with fewer
-    // replicas is chosen to save space, so its large blocks are trimmed.
-    boolean keepsLarge =
-        topology.replicas == Placement.REPLICAS_MAX && Long.bitCount(all) > topology.replicas;
+    // Only the log puts a block on more than three voters, whatever its size.
     boolean stays =
-        held == all ? small || keepsLarge : small && topology.isSpread(held);
+        held == all ? small || Long.bitCount(all) > topology.replicas : small && topology.isSpread(held);
     return stays && Long.bitCount(held) >= topology.replicas ? held : 0;
   }
 

@@ -286,6 +286,15 @@ public record NodeConfig(
     return parts.isEmpty() ? Profile.named(name) : Profile.of(name, parts);
   }
 
+  /** Returns true if a node finds this profile by its name alone. */
+  private static boolean isBuiltIn(Profile profile) {
+    try {
+      return isSame(profile, Profile.named(profile.name()));
+    } catch (IllegalArgumentException e) {
+      return false;
+    }
+  }
+
   private static boolean isSame(Profile one, Profile other) {
     return one.parts().equals(other.parts())
         && one.keys().equals(other.keys())
@@ -302,9 +311,7 @@ public record NodeConfig(
   public static Map<String, String> environment(Profile profile) {
     Map<String, String> environment = new LinkedHashMap<>();
     environment.put("SANDSTORE_PROFILE", profile.name());
-    boolean builtIn =
-        Profile.names().contains(profile.name()) && isSame(profile, Profile.named(profile.name()));
-    environment.put("SANDSTORE_PROFILE_PARTS", builtIn ? "" : profile.line());
+    environment.put("SANDSTORE_PROFILE_PARTS", isBuiltIn(profile) ? "" : profile.line());
     environment.putAll(new TreeMap<>(profile.ofNodes()));
     for (Settings.Key key : profile.keys()) {
       environment.put(key.name(), Long.toString(key.standard()));

@@ -10,6 +10,7 @@ import io.sandstore.replication.Settings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -182,6 +183,36 @@ class ProfileFileTest {
     write("raft.conf", LEAST + "SANDSTORE_BUFFERS = 3\n");
     refused(() -> Profile.named(same.toString()), "a different profile named 'raft'");
     refused(() -> Profile.named("rafd"), "unknown profile 'rafd'; available profiles: ", "raft");
+  }
+
+  @Test
+  void aSuffixSetsTheReplicasOfABuiltInProfile() {
+    Profile large = Profile.named("large");
+    Profile one = Profile.named("large-r1");
+    assertThat(one.name()).isEqualTo("large-r1");
+    assertThat(one.line()).isEqualTo(large.line().replace(",copies", ",replicas:1,copies"));
+    assertThat(one.keys()).isEqualTo(large.keys());
+    assertThat(one.tuned()).isEqualTo(large.tuned()).isNotEmpty();
+    assertThat(one.isResizable()).isTrue();
+    assertThat(Profile.of(one.name(), one.line()).id()).isEqualTo(one.id());
+    assertThat(Profile.named("kvcache-r3").form()).isEqualTo(Profile.named("chain").form());
+    refused(() -> Profile.named("raft-r3"), "'raft' already has replicas = 3");
+    refused(() -> Profile.named("raft-r4"), "replicas must be 1 or 2 or 3, not '4'");
+    refused(() -> Profile.named("raft-r0"), "replicas must be 1 or 2 or 3, not '0'");
+    refused(() -> Profile.named("rafd-r1"), "unknown profile 'rafd-r1'");
+  }
+
+  @Test
+  void fewerReplicasOnDiskChangeTheIdAndTheGuarantees() {
+    assertThat(parse(LEAST + "replicas = 3\n")).isEqualTo(parse(LEAST));
+    assertThat(Profile.named("flash").form())
+        .endsWith("; blocks in segments, three copies by members' slots");
+    Profile one = parse(LEAST + "replicas = 1\n");
+    Profile two = parse(LEAST + "replicas = 2\n");
+    assertThat(List.of(one.id(), two.id(), parse(LEAST).id())).doesNotHaveDuplicates();
+    assertThat(List.of(one.mayLose(5), two.mayLose(5), parse(LEAST).mayLose(5)))
+        .containsExactly(0, 1, 2);
+    assertThat(one.promises().toString()).contains("is lost if its disk fails");
   }
 
   @Test

@@ -231,9 +231,7 @@ class KvCacheTest {
   }
 
   @Test
-  void onlyMemoryTakesFewerReplicas() {
-    assertThatThrownBy(() -> Profile.of("mine", "log:raft,blocks:files,replicas:1"))
-        .hasMessage("replicas = 1 is incompatible with blocks = files, which always has 3");
+  void replicasAreValidatedAndPartOfTheFormat() {
     assertThatThrownBy(() -> cluster(4)).hasMessageContaining("replicas must be 1 or 2 or 3");
     assertThat(Profile.of("mine", "log:chain,blocks:memory,replicas:3"))
         .isEqualTo(Profile.of("mine", "log:chain,blocks:memory"));
