@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.state.LinkedFiles;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.UnnamedTrees;
 import io.sandstore.namespace.internal.table.FrozenMap;
+import io.sandstore.namespace.internal.table.HeapTable;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Packed;
@@ -87,7 +88,7 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
     this.header =
         namespace.tree.inodes.stored() instanceof FrozenMap<?, ?> ? all : withoutCounts(all);
     this.parts =
-        parts(namespace).stream().filter(part -> part.map instanceof FrozenMap<?, ?>).toList();
+        parts(namespace).stream().filter(part -> part.map instanceof HeapTable<?, ?>).toList();
     parts.forEach(part -> part.onHeap().freeze());
   }
 
@@ -192,8 +193,8 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
       map = map.stored();
     }
 
-    FrozenMap<K, V> onHeap() {
-      return (FrozenMap<K, V>) map;
+    HeapTable<K, V> onHeap() {
+      return (HeapTable<K, V>) map;
     }
 
     void writeLive(OutputStream out) throws IOException {

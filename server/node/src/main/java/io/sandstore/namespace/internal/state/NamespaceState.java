@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Tables;
 import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.namespace.internal.table.XattrTable;
 import io.sandstore.replication.Whereabouts;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Errno;
@@ -190,6 +191,15 @@ public final class NamespaceState {
         + size.applyAsLong(accounts.all)
         + size.applyAsLong(linked.names)
         + size.applyAsLong(blocks.spent)
-        + size.applyAsLong(xattrs.values);
+        + size.applyAsLong(xattrs.values)
+        + extraOfEarlierReleases();
+  }
+
+  /** Below level 11 the state must also fit into the heap of a member that runs release 0.3.0. */
+  private long extraOfEarlierReleases() {
+    return !level.includes(FeatureLevel.RELEASE_0_4)
+            && xattrs.values.stored() instanceof XattrTable table
+        ? table.savedBytes()
+        : 0;
   }
 }

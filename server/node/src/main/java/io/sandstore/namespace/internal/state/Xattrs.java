@@ -44,7 +44,7 @@ public final class Xattrs {
    * Says something of a file's bytes, and goes when these change. From feature level {@code
    * FeatureLevel.OBJECTS} on.
    */
-  public static final String SUMS = "user.sandstore.sums";
+  public static final String SUMS = Keys.SUMS;
 
   private static final String ACCESS_LIST = "system.posix_acl_access";
   private static final String DEFAULT_LIST = "system.posix_acl_default";

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe: reads and {@link #nextSlice} under the owner's read lock by one thread at a
  * time, changes under its write lock.
  */
-public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> {
+public final class FrozenMap<K extends Comparable<K>, V> implements HeapTable<K, V> {
 
   /** A node of a tree with an {@link Optional} in it. */
   private static final int REMEMBERED_BYTES = 48;
@@ -201,6 +201,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
   }
 
   /** From now on {@link #nextSlice} reads the state of this moment. */
+  @Override
   public void freeze() {
     if (frozen) {
       throw new IllegalStateException("the map is already frozen");
@@ -215,6 +216,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
   }
 
   /** Forgets the frozen state; also happens by itself when all of it was read. */
+  @Override
   public void thaw() {
     frozen = false;
     before.clear();
@@ -226,6 +228,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements Table<K, V> 
    *
    * @param atMost so many entries are looked at, those that came since included
    */
+  @Override
   public List<Map.Entry<K, V>> nextSlice(int atMost) {
     List<Map.Entry<K, V>> slice = new ArrayList<>();
     while (frozen && slice.isEmpty()) {

@@ -8,6 +8,9 @@ public final class Keys {
   /** Name of the extended attribute that marks a cache. */
   public static final String CACHE_MARK = "user.sandstore.cache";
 
+  /** Name of the extended attribute that holds the checksums of an S3 object. */
+  public static final String SUMS = "user.sandstore.sums";
+
   /** The least difference between a high surrogate and a character that UTF-16 sorts after it. */
   private static final int SURROGATE_DISTANCE =
       Character.MAX_SURROGATE + 1 - Character.MAX_HIGH_SURROGATE;

@@ -18,7 +18,7 @@ public record Tables(
         new FrozenMap<>(Weights::dentry),
         new FrozenMap<>(Weights::extent),
         new FrozenMap<>(Weights::block),
-        new FrozenMap<>(Weights::xattr),
+        new XattrTable(),
         new FrozenMap<>(Weights::saved),
         new FrozenMap<>((_, _) -> Weights.INDEXED));
   }

@@ -21,6 +21,9 @@ public final class Weights {
   public static final int EXTENT = ENTRY + 24 + 24;
   public static final int BLOCK = ENTRY + LONG + 24;
 
+  /** An attribute in the form of {@link XattrRow.Sums}. */
+  static final int SUMS = ENTRY + 40;
+
   /** An entry of the set of inodes that have a cache mark. */
   public static final long MARK = ENTRY + LONG;
 
@@ -65,6 +68,7 @@ public final class Weights {
     return ENTRY + DENTRY + string(name.name());
   }
 
+  /** An upper bound, on which the outcomes of commands depend. See {@link XattrRow#weight}. */
   public static long xattr(Keys.Xattr key, ByteString value) {
     long noted = key.name().equals(Keys.CACHE_MARK) ? MARK : 0;
     return noted + ENTRY + DENTRY + string(key.name()) + 16 + array(value.size());
@@ -118,7 +122,7 @@ public final class Weights {
   }
 
   /** One byte a character while all fit into it, as most names do; else two. */
-  private static long string(String text) {
+  static long string(String text) {
     for (int i = 0; i < text.length(); i++) {
       if (text.charAt(i) > 0xFF) {
         return STRING + array(2 * text.length());
