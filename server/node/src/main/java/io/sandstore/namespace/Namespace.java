@@ -706,28 +706,28 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   }
 
   /**
-   * An extent that uses only a part of its block.
+   * An extent and its block.
    *
    * @param references the number of extents, in all files, that refer to the block
    */
-  public record PartialUse(Piece piece, int blockLength, int references) {}
+  public record BlockUse(Piece piece, int blockLength, int references) {}
 
-  /** Returns those of the extents that use only a part of a block that is still referenced. */
-  public List<PartialUse> partialUses(List<Piece> pieces) {
+  /** Returns those of the extents whose block is still referenced. */
+  public List<BlockUse> blockUses(List<Piece> pieces) {
     return reading(
         n -> {
-          List<PartialUse> uses = new ArrayList<>();
+          List<BlockUse> uses = new ArrayList<>();
           for (Piece piece : pieces) {
             Keys.Block block = n.blocks.blocks.get(piece.block());
-            if (block != null && piece.length() < block.length()) {
-              uses.add(new PartialUse(piece, block.length(), block.references()));
+            if (block != null) {
+              uses.add(new BlockUse(piece, block.length(), block.references()));
             }
           }
           return uses;
         });
   }
 
-  /** Returns a number that changes whenever {@link #partialUses} may have changed on this node. */
+  /** Returns a number that changes whenever the use of a part of a block may have changed here. */
   public long blockUseChanges() {
     return reading(n -> n.blocks.useChanges);
   }

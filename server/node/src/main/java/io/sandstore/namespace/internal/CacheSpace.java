@@ -10,6 +10,7 @@ import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
+import io.sandstore.namespace.internal.table.CacheMark;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Table;
@@ -28,6 +29,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
 /** The evictor's view of a namespace: cache files and the resources they take. Thread-safe. */
@@ -89,6 +91,18 @@ public final class CacheSpace {
   /** Returns true if the feature level allows eviction, and any inode has a cache mark. */
   public boolean hasCache() {
     return state.level.includes(FeatureLevel.CACHE) && !reading(state.xattrs.marked::isEmpty);
+  }
+
+  /** Returns true if the nearest mark of a file or a directory above it allows eviction. */
+  public boolean isCacheFile(long id) {
+    return reading(
+        () ->
+            !state.xattrs.marked.isEmpty()
+                && Stream.concat(Stream.of(id), tree.scopes(id, Tree.PATH_BYTES_MAX).stream())
+                    .flatMap(inode -> state.xattrs.cacheMark(inode).stream())
+                    .findFirst()
+                    .filter(CacheMark::evictable)
+                    .isPresent());
   }
 
   /** Scans for cache files, and for evictable empty directories last changed before a date. */

@@ -5,10 +5,12 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compact;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
@@ -21,8 +23,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
 /**
- * Copies extents into new blocks on the primary, as {@link MergePlanner} and {@link
- * CompactionPlanner} choose. The planners take turns on one thread, so they never copy the same
+ * Copies extents into new blocks on the primary, as {@link MergePlanner}, {@link CompactionPlanner}
+ * and {@link PackPlanner} choose. The planners take turns on one thread, so they never copy the same
  * bytes concurrently, and one new block is in memory at a time.
  *
  * <p>It keeps no durable state. The new block is durable before a command is proposed, and the
@@ -45,6 +47,7 @@ public final class ExtentRewriter extends PeriodicJob {
   private final BooleanSupplier active;
   private final MergePlanner merges;
   private final CompactionPlanner compactions;
+  private final PackPlanner packs;
   private final AtomicLong merged = new AtomicLong();
   private final AtomicLong compacted = new AtomicLong();
   private Duration delay = Duration.ZERO;
@@ -63,6 +66,7 @@ public final class ExtentRewriter extends PeriodicJob {
     this.merges = new MergePlanner(extents, this::rewrite, active);
     this.compactions =
         new CompactionPlanner(clock, extents, this::rewrite, active, this::logFailure);
+    this.packs = new PackPlanner(clock, extents, this::rewrite, active, this::logFailure);
   }
 
   /** Returns the number of extents that this node has merged since it started. Thread-safe. */
@@ -70,7 +74,7 @@ public final class ExtentRewriter extends PeriodicJob {
     return merged.get();
   }
 
-  /** Returns the number of partly dead blocks that it has rewritten. Thread-safe. */
+  /** Returns the number of partly dead or small blocks that it has rewritten. Thread-safe. */
   public long compactedBlocks() {
     return compacted.get();
   }
@@ -90,6 +94,7 @@ public final class ExtentRewriter extends PeriodicJob {
     // Also after a failure: on a full disk, only compaction can free space.
     if (active.getAsBoolean() && extents.supports(FeatureLevel.RELEASE_0_3)) {
       compactions.step();
+      packs.step();
     }
     if (failed) {
       clock.sleep(AFTER_FAILURE);
@@ -100,7 +105,7 @@ public final class ExtentRewriter extends PeriodicJob {
   Rewrite.Result rewrite(Rewrite plan) throws IOException, InterruptedException {
     return switch (plan.kind()) {
       case MERGE -> merge(plan);
-      case COMPACT -> compact(plan);
+      case COMPACT, PACK -> compact(plan);
     };
   }
 
@@ -134,8 +139,12 @@ public final class ExtentRewriter extends PeriodicJob {
     return new Rewrite.Result(parts.size(), 0);
   }
 
-  /** Leaves out the blocks that are unreadable or no longer referenced. */
+  /**
+   * Leaves out the blocks that are unreadable or no longer referenced. A pack can wait, so it also
+   * leaves out blocks that were shared since the scan, and fails while a holder is unresponsive.
+   */
   private Rewrite.Result compact(Rewrite plan) throws IOException, InterruptedException {
+    boolean packing = plan.kind() == Rewrite.Kind.PACK;
     ByteBuffer data = ByteBuffer.allocate(plan.bytesMax());
     List<Compact.Move> moves = new ArrayList<>();
     int copied = 0;
@@ -144,11 +153,11 @@ public final class ExtentRewriter extends PeriodicJob {
       if (!active.getAsBoolean()) {
         return new Rewrite.Result(0, unreadable);
       }
-      if (!extents.isReferenced(source.id())) {
+      if (packing ? !extents.hasNoOtherUse(source) : !extents.isReferenced(source.id())) {
         continue;
       }
       int length = source.end() - source.start();
-      pace(plan, length);
+      pace(plan, Math.max(length, plan.kind().sourceBytesMin));
       ReadBlock.Builder request =
           ReadBlock.newBuilder().setBlock(source.id()).setOffset(source.start()).setLength(length);
       try (Reply bytes = read(request)) {
@@ -156,14 +165,18 @@ public final class ExtentRewriter extends PeriodicJob {
         source.appendTo(data, bytes.payload());
         copied++;
       } catch (IOException e) {
+        if (packing && e instanceof PosixException posix && posix.errno() == Errno.EAGAIN) {
+          throw e;
+        }
         logFailure(e);
         unreadable++;
       }
     }
-    if (copied > 0) {
-      commit(plan, data.flip(), moves);
-      compacted.addAndGet(copied);
+    if (copied < (packing ? Rewrite.PACK_SOURCES_MIN : 1)) {
+      return new Rewrite.Result(0, unreadable);
     }
+    commit(plan, data.flip(), moves);
+    compacted.addAndGet(copied);
     return new Rewrite.Result(copied, unreadable);
   }
 
@@ -186,7 +199,7 @@ public final class ExtentRewriter extends PeriodicJob {
     int length = data.remaining();
     WriteBlockReply stored =
         switch (plan.kind()) {
-          case MERGE -> blocks.write(data, Optional.empty(), clock.deadline(CALL_LIMIT));
+          case MERGE, PACK -> blocks.write(data, Optional.empty(), clock.deadline(CALL_LIMIT));
           case COMPACT -> blocks.writeCompacted(data, clock.deadline(CALL_LIMIT));
         };
     for (Command command : plan.commands(moves, stored, length)) {

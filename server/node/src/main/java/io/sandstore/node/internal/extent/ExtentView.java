@@ -2,9 +2,11 @@ package io.sandstore.node.internal.extent;
 
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
-import io.sandstore.namespace.Namespace.PartialUse;
+import io.sandstore.namespace.Namespace.BlockUse;
 import io.sandstore.namespace.Namespace.Piece;
 import io.sandstore.namespace.internal.state.Moments;
+import io.sandstore.replication.BlockUsage;
+import io.sandstore.replication.Catalog;
 import java.util.List;
 import java.util.Optional;
 
@@ -42,8 +44,36 @@ public final class ExtentView {
     return namespace.savedPiecesFrom(after.inode(), after.end(), PAGE, page);
   }
 
-  List<PartialUse> partialUses(List<Piece> page) {
-    return namespace.partialUses(page);
+  List<BlockUse> uses(List<Piece> page) {
+    return namespace.blockUses(page);
+  }
+
+  /** Returns those of the extents that use only a part of their block. */
+  List<BlockUse> partialUses(List<Piece> page) {
+    return uses(page).stream().filter(use -> use.piece().length() < use.blockLength()).toList();
+  }
+
+  long blockFloor() {
+    return namespace.blockFloor();
+  }
+
+  /** Returns false if one page of rows shows that no id in a range is that of a small block. */
+  boolean mayHaveSmallBlock(long from, long end) {
+    List<Catalog.Row> rows =
+        namespace.rowsAfter(Math.max(0, from - 1), PAGE).stream()
+            .filter(row -> row.block() < end)
+            .toList();
+    return rows.size() == PAGE || rows.stream().anyMatch(row -> BlockUsage.isSmall(row.length()));
+  }
+
+  /** Returns true if a block has as many references as the scan has seen. */
+  boolean hasNoOtherUse(SparseBlock block) {
+    return uses(List.of(block.firstPiece())).stream()
+        .anyMatch(use -> use.references() == block.extents());
+  }
+
+  boolean isCacheFile(long inode) {
+    return namespace.cacheSpace().isCacheFile(inode);
   }
 
   List<Long> takeFragmentedFiles(int atMost) {

@@ -14,16 +14,25 @@ import java.util.stream.IntStream;
 /** A plan for one new block: the live bytes of its sources, in order. */
 record Rewrite(Kind kind, List<SparseBlock> sources) {
 
+  /** The fewest sources of a {@link Kind#PACK}. */
+  static final int PACK_SOURCES_MIN = 16;
+
   enum Kind {
     /** Each source is one extent of the same file. All are needed, and holes become zeros. */
-    MERGE(8 << 20),
+    MERGE(8 << 20, 0),
     /** The sources are packed without gaps. Any may be left out, and the reserve may be used. */
-    COMPACT(16 << 20);
+    COMPACT(16 << 20, 0),
+    /** As {@link #COMPACT}, for small blocks. It frees little space, so it spares the reserve. */
+    PACK(8 << 20, 16 << 10);
 
     final int bytesPerSecond;
 
-    Kind(int bytesPerSecond) {
+    /** A source counts as at least this many bytes, for its seek and for deleting its replicas. */
+    final int sourceBytesMin;
+
+    Kind(int bytesPerSecond, int sourceBytesMin) {
       this.bytesPerSecond = bytesPerSecond;
+      this.sourceBytesMin = sourceBytesMin;
     }
   }
 
@@ -37,7 +46,7 @@ record Rewrite(Kind kind, List<SparseBlock> sources) {
 
   /** Returns the number of zeros that precede a source in the new block. */
   int holeBefore(int source) {
-    if (kind == Kind.COMPACT || source == 0) {
+    if (kind != Kind.MERGE || source == 0) {
       return 0;
     }
     Piece before = sources.get(source - 1).firstPiece();
@@ -54,7 +63,7 @@ record Rewrite(Kind kind, List<SparseBlock> sources) {
 
   /** Returns the commands that point the copied extents at the new block. */
   List<Command> commands(List<Compact.Move> moves, WriteBlockReply stored, int length) {
-    if (kind == Kind.COMPACT) {
+    if (kind != Kind.MERGE) {
       Compact.Builder op =
           Compact.newBuilder()
               .setBlock(stored.getBlock())

@@ -48,6 +48,10 @@ final class SparseBlock {
     return liveBytes;
   }
 
+  int extents() {
+    return ranges.stream().mapToInt(range -> range.pieces.size()).sum();
+  }
+
   int deadBytes() {
     return length - liveBytes;
   }

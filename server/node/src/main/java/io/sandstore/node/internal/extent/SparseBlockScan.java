@@ -1,10 +1,11 @@
 package io.sandstore.node.internal.extent;
 
-import io.sandstore.namespace.Namespace.PartialUse;
+import io.sandstore.namespace.Namespace.BlockUse;
 import io.sandstore.namespace.Namespace.Piece;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -23,6 +24,7 @@ final class SparseBlockScan {
 
   private final long after;
   private final int piecesMax;
+  private final Predicate<SparseBlock> wanted;
   private final TreeMap<Long, Uses> blocks = new TreeMap<>();
   private final TreeMap<Long, SparseBlock> complete = new TreeMap<>();
   private int pieces;
@@ -32,13 +34,15 @@ final class SparseBlockScan {
   /**
    * @param after only blocks with a higher id are collected
    * @param piecesMax the number of extents of incomplete blocks to keep in memory
+   * @param wanted selects the blocks that are worth rewriting
    */
-  SparseBlockScan(long after, int piecesMax) {
+  SparseBlockScan(long after, int piecesMax, Predicate<SparseBlock> wanted) {
+    this.wanted = wanted;
     this.after = after;
     this.piecesMax = piecesMax;
   }
 
-  void add(PartialUse use) {
+  void add(BlockUse use) {
     long block = use.piece().block();
     if (block <= after || block > upTo) {
       return;
@@ -56,7 +60,7 @@ final class SparseBlockScan {
       blocks.remove(block);
       pieces -= uses.pieces.size();
       SparseBlock sparse = new SparseBlock(uses.blockLength, uses.pieces);
-      if (sparse.isWorthRewriting()) {
+      if (wanted.test(sparse)) {
         complete.put(block, sparse);
         completePieces += uses.pieces.size();
       }
@@ -94,7 +98,7 @@ final class SparseBlockScan {
         blocks.values().stream()
             .filter(uses -> uses.pieces.size() >= Math.min(uses.references, piecesMax))
             .map(uses -> new SparseBlock(uses.blockLength, uses.pieces))
-            .filter(SparseBlock::isWorthRewriting);
+            .filter(wanted);
     return Stream.concat(complete.values().stream(), oversized).toList();
   }
 }

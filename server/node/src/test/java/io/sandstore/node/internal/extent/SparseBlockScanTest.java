@@ -2,7 +2,7 @@ package io.sandstore.node.internal.extent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sandstore.namespace.Namespace.PartialUse;
+import io.sandstore.namespace.Namespace.BlockUse;
 import io.sandstore.namespace.Namespace.Piece;
 import io.sandstore.wire.Compact;
 import java.nio.ByteBuffer;
@@ -16,8 +16,8 @@ class SparseBlockScanTest {
 
   private static final int LENGTH = 700;
 
-  private static PartialUse use(long block, int from, int length, int references) {
-    return new PartialUse(new Piece(2, 0, length, block, from), LENGTH, references);
+  private static BlockUse use(long block, int from, int length, int references) {
+    return new BlockUse(new Piece(2, 0, length, block, from), LENGTH, references);
   }
 
   private static List<Long> ids(SparseBlockScan scan) {
@@ -26,7 +26,7 @@ class SparseBlockScanTest {
 
   @Test
   void aBlockIsRewrittenWhenMoreThanASeventhIsDead() {
-    SparseBlockScan scan = new SparseBlockScan(0, 10);
+    SparseBlockScan scan = new SparseBlockScan(0, 10, SparseBlock::isWorthRewriting);
     scan.add(use(1, 0, 600, 1));
     scan.add(use(2, 0, 599, 1));
     assertThat(ids(scan)).containsExactly(2L);
@@ -34,7 +34,7 @@ class SparseBlockScanTest {
 
   @Test
   void aBlockWithAnUnseenReferenceIsLeftAlone() {
-    SparseBlockScan scan = new SparseBlockScan(0, 10);
+    SparseBlockScan scan = new SparseBlockScan(0, 10, SparseBlock::isWorthRewriting);
     scan.add(use(1, 0, 10, 2));
     assertThat(ids(scan)).isEmpty();
   }
@@ -44,7 +44,7 @@ class SparseBlockScanTest {
     List<List<Long>> rounds = new ArrayList<>();
     long after = 0;
     do {
-      SparseBlockScan scan = new SparseBlockScan(after, 4);
+      SparseBlockScan scan = new SparseBlockScan(after, 4, SparseBlock::isWorthRewriting);
       for (long block : new long[] {5, 3, 1, 4, 2, 2, 4, 1, 3, 5}) {
         scan.add(use(block, 0, 10, 2));
       }
@@ -56,7 +56,7 @@ class SparseBlockScanTest {
 
   @Test
   void aBlockWithMoreExtentsThanFitInMemoryIsRewrittenInParts() {
-    SparseBlockScan scan = new SparseBlockScan(0, 4);
+    SparseBlockScan scan = new SparseBlockScan(0, 4, SparseBlock::isWorthRewriting);
     for (int i = 0; i < 9; i++) {
       scan.add(use(1, 2 * i, 1, 9));
     }
@@ -65,7 +65,7 @@ class SparseBlockScanTest {
 
   @Test
   void fullPacksDoNotCountTowardTheMemoryBound() {
-    SparseBlockScan scan = new SparseBlockScan(0, 4);
+    SparseBlockScan scan = new SparseBlockScan(0, 4, SparseBlock::isWorthRewriting);
     for (int i = 2; i < 100; i++) {
       scan.add(use(i / 2, i % 2 * LENGTH / 2, LENGTH / 2, 2));
     }
