@@ -61,7 +61,7 @@ require_spare_node() {
   [ "${ALLOW_DOWNTIME:-}" != 1 ] || return 0
   ask answer get configmap "$set_config" -o 'jsonpath={.data.SANDSTORE_PROFILE}|{.data.SANDSTORE_PROFILE_PARTS}'
   case $answer in
-  'kvcache|' | *replicas:1*)
+  'kvcache|' | 'chain-r1|' | 'relay-r1|' | *blocks:memory,replicas:1*)
     die "this profile keeps one replica in memory, so replacing the nodes loses its files" "to accept this, add ALLOW_DOWNTIME=1"
     ;;
   esac

@@ -166,6 +166,14 @@ class EnvironmentsTest {
   }
 
   @Test
+  void aSingleReplicaOnDiskIsDeployedAndUpdatedByName() throws Exception {
+    run("deploy", "ENVIRONMENT=edge PROFILE=raft-r1", "deployed");
+    here.pushed = 2;
+    run("update", "PROFILE=raft", "refused");
+    run("update", "PROFILE=raft-r1", "updated");
+  }
+
+  @Test
   void aCloudIsReachedByItsLoadBalancerAndKeepsItsStorageClass() throws Exception {
     int[] looks = {0};
     here.before =
