@@ -78,7 +78,8 @@ final class LocalMember {
 
   /** Returns true if {@link Topology} places blocks, and false if {@link Placement} does. */
   boolean usesTopology() {
-    return catalog.movesBlocks() && catalog.configuration().getMembersCount() > placement.replicas();
+    return catalog.movesBlocks()
+        && catalog.configuration().getMembersCount() > placement.replicas();
   }
 
   /** Returns a referenced block with its holders among the current members. */

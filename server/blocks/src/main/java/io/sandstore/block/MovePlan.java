@@ -48,7 +48,9 @@ final class MovePlan {
     long held = where & all;
     // Only the log puts a block on more than three voters, whatever its size.
     boolean stays =
-        held == all ? small || Long.bitCount(all) > topology.replicas : small && topology.isSpread(held);
+        held == all
+            ? small || Long.bitCount(all) > topology.replicas
+            : small && topology.isSpread(held);
     return stays && Long.bitCount(held) >= topology.replicas ? held : 0;
   }
 

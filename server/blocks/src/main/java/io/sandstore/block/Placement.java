@@ -9,10 +9,10 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Chooses the members that hold a block where blocks never move; see {@link Topology} otherwise.
- * It uses rendezvous hashing (Thaler and Ravishankar 1998), so a change of members moves only what
- * it must. Fewer than three replicas in memory are striped: a cache evicts when its fullest member
- * is full, and hashing fills members unevenly.
+ * Chooses the members that hold a block where blocks never move; see {@link Topology} otherwise. It
+ * uses rendezvous hashing (Thaler and Ravishankar 1998), so a change of members moves only what it
+ * must. Fewer than three replicas in memory are striped: a cache evicts when its fullest member is
+ * full, and hashing fills members unevenly.
  *
  * @param replicas the number of members that should hold each block, as the profile sets it
  */

@@ -172,7 +172,10 @@ final class CompactionPlanner {
 
   /** Continues the scan. Returns true if it has ended or filled {@link #pending}. */
   private boolean scanSome() throws InterruptedException {
-    SparseBlockScan scan = scanning == null ? new SparseBlockScan(cursor, PIECES_MAX, SparseBlock::isWorthRewriting) : scanning;
+    SparseBlockScan scan =
+        scanning == null
+            ? new SparseBlockScan(cursor, PIECES_MAX, SparseBlock::isWorthRewriting)
+            : scanning;
     scanning = scan;
     // A scan that follows only a start or new files rarely finds anything.
     int limit = extents.partialFrees() == handledFrees ? 1 : PAGES;

@@ -24,8 +24,8 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Copies extents into new blocks on the primary, as {@link MergePlanner}, {@link CompactionPlanner}
- * and {@link PackPlanner} choose. The planners take turns on one thread, so they never copy the same
- * bytes concurrently, and one new block is in memory at a time.
+ * and {@link PackPlanner} choose. The planners take turns on one thread, so they never copy the
+ * same bytes concurrently, and one new block is in memory at a time.
  *
  * <p>It keeps no durable state. The new block is durable before a command is proposed, and the
  * command moves only extents that still refer to the copied bytes, so concurrent writes, retries

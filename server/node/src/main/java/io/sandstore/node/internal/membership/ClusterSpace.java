@@ -24,9 +24,9 @@ import java.util.stream.LongStream;
 
 /**
  * Computes how much file data the cluster can store with all its replicas. If every member holds
- * every block or the membership is fixed, the node with the least space sets the limit. A larger cluster can fill
- * all its active nodes. Nodes that share a file system divide it. Nodes that do not respond are
- * left out. Thread-safe.
+ * every block or the membership is fixed, the node with the least space sets the limit. A larger
+ * cluster can fill all its active nodes. Nodes that share a file system divide it. Nodes that do
+ * not respond are left out. Thread-safe.
  */
 public final class ClusterSpace {
 
