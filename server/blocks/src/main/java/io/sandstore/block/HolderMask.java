@@ -13,7 +13,12 @@ public final class HolderMask implements Whereabouts {
   private final boolean movesBlocks;
 
   public HolderMask() {
-    this(Placement.DEFAULT, true);
+    this(Placement.REPLICAS_MAX);
+  }
+
+  /** Creates the masks of blocks on disk with one to three replicas. */
+  public HolderMask(int replicas) {
+    this(new Placement(replicas, false), true);
   }
 
   HolderMask(Placement placement, boolean movesBlocks) {

@@ -79,7 +79,7 @@ final class BlockCluster {
               "1000000"));
 
   /** The state at the end of the log. */
-  final Namespace committed = namespace(ignoring(BlockSink.class), new HolderMask());
+  final Namespace committed;
 
   Duration moveDelay = Duration.ZERO;
   Duration repairDelay = Duration.ZERO;
@@ -94,6 +94,13 @@ final class BlockCluster {
   /** Starts three voters. */
   BlockCluster(String profile, String... zones) {
     this.profile = profile;
+    int replicas =
+        Profile.named(profile).parts().stream()
+            .filter(part -> part.key().equals("replicas"))
+            .mapToInt(part -> Integer.parseInt(part.value()))
+            .findAny()
+            .orElse(3);
+    committed = namespace(ignoring(BlockSink.class), new HolderMask(replicas));
     IntStream.range(0, 3).forEach(i -> add(zones.length == 0 ? "" : zones[i]));
     inode =
         commit(

@@ -17,6 +17,7 @@ import io.sandstore.replication.Catalog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -40,8 +41,12 @@ class PackingTest {
   }
 
   private void run(String profile, Action action) throws Exception {
-    cluster =
-        new CalmCluster(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_GRACE_S", "120"));
+    Map<String, String> settings =
+        new HashMap<>(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_GRACE_S", "120"));
+    if (profile.equals("flash")) {
+      settings.put("SANDSTORE_BLOCK_SEGMENT_MB", "8");
+    }
+    cluster = new CalmCluster(settings);
     cluster.run(
         test -> {
           host = test;
