@@ -110,8 +110,8 @@ sealed interface XattrRow extends Comparable<XattrRow> {
       }
     }
 
-    private static String line(String label, ByteBuffer bytes) {
-      return label + Base64.getEncoder().encodeToString(bytes.array()) + '\n';
+    private static String line(String label, byte[] bytes) {
+      return label + Base64.getEncoder().encodeToString(bytes) + '\n';
     }
 
     @Override
@@ -121,11 +121,12 @@ sealed interface XattrRow extends Comparable<XattrRow> {
 
     @Override
     public ByteString value() {
-      String md5 = line(MD5_LABEL, ByteBuffer.allocate(MD5_BYTES).putLong(md5High).putLong(md5Low));
+      String md5 =
+          line(MD5_LABEL, ByteBuffer.allocate(MD5_BYTES).putLong(md5High).putLong(md5Low).array());
       return ByteString.copyFromUtf8(
           checksum == Checksum.NONE
               ? md5
-              : md5 + line(checksum.label, ByteBuffer.allocate(Integer.BYTES).putInt(crc)));
+              : md5 + line(checksum.label, ByteBuffer.allocate(Integer.BYTES).putInt(crc).array()));
     }
 
     @Override
