@@ -15,11 +15,30 @@ broken() { # POD REASON
   exit 1
 }
 
+# A pod that never became Ready with the new profile may have failed before it changed its data.
+require_nothing_converted() {
+  local pod new_profile
+  see_conversion
+  [ -n "$set_converts" ] || return 0
+  ask new_profile get configmap "$set_config" -o 'jsonpath={.data.SANDSTORE_PROFILE}'
+  # shellcheck disable=SC2154 # ask has set it
+  [ "$new_profile" = "$set_converts" ] || return 0
+  see_pods
+  for pod in $(all_pods); do
+    look "$pod"
+    if [ "$pod_revision" = "$set_update" ] && pod_is_ready; then
+      die "$pod has converted its data to profile '$set_converts', which cannot be undone" \
+        "finish the change: make k8s-update PROFILE=$set_converts"
+    fi
+  done
+}
+
 require_context
 lock k8s-rollback
 require_running
 require_spare_node
 see_settled_set
+require_nothing_converted
 if [ "$set_current" != "$set_update" ]; then
   # Half-way: all of the template that most pods have, not only its image.
   ask number get controllerrevision "$set_current" -o 'jsonpath={.revision}'
@@ -40,5 +59,6 @@ see_set
 update_gateway "$set_image"
 update_renewal "$set_image"
 change annotate statefulset sandstore sandstore.io/previous-image- sandstore.io/previous-config- >"$scratch/annotated"
+[ -z "$set_converts" ] || change annotate statefulset sandstore sandstore.io/converts-to- >"$scratch/annotated"
 say "all pods run $set_image"
 state='rolled-back'

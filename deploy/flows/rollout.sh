@@ -19,6 +19,9 @@ see_set() {
   [ "${set_replicas:-0}" -le "$node_count" ] || node_count=$set_replicas
 }
 
+# Sets set_converts to the profile that an unfinished update converts the nodes to.
+see_conversion() { ask set_converts get statefulset sandstore -o 'jsonpath={.metadata.annotations.sandstore\.io/converts-to}'; }
+
 # recall NAME: sets recalled to what the deploy chose for it.
 recall() {
   local pattern=" $1=([^ ]*)"

@@ -6,6 +6,7 @@ source "$flows/cluster.sh"
 source "$flows/environment.sh"
 source "$flows/config.sh"
 source "$flows/explain.sh"
+pod_timeout_given=${POD_TIMEOUT:-}
 source "$flows/rollout.sh"
 source "$flows/gateway.sh"
 names_its_end=yes
@@ -13,6 +14,7 @@ names_its_end=yes
 # why_fixed KEY: why it cannot change while the cluster runs; nothing if it can. A profile's settings can: they are no
 # part of what data remembers (docs/concepts/profiles.md).
 why_fixed() {
+  case $changes_profile-${1#SANDSTORE_} in yes-PROFILE_PARTS | yes-METADATA_MB) return 0 ;; esac
   case ${1#SANDSTORE_} in
   PROFILE_PARTS) say "the data was written by these components" ;;
   DATA_DIR) say "the data is stored there" ;;
@@ -113,6 +115,50 @@ require_primary() {
     "if this computer cannot reach that address, set ENDPOINT=host:port; see also: make k8s-status"
 }
 
+# Sets changes_profile if this run starts a change of the profile, and converts if it starts or continues one.
+find_profile_change() {
+  local running
+  changes_profile='' converts=''
+  ask running get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
+  if [ "$running" != "$profile" ]; then
+    # The nodes decide whether they can convert; only metadata in RocksDB can be a target.
+    [ "$(rocksdb_mb)" != 0 ] || die "the cluster runs profile '$running', not '$profile': their data is incompatible" \
+      "update the running profile: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE $set_choices (deletes all data)"
+    changes_profile=yes
+  fi
+  see_conversion
+  [ -n "$changes_profile$set_converts" ] || return 0
+  converts=yes
+  POD_TIMEOUT=${pod_timeout_given:-1800} # A node converts its metadata before it is Ready.
+}
+
+# A pod that is not converted yet may be unable to catch up. It is safe to go on: each replacement checks the others.
+require_steady_unless_converting() {
+  if [ -z "$set_converts" ] || [ -n "$changes_profile" ]; then require_all_steady "$1"; fi
+}
+
+# The nodes check their release and disk space, and record the profile that they may convert to.
+allow_conversion() {
+  step "preparing the nodes for profile $profile"
+  bin/sandstore profile change "$PROFILE" --no-wait --memory-added --target "$target" 2>"$scratch/words" ||
+    die "the cluster cannot change to profile '$profile'" "$(cat "$scratch/words")" "no pod was replaced"
+}
+
+# Under the hold, and before the configuration: a pod with the new profile must have the memory for RocksDB.
+begin_conversion() {
+  local resources=/spec/template/spec/containers/0/resources
+  change annotate statefulset sandstore --overwrite "sandstore.io/converts-to=$profile" >"$scratch/annotated"
+  change patch statefulset sandstore --type=json -p "[
+    {\"op\":\"replace\",\"path\":\"$resources/requests/memory\",\"value\":\"${pod_mb}Mi\"},
+    {\"op\":\"replace\",\"path\":\"$resources/limits/memory\",\"value\":\"${pod_mb}Mi\"}]"
+}
+
+# Converted data cannot go back, so nothing is left for a rollback.
+end_conversion() {
+  change annotate statefulset sandstore sandstore.io/previous-image- sandstore.io/previous-config- sandstore.io/converts-to- >"$scratch/annotated"
+  say "all nodes run profile $profile; block files move into segments in the background"
+}
+
 require_profile
 require_registry k8s-update
 require_docker
@@ -120,16 +166,13 @@ read_profile
 require_context
 lock k8s-update
 require_running
-ask running get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
-# shellcheck disable=SC2154 # ask has set it
-[ "$running" = "$profile" ] || die "the cluster runs profile '$running', not '$profile': their data is incompatible" \
-  "update the running profile: make k8s-update PROFILE=$running" "or replace it: make k8s-deploy PROFILE=$PROFILE $set_choices (deletes all data)"
+find_profile_change
 require_certificates
 recall_environment
 require_spare_node
 require_same_manifests
 compare_configuration
-require_all_steady 20
+require_steady_unless_converting 20
 find_endpoint
 fetch_client
 require_primary
@@ -142,13 +185,14 @@ new=$(cat "$scratch/image")
 doing="checking the cluster again"
 still_locked
 require_running
-require_all_steady "$POD_TIMEOUT"
+require_steady_unless_converting "$POD_TIMEOUT"
 see_settled_set
 # After a rollback that was interrupted the StatefulSet is right, and pods are not.
 see_pods
 choose_next
 if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set_update" ] && [ -z "$next" ]; then
   partition 0
+  [ -z "$converts" ] || end_conversion
   update_gateway "$new"
   update_renewal "$new"
   say "the pods already run this image and configuration: nothing to do"
@@ -156,6 +200,7 @@ if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set
   exit 0
 fi
 
+[ -z "$changes_profile" ] || allow_conversion
 step "rolling out $new"
 if [ -n "$differs" ]; then
   say "$differs"
@@ -168,10 +213,12 @@ if [ "$set_current" = "$set_update" ] && [ "$new $new_config" != "$set_image $se
   change annotate statefulset sandstore --overwrite "sandstore.io/previous-image=$set_image" \
     "sandstore.io/previous-config=$set_config" >"$scratch/annotated"
 fi
+[ -z "$changes_profile" ] || begin_conversion
 set_template "$new" "$new_config"
 roll_out
 see_set
 [ "$set_image" = "$new" ] || die "the image was changed to $set_image during the update"
+[ -z "$converts" ] || end_conversion
 remove_old_configuration
 update_gateway "$new"
 update_renewal "$new"

@@ -3,7 +3,8 @@ image: ""
 # Names of docker-registry Secrets in the namespace.
 imagePullSecrets: []
 
-# The profile that the image was built for. It cannot change later.
+# The profile that the image was built for. An upgrade can change raft or flash to large, and nothing else: see
+# docs/operations/scaling.md.
 profile: raft
 # Node settings, such as SANDSTORE_LOG_LEVEL: DEBUG. See docs/reference/configuration.md.
 settings: {}

@@ -109,6 +109,23 @@ topologySpreadConstraints:
 {{- end }}
 {{- end }}
 
+{{/* The profile in the deployed StatefulSet; empty if there is none. */}}
+{{- define "sandstore.deployedProfile" -}}
+{{- $fixed := dig "metadata" "annotations" "sandstore.io/fixed" "" (lookup "apps/v1" "StatefulSet" .Release.Namespace "sandstore") }}
+{{- regexFind "^profile=[^ ]*" $fixed | trimPrefix "profile=" }}
+{{- end }}
+
+{{/* Not empty if this upgrade changes to a profile with metadata in RocksDB. The nodes decide whether they can. */}}
+{{- define "sandstore.changesProfile" -}}
+{{- $deployed := include "sandstore.deployedProfile" . }}
+{{- if and $deployed (ne $deployed .Values.profile) (include "sandstore.sizes" . | fromYaml).metadataMb }}true{{ end }}
+{{- end }}
+
+{{/* The profile at installation. Old and new pods share the ConfigMap, so a later one is in the pod template. */}}
+{{- define "sandstore.firstProfile" -}}
+{{- dig "data" "SANDSTORE_PROFILE" .Values.profile (lookup "v1" "ConfigMap" .Release.Namespace "sandstore-config-helm") }}
+{{- end }}
+
 {{/* The values that cannot change after the installation. */}}
 {{- define "sandstore.fixed" -}}
 {{- $sizes := include "sandstore.sizes" . | fromYaml -}}

@@ -105,6 +105,9 @@
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace "sandstore" }}
   {{- $fixed := include "sandstore.fixed" $ }}
   {{- $deployed := dig "metadata" "annotations" "sandstore.io/fixed" "" . }}
+  {{- if include "sandstore.changesProfile" $ }}
+    {{- $deployed = regexReplaceAll "^profile=[^ ]*" $deployed (print "profile=" $.Values.profile) }}
+  {{- end }}
   {{- if and $deployed (ne $deployed $fixed) }}
     {{- fail (printf "the stored data depends on values that an upgrade cannot change. Deployed: %s. Requested: %s" $deployed $fixed) }}
   {{- end }}

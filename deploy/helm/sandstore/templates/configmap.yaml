@@ -5,7 +5,7 @@ metadata:
   name: sandstore-config-helm
   labels: { {{ include "sandstore.labels" $ }} }
 data:
-  SANDSTORE_PROFILE: {{ quote .Values.profile }}
+  SANDSTORE_PROFILE: {{ include "sandstore.firstProfile" . | quote }}
   SANDSTORE_DATA_DIR: /data/sandstore
   SANDSTORE_CERTS: /certs
   SANDSTORE_DISCOVERY: dns

@@ -83,6 +83,9 @@ spec:
             - {name: SANDSTORE_KEY_FILE, value: /key/key.pem}
             - {name: SANDSTORE_HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: SANDSTORE_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
+            {{- if ne .Values.profile (include "sandstore.firstProfile" .) }}
+            - {name: SANDSTORE_PROFILE, value: {{ quote .Values.profile }}}
+            {{- end }}
             {{- if $https }}
             - {name: SANDSTORE_HTTP_CERT, value: /https}
             {{- end }}

@@ -1,5 +1,6 @@
 {{- /*
-Two hooks. sandstore-drain removes the nodes beyond replicas before their pods stop; sandstore-scale waits for new ones.
+Three hooks. sandstore-drain removes the nodes beyond replicas before their pods stop; sandstore-scale waits for new ones;
+sandstore-convert prepares the nodes for another profile.
 A rollback runs the hooks of the revision that it returns to, so every revision has the first.
 */}}
 {{- if not (include "sandstore.fixedSize" .) }}
@@ -16,6 +17,9 @@ A rollback runs the hooks of the revision that it returns to, so every revision 
 {{- end }}
 {{- if $unfinished }}
 {{- $_ := set $hooks "drain" "pre-upgrade,pre-rollback" }}
+{{- end }}
+{{- if include "sandstore.changesProfile" . }}
+{{- $_ := set $hooks "convert" "pre-upgrade" }}
 {{- end }}
 {{- range $name, $events := $hooks }}
 ---
@@ -43,14 +47,22 @@ spec:
         - name: scale
           image: {{ quote $.Values.image }}
           args:
+            {{- if eq $name "convert" }}
+            - profile
+            - change
+            - {{ quote $.Values.profile }}
+            - --no-wait
+            - --memory-added
+            {{- else }}
             - node
             - scale
             - {{ quote $wanted }}
+            {{- end }}
             - --target={{ include "sandstore.addresses" $ }}
             - --timeout=90
             {{- if eq $name "drain" }}
             - --shrink-only
-            {{- else if $.Values.voters }}
+            {{- else if and (eq $name "scale") $.Values.voters }}
             - --voters={{ $.Values.voters }}
             {{- end }}
           env:

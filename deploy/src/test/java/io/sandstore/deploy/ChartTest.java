@@ -16,6 +16,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,13 +38,17 @@ class ChartTest {
   @TempDir Path directory;
 
   private static Shell.Result template(String values) throws Exception {
+    return template(CHART, values);
+  }
+
+  private static Shell.Result template(String chart, String values) throws Exception {
     List<String> command =
         new ArrayList<>(
             List.of(
                 "helm",
                 "template",
                 "sandstore",
-                CHART,
+                chart,
                 "--skip-tests",
                 "--set=image=" + StandIns.image(1)));
     for (String value : values.split(" ", -1)) {
@@ -183,6 +188,54 @@ class ChartTest {
       })
   void invalidValueIsRejectedByName(String values, String message) throws Exception {
     template(values).fails(message);
+  }
+
+  /** Renders an upgrade from a copy of the chart whose lookups find a release of that profile. */
+  private Shell.Result upgrade(String installed, String deployed, String values) throws Exception {
+    Map<String, String> found =
+        Map.of(
+            "StatefulSet",
+            """
+            {"metadata": {"annotations": {"sandstore.io/nodes": "3", "sandstore.io/fixed":
+              "profile=%s environment=laptop claimGb=20 storageClass=sandstore-local-ssd tls.mode=generate"}},
+             "spec": {"replicas": 3}, "status": {"currentRevision": "a", "updateRevision": "a"}}
+            """
+                .formatted(deployed),
+            "ConfigMap",
+            "{\"data\": {\"SANDSTORE_PROFILE\": \"%s\"}}".formatted(installed));
+    Path chart = ManifestsTest.ROOT.resolve(CHART);
+    Path copy = directory.resolve("chart");
+    try (Stream<Path> files = Files.walk(chart)) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        String text = Files.readString(file);
+        for (Map.Entry<String, String> object : found.entrySet()) {
+          text =
+              text.replaceAll(
+                  "lookup \"\\S+\" \"%s\" \\S+ \"sandstore(-config-helm)?\""
+                      .formatted(object.getKey()),
+                  "fromJson `" + object.getValue() + "`");
+        }
+        Path target = copy.resolve(chart.relativize(file));
+        Files.createDirectories(target.getParent());
+        Files.writeString(target, text);
+      }
+    }
+    return template(copy.toString(), values);
+  }
+
+  @Test
+  void upgradeToLargePreparesTheNodesAndChangesOnlyNewPods() throws Exception {
+    String change = upgrade("raft", "raft", "profile=large").succeeds().output();
+    assertThat(change)
+        .containsIgnoringWhitespaces("- profile - change - \"large\" - --no-wait - --memory-added")
+        .contains("name: sandstore-convert", "SANDSTORE_PROFILE: \"raft\"", "memory: 832Mi")
+        .contains("{name: SANDSTORE_PROFILE, value: \"large\"}");
+    assertThat(upgrade("raft", "large", "profile=large").succeeds().output())
+        .contains("{name: SANDSTORE_PROFILE, value: \"large\"}")
+        .doesNotContain("name: sandstore-convert");
+    upgrade("raft", "large", "profile=raft").fails("an upgrade cannot change");
+    upgrade("raft", "raft", "profile=flash").fails("an upgrade cannot change");
+    upgrade("raft", "raft", "profile=large claimGb=30").fails("an upgrade cannot change");
   }
 
   @Test

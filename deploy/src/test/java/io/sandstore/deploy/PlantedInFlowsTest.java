@@ -126,7 +126,7 @@ class PlantedInFlowsTest {
         2,
         "aNodeThatLeavesDuringTheBuildIsNoticedBeforeAnythingIsReplaced",
         "all pods run",
-        edit("update", "require_all_steady \"$POD_TIMEOUT\"\n", ""),
+        edit("update", "require_steady_unless_converting \"$POD_TIMEOUT\"\n", ""),
         edit(
             "rollout",
             "  if ! pod_is_dead; then\n    # shellcheck",
@@ -168,8 +168,8 @@ class PlantedInFlowsTest {
         "halted half-way",
         edit(
             "update",
-            "require_all_steady 20\n",
-            "require_all_steady 20\nsee_set\n[ \"$set_current\" = \"$set_update\" ] || die \"an earlier rollout is halted half-way\" \"run: make k8s-rollback\"\n")),
+            "require_steady_unless_converting 20\n",
+            "require_steady_unless_converting 20\nsee_set\n[ \"$set_current\" = \"$set_update\" ] || die \"an earlier rollout is halted half-way\" \"run: make k8s-rollback\"\n")),
     ROLLBACK_DELETES_WITHOUT_A_LOOK_AT_THE_OTHERS(
         3,
         "rollbackReplacesNoPodWhileAnotherIsMissing",

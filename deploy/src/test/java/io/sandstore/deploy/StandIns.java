@@ -402,7 +402,7 @@ final class StandIns implements AutoCloseable {
 
   private Answer sandstore(Path directory, List<String> arguments) {
     String verb = arguments.getFirst();
-    if (verb.equals("profile")) {
+    if (verb.equals("profile") && !arguments.contains("change")) {
       return profile(directory, arguments);
     }
     if (verb.equals("certs")) {

@@ -80,6 +80,24 @@ public final class ClusterMembers {
         request(ChangeMembers.Action.SET_VOTERS, List.of()).setVoters(voters).build());
   }
 
+  /**
+   * Allows the members to convert their data to another profile. Each does so when it restarts with
+   * that profile, which it may once {@code NodeStatus.conversion} names it. This cannot be undone.
+   * Fails with EINVAL if there is no such conversion, and with ENOSPC if a node lacks memory or
+   * disk space for it.
+   *
+   * @param parts the profile's components, as in {@code SANDSTORE_PROFILE_PARTS}
+   * @param memoryAdded skips the check of memory, for nodes whose limit rises with the restart
+   */
+  public void changeProfile(String name, String parts, boolean memoryAdded) throws IOException {
+    admin.changeMembers(
+        request(ChangeMembers.Action.CHANGE_PROFILE, List.of())
+            .setProfile(name)
+            .setProfileParts(parts)
+            .setMemoryAdded(memoryAdded)
+            .build());
+  }
+
   private static ChangeMembers.Builder request(ChangeMembers.Action action, List<String> names) {
     return ChangeMembers.newBuilder().setAction(action).addAllNames(names);
   }

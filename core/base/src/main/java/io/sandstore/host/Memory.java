@@ -22,6 +22,11 @@ public interface Memory {
     return Long.MAX_VALUE;
   }
 
+  /** Returns the memory of the machine or container beyond the largest size of the heap. */
+  default long spareBytes() {
+    return Long.MAX_VALUE;
+  }
+
   /**
    * So many bytes of zeros that are not part of the state, and go with the last who uses them.
    *

@@ -119,6 +119,11 @@ public interface BlockPlane extends Closeable {
     return 0;
   }
 
+  /** Returns the number of local blocks that are still in the format of the previous profile. */
+  default long blocksToConvert() {
+    return 0;
+  }
+
   /** Returns an id that is equal on members that share their capacity; empty if unknown. */
   default String diskId() {
     return "";

@@ -98,6 +98,15 @@ public interface CommandLog extends Closeable {
    */
   void join(String name, long id, Deadline deadline) throws IOException, InterruptedException;
 
+  /**
+   * Ensures that neither this member nor one that it brings up to date replays the log from its
+   * first entry. Does not wait: call it until it returns true, which means that a durable snapshot
+   * covers {@code index}.
+   */
+  default boolean requireSnapshot(long index) {
+    return false;
+  }
+
   /** Returns the means to resize the cluster; empty if its membership is fixed. */
   default Optional<MemberControl> memberControl() {
     return Optional.empty();

@@ -29,6 +29,9 @@ public enum Format {
   /** Version 8 of the namespace encoding: version 6 with the tables of saved rows. */
   NAMESPACE_ON_DISK_V8(11),
 
+  /** Version 2 of the identity file: that of a node which has changed its profile. */
+  IDENTITY_V2(11),
+
   /** {@code Batch.elapsed_ms}. A replica that ignores it computes different times. */
   ELAPSED_TIME(1),
 

@@ -64,6 +64,11 @@ public interface StateMachine {
     return false;
   }
 
+  /** Returns true if the last snapshot was converted on loading, so that a new one is due now. */
+  default boolean wantsSnapshot() {
+    return false;
+  }
+
   /** Copies a local snapshot, together with the files that it refers to. Thread-safe. */
   default void export(InputStream snapshot, OutputStream out) throws IOException {
     snapshot.transferTo(out);

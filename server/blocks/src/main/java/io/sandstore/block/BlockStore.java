@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +43,14 @@ public interface BlockStore extends BlockSink {
 
   /** Sets what a store may call before it rejects a block for lack of space. */
   default void whenFull(Reclaimer reclaimer) {}
+
+  /** Sets the receiver of blocks that the store's own background work finds corrupt. */
+  default void whenCorrupt(LongConsumer repair) {}
+
+  /** Returns the number of blocks that are still in the format of the previous profile. */
+  default long unconverted() {
+    return 0;
+  }
 
   /** Blocks that are here. */
   long count();

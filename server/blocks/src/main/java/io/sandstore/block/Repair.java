@@ -91,6 +91,7 @@ public final class Repair {
     local.host.telemetry().queue("damaged blocks", damaged::size);
     local.host.telemetry().queue("released blocks", released::size);
     store.whenFull(released::deleteOldest);
+    store.whenCorrupt(damaged::offer);
     store.listen(
         released::add,
         () -> {

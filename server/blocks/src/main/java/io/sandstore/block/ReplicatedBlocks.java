@@ -326,6 +326,11 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
+  public long blocksToConvert() {
+    return store.unconverted();
+  }
+
+  @Override
   public String diskId() {
     return disk.map(Disk::id).orElse("");
   }

@@ -214,6 +214,34 @@ public final class SegmentBlockStore extends DiskBlockStore {
     }
   }
 
+  /**
+   * Stores blocks of another store with one fsync. An intact block that is here already stays,
+   * since it is the newer one; it is durable too when this returns.
+   *
+   * @throws NoRoomException if there is no space for all of them
+   */
+  void adopt(List<Adopted> blocks) throws IOException {
+    writing.lock();
+    try {
+      List<Put> puts = new ArrayList<>();
+      for (Adopted block : blocks) {
+        if (!isWhole(block.id)) {
+          puts.add(new Put(space, block.id, block.data, block.sums));
+        }
+      }
+      write(puts);
+      writer.force();
+      for (Put put : puts) {
+        put.requireDone();
+      }
+    } finally {
+      writing.unlock();
+    }
+  }
+
+  /** A block with the checksums that it was first stored with. */
+  record Adopted(long id, ByteBuffer data, ChunkSums sums) {}
+
   /** What a start found was made durable then. */
   @Override
   public void makeDurable(long id) throws IOException {

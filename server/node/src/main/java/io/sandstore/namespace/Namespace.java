@@ -118,6 +118,12 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   /** The part of {@link #heapBytes} that sessions and their outcomes take. */
   private volatile long sessionBytes;
 
+  /** The log starts at a feature level that metadata on disk cannot replay. */
+  private volatile boolean lacksSnapshot;
+
+  /** The state came from a snapshot of the heap engine, and has none of its own yet. */
+  private volatile boolean imported;
+
   /**
    * Creates the namespace of a cluster that predates feature levels. Snapshots load on one thread.
    *
@@ -155,14 +161,13 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
       FeatureLevel founded,
       Optional<Executor> other,
       Optional<SortedStore> store) {
-    if (store.isPresent() && !Format.NAMESPACE_ON_DISK.isAllowedAt(founded.number())) {
-      throw new IllegalArgumentException(
-          "metadata on disk is not available at feature level " + founded.number());
-    }
+    this.lacksSnapshot =
+        store.isPresent() && !Format.NAMESPACE_ON_DISK.isAllowedAt(founded.number());
+    FeatureLevel initial = lacksSnapshot ? FeatureLevel.RELEASE_0_3 : founded;
     this.disk = store.map(DiskTables::new);
     this.state =
         new NamespaceState(
-            disk.map(on -> on.tables).orElseGet(Tables::onHeap), whereabouts, known, founded);
+            disk.map(on -> on.tables).orElseGet(Tables::onHeap), whereabouts, known, initial);
     this.sink = sink;
     this.other = other;
     this.commands = new CommandExecutor(state, sink);
@@ -196,6 +201,11 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   /** Responses do not wait for the files of inline blocks, which the log has made durable. */
   @Override
   public void apply(long index, Batch batch, Consumer<List<Outcome>> onApplied) {
+    if (lacksSnapshot) {
+      throw new IllegalStateException(
+          "metadata on disk cannot replay a log that starts below feature level 10: empty the"
+              + " data directory, so that this node joins from a snapshot");
+    }
     commands.requireKnown(index, batch);
     List<Outcome> outcomes = new ArrayList<>(batch.getCommandsCount());
     List<Long> garbage;
@@ -351,6 +361,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   public Frozen freeze() {
     lock.writeLock().lock();
     try {
+      imported = false;
       NamespaceSnapshot onHeap = new NamespaceSnapshot(state, lock, sink, this::measure);
       return disk.isEmpty()
           ? onHeap
@@ -371,7 +382,8 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     lock.writeLock().lock();
     try {
       if (disk.isPresent()) {
-        DiskSnapshot.load(state, disk.get(), snapshot);
+        imported = DiskSnapshot.load(state, disk.get(), snapshot);
+        lacksSnapshot = false;
       } else {
         new SnapshotLoader(state, other).load(snapshot);
       }
@@ -383,6 +395,11 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     }
     lockWaits.allEnded();
     sink.restored();
+  }
+
+  @Override
+  public boolean wantsSnapshot() {
+    return imported;
   }
 
   @Override

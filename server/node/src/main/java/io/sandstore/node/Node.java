@@ -17,6 +17,7 @@ import io.sandstore.node.internal.extent.ExtentRewriter;
 import io.sandstore.node.internal.extent.ExtentView;
 import io.sandstore.node.internal.lease.Leases;
 import io.sandstore.node.internal.maintenance.BlockHolds;
+import io.sandstore.node.internal.maintenance.HeapMemberPoll;
 import io.sandstore.node.internal.maintenance.Housekeeping;
 import io.sandstore.node.internal.maintenance.LevelRaise;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
@@ -202,7 +203,8 @@ public final class Node implements Closeable {
     return Hello.newBuilder()
         .setFrom(config.name())
         .setClusterId(founding.identity().getClusterId())
-        .setProfile(profile.id())
+        .setProfile(founding.identity().getProfile())
+        .setTargetProfile(founding.identity().getTargetProfile())
         .setMemberId(founding.identity().getMemberId())
         .setAddress(founding.description().getAddress())
         .build();
@@ -231,6 +233,8 @@ public final class Node implements Closeable {
     CacheUses uses = new CacheUses(clock());
     Leases leases = new Leases(host, commands, namespace, LEASES_FROM);
     Budget budget = new Budget(config.name(), host.memory(), peers, namespace, blocks);
+    HeapMemberPoll heapPoll =
+        new HeapMemberPoll(clock(), commands, peers, budget.heapMembers(), status::ofOthers);
     UpgradeOutlook outlook = new UpgradeOutlook(clock(), build.grace());
     Router router =
         new Router(
@@ -284,7 +288,7 @@ public final class Node implements Closeable {
     FileRequests files =
         new FileRequests(
             clock(), config.squash(), router, namespace, blocks, evictor, writeBack, space.get());
-    jobs = List.of(rewriter, evictor, chores);
+    jobs = List.of(heapPoll, rewriter, evictor, chores);
     state.publish(
         new Parts(
             commands, namespace, blocks, router, files, members, level, evictor, chores, rewriter));
@@ -304,6 +308,9 @@ public final class Node implements Closeable {
     }
     commands.start();
     blocks.start();
+    if (namespace.isOnDisk()) {
+      host.threads().start("heap members", heapPoll::run);
+    }
     host.threads().start("chores", chores::run);
     host.threads().start("evict", evictor::run);
     host.threads().start("merge", rewriter::run);

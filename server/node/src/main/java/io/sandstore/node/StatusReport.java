@@ -19,6 +19,7 @@ import io.sandstore.replication.BlockUsage;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Configuration;
+import io.sandstore.wire.ConversionStatus;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Identity;
 import io.sandstore.wire.Member;
@@ -83,6 +84,10 @@ public final class StatusReport {
             .setRole("JOINING")
             .setWarning(host.network().warning())
             .addAllDoors(doors.now());
+    status
+        .getConversionBuilder()
+        .setTargetProfile(identity.getTargetProfile())
+        .setSpareMemoryBytes(host.memory().spareBytes());
     Telemetry.Rates rates = host.telemetry().rates();
     status
         .setOperationsPerSecond(rates.operationsPerSecond())
@@ -104,6 +109,7 @@ public final class StatusReport {
     List<String> notReady = notReady(parts, health);
     parts.log().describe(status);
     describeMembers(parts, status);
+    describeConversion(parts, status.getConversionBuilder());
     return status
         .setBlocks(health.blocks())
         .setFeatureLevel(parts.namespace().level().number())
@@ -124,6 +130,17 @@ public final class StatusReport {
         .setCacheEvicted(parts.evictor().evicted())
         .setCacheBytes(parts.evictor().bytes())
         .build();
+  }
+
+  /** Must follow the log's description: the sizes have to include its applied index. */
+  private void describeConversion(Parts parts, ConversionStatus.Builder conversion) {
+    conversion.setBlockFiles(parts.blocks().blocksToConvert());
+    if (!parts.namespace().isOnDisk()) {
+      conversion
+          .setStateBytes(parts.namespace().bytes())
+          .setSessionBytes(parts.namespace().sessionBytes())
+          .setStateBytesMax(host.memory().stateBytesMax());
+    }
   }
 
   private void describeMembers(Parts parts, NodeStatus.Builder status) {

@@ -77,7 +77,7 @@ class EnginesTest {
     disk.close();
   }
 
-  private static void assertSame(Namespace heap, Namespace disk) {
+  static void assertSame(Namespace heap, Namespace disk) {
     assertThat(disk.digest()).isEqualTo(heap.digest());
     assertThat(disk.state.quotas.usage).isEqualTo(heap.state.quotas.usage);
     assertThat(disk.state.tree.directories).isEqualTo(heap.state.tree.directories);

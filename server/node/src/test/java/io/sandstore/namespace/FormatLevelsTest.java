@@ -56,6 +56,8 @@ class FormatLevelsTest {
   /** Every later version, with the format by which its writer checks the level. */
   private static final Map<String, Format> LATER_VERSIONS =
       Map.of(
+          "IdentityFile 2",
+          Format.IDENTITY_V2,
           "DiskSnapshot 6",
           Format.NAMESPACE_ON_DISK,
           "DiskSnapshot 8",
@@ -83,6 +85,7 @@ class FormatLevelsTest {
           Map.entry(Format.DOWNTIME, FeatureLevel.RELEASE_0_3),
           Map.entry(Format.SNAPSHOT_TURNS, FeatureLevel.BASE),
           Map.entry(Format.TRAILING_RESET_MARKER, FeatureLevel.BASE),
+          Map.entry(Format.IDENTITY_V2, FeatureLevel.RELEASE_0_4),
           Map.entry(Format.NAMESPACE_V7, FeatureLevel.RELEASE_0_4),
           Map.entry(Format.NAMESPACE_ON_DISK_V8, FeatureLevel.RELEASE_0_4));
 

@@ -1,5 +1,7 @@
 package io.sandstore.profile;
 
+import io.sandstore.block.BlockStore;
+import io.sandstore.block.ConvertingBlockStore;
 import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.block.SegmentBlockStore;
 import io.sandstore.replication.BlockPlane;
@@ -64,13 +66,14 @@ final class SegmentBlocks extends FileBlocks {
   @Override
   public BlockPlane blocks(Site site, Parts.Copies copies) throws IOException {
     Settings settings = site.settings();
-    return new ReplicatedBlocks(
-        site,
+    SegmentBlockStore segments =
         new SegmentBlockStore(
             site.host(),
             site.disk(),
             settings.bytes(ReplicatedBlocks.RESERVE),
-            settings.bytes(SEGMENT)),
-        replicas());
+            settings.bytes(SEGMENT));
+    BlockStore store =
+        site.identity().getConverted() ? ConvertingBlockStore.over(segments) : segments;
+    return new ReplicatedBlocks(site, store, replicas());
   }
 }

@@ -132,6 +132,9 @@ final class Applier {
 
   private volatile long applied;
 
+  /** Of the last snapshot that this process made durable. */
+  private volatile long snapshotIndex;
+
   /** When the last batch was applied. */
   private volatile long appliedBatchNanos;
 
@@ -283,6 +286,10 @@ final class Applier {
   /** When the last batch was applied here, or this process began; of the monotonic clock. */
   long appliedBatchNanos() {
     return appliedBatchNanos;
+  }
+
+  long snapshotIndex() {
+    return snapshotIndex;
   }
 
   long snapshotsTaken() {
@@ -540,6 +547,7 @@ final class Applier {
     if (postponed && host.clock().nanos() - postponedUntilNanos < 0) {
       return false;
     }
+    snapshotWanted |= machine.wantsSnapshot();
     long bytes = replayed.get();
     snapshotWanted |= bytes / 2 >= snapshotBytes;
     boolean due =
@@ -605,6 +613,7 @@ final class Applier {
       }
       postponed = false;
       snapshotWanted = false;
+      snapshotIndex = meta.getIndex();
       taken.incrementAndGet();
       CompletableFuture<Boolean> durable = nextSnapshot;
       nextSnapshot = new CompletableFuture<>();

@@ -226,7 +226,7 @@ public final class RaftDriver implements CommandLog {
             host, self, transport, snapshots, sizes.chunkBytes(), inbox, core, applier, status);
     this.installer =
         new SnapshotInstaller(
-            host, self, receiver, inbox, core, store, applier, machine, proposals);
+            host, self, receiver, inbox, core, store, applier, machine, proposals, status);
     this.loop =
         new RaftEventLoop(
             host,
@@ -322,6 +322,11 @@ public final class RaftDriver implements CommandLog {
   public void join(String name, long id, Deadline deadline)
       throws IOException, InterruptedException {
     membership.join(name, id, deadline);
+  }
+
+  @Override
+  public boolean requireSnapshot(long index) {
+    return streams.require(index);
   }
 
   @Override

@@ -29,6 +29,13 @@ final class RaftStatus {
   /** A round is due within two election timeouts. A slow disk gets this much longer. */
   private static final Duration SLOW_DISK_GRACE = Duration.ofSeconds(10);
 
+  static final String STRANDED =
+      "this node has its metadata on the heap and cannot read the primary's snapshot: restart it"
+          + " with the primary's profile";
+
+  /** The leader offers its snapshot again several times within this. */
+  private static final Duration STRANDED_FOR = Duration.ofSeconds(10);
+
   private final Host host;
   private final Clock clock;
   private final Duration stallLimit;
@@ -40,6 +47,8 @@ final class RaftStatus {
 
   /** The end of the last round. A hung disk can block the Raft thread indefinitely. */
   private volatile long publishedNanos;
+
+  private volatile long strandedUntilNanos = Long.MIN_VALUE;
 
   RaftStatus(Host host, Timing timing, long self, RaftCore core, Applier applier) {
     this.host = host;
@@ -112,6 +121,15 @@ final class RaftStatus {
     return behind;
   }
 
+  /** Records whether this member had to reject the snapshot that it was just offered. */
+  void setStranded(boolean stranded) {
+    strandedUntilNanos = stranded ? clock.nanos() + STRANDED_FOR.toNanos() : Long.MIN_VALUE;
+  }
+
+  private boolean isStranded() {
+    return clock.nanos() < strandedUntilNanos;
+  }
+
   void countCorruptSnapshot() {
     corruptSnapshots.incrementAndGet();
   }
@@ -134,6 +152,9 @@ final class RaftStatus {
       notReady.add(
           "the log has been stalled for %d s: its disk may be full or unresponsive"
               .formatted(stalled.toSeconds()));
+    }
+    if (isStranded()) {
+      notReady.add(STRANDED);
     }
     return new Standing(
         now.role(),
@@ -159,5 +180,6 @@ final class RaftStatus {
         .setSnapshots(now.snapshots())
         .setSnapshotsDamaged(now.snapshotsDamaged())
         .putAllBehind(now.behind());
+    status.getConversionBuilder().setStranded(isStranded());
   }
 }

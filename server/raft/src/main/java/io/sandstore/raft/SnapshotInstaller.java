@@ -43,6 +43,7 @@ final class SnapshotInstaller {
   private final Applier applier;
   private final StateMachine machine;
   private final ProposalBatcher proposals;
+  private final RaftStatus status;
 
   /** True while a complete snapshot is being prepared for installation. */
   private volatile boolean installing;
@@ -56,7 +57,8 @@ final class SnapshotInstaller {
       LogStore store,
       Applier applier,
       StateMachine machine,
-      ProposalBatcher proposals) {
+      ProposalBatcher proposals,
+      RaftStatus status) {
     this.host = host;
     this.clock = host.clock();
     this.self = self;
@@ -67,6 +69,7 @@ final class SnapshotInstaller {
     this.applier = applier;
     this.machine = machine;
     this.proposals = proposals;
+    this.status = status;
   }
 
   /** Implements {@link RaftDriver#receiveChunk}. */
@@ -77,6 +80,12 @@ final class SnapshotInstaller {
     }
     if (installing) {
       throw RaftInbox.busy("a snapshot is being installed");
+    }
+    // Installing drops the log before the snapshot is read, so this is the last point to refuse.
+    boolean unreadable = chunk.getOnDisk() && !machine.isOnDisk();
+    status.setStranded(unreadable);
+    if (unreadable) {
+      throw new PosixException(Errno.MISMATCH, RaftStatus.STRANDED);
     }
     if (machine.isOnDisk()) {
       receiver.requireSpaceToUnpack(chunk);

@@ -78,6 +78,7 @@ final class SnapshotSender {
             .setTo(to)
             .setTerm(term)
             .setIndex(stored.index())
+            .setOnDisk(onDisk.isPresent())
             .build();
     if (onDisk.isEmpty()) {
       return sendFile(stored.path(), name, header, wanted);

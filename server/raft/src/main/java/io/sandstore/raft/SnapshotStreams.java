@@ -91,6 +91,19 @@ final class SnapshotStreams {
     }
   }
 
+  /** Implements {@link RaftDriver#requireSnapshot}. */
+  boolean require(long index) {
+    if (applier.snapshotIndex() < Math.max(1, index)) {
+      inbox.postTask(
+          _ -> {
+            var _ = applier.snapshotNow();
+          });
+      return false;
+    }
+    inbox.postTask(_ -> core.compactTo(1)); // A new member then gets the snapshot.
+    return true;
+  }
+
   /** Replaces the corrupt local snapshot with a new one and waits until that is durable. */
   void renew(String reason) throws IOException, InterruptedException {
     status.countCorruptSnapshot();

@@ -53,6 +53,9 @@ final class SimCluster {
 
   Build build = Build.THIS;
 
+  /** Changes the profile with which a node starts. */
+  UnaryOperator<Profile> adapt = UnaryOperator.identity();
+
   SimCluster(long seed) {
     this(seed, NAMES, name -> "raft");
   }
@@ -97,7 +100,7 @@ final class SimCluster {
   }
 
   private NodeConfig config(String name) {
-    Profile profile = Profile.named(profiles.apply(name));
+    Profile profile = adapt.apply(Profile.named(profiles.apply(name)));
     return new NodeConfig(
         name,
         name + ":9070",
@@ -187,6 +190,11 @@ final class SimCluster {
       disks.get(name).loseUnforced();
     }
     boot(name);
+  }
+
+  /** Ends a process from one of its own threads, to which this call does not return. */
+  void killFromWithin(String name) {
+    processes.get(name).killSelf();
   }
 
   /** Restarts a node with this much memory for its state. */

@@ -26,6 +26,7 @@ import io.sandstore.cli.internal.file.WorkspaceCommands;
 import io.sandstore.cli.internal.local.ClusterCommand;
 import io.sandstore.cli.internal.local.DemoCommand;
 import io.sandstore.cli.internal.local.FailoverCommand;
+import io.sandstore.cli.internal.local.ProfileChangeCommand;
 import io.sandstore.cli.internal.serve.CsiCommand;
 import io.sandstore.cli.internal.serve.McpCommand;
 import io.sandstore.cli.internal.serve.MountCommand;
@@ -102,9 +103,10 @@ final class Commands {
                   "df", "Show capacity, free space, and file and block counts.", "sandstore df"),
               new Entry(
                   "profile",
-                  "List, check and compare profiles and their guarantees.",
+                  "List, check and compare profiles, or convert a running cluster.",
                   "sandstore profile explain raft ../mine.conf",
-                  "sandstore profile check mine.conf")),
+                  "sandstore profile check mine.conf",
+                  "sandstore profile change large")),
           new Group(
               "Transfer files",
               new Entry(
@@ -418,6 +420,9 @@ final class Commands {
 
   private static void add(CommandLine root, Entry entry) {
     CommandLine line = new CommandLine(make(entry.name));
+    if (line.getCommand() instanceof ProfileCommand) {
+      line.addSubcommand(new ProfileChangeCommand()); // It is in a higher layer.
+    }
     UsageMessageSpec usage = line.getCommandSpec().usageMessage();
     usage.header(entry.summary);
     completeHelp(line);

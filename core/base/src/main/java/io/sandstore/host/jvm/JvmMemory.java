@@ -1,7 +1,9 @@
 package io.sandstore.host.jvm;
 
+import com.sun.management.OperatingSystemMXBean;
 import io.sandstore.host.Memory;
 import java.lang.foreign.Arena;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 
 /**
@@ -23,8 +25,10 @@ final class JvmMemory implements Memory {
   private static final int PAGE_BYTES = 4096;
 
   private final long stateBytesMax;
+  private final long heapBytes;
 
   JvmMemory(long heapBytes) {
+    this.heapBytes = heapBytes;
     this.stateBytesMax =
         Math.clamp(heapBytes - WORKING_BYTES, heapBytes / 4, (long) (STATE_SHARE * heapBytes));
   }
@@ -37,6 +41,13 @@ final class JvmMemory implements Memory {
   @Override
   public long stateBytesMax() {
     return stateBytesMax;
+  }
+
+  @Override
+  public long spareBytes() {
+    return ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system
+        ? Math.max(0, system.getTotalMemorySize() - heapBytes)
+        : Long.MAX_VALUE;
   }
 
   /**

@@ -5,6 +5,7 @@ import io.sandstore.namespace.internal.table.Packed;
 import io.sandstore.replication.Format;
 import io.sandstore.replication.SortedStore;
 import io.sandstore.replication.StateMachine;
+import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -90,20 +91,44 @@ public final class DiskSnapshot implements StateMachine.Frozen {
     onHeap.close();
   }
 
-  /** Replaces the whole state. The caller holds the lock. */
-  public static void load(NamespaceState state, DiskTables disk, InputStream in)
+  /**
+   * Replaces the whole state. The caller holds the lock.
+   *
+   * @return true if the snapshot was one of the heap engine, and was converted
+   */
+  public static boolean load(NamespaceState state, DiskTables disk, InputStream snapshot)
       throws IOException {
+    InputStream in = new BufferedInputStream(snapshot);
+    if (isOfHeap(in)) {
+      in.skipNBytes(Short.BYTES);
+      new HeapImport(state, disk, in).run();
+      return true;
+    }
     Header header = readCheckpoint(disk.store, in);
     disk.checkpoint = header.checkpoint;
     disk.store.open(disk.checkpoint);
     byte[] totals = in.readNBytes(new DataInputStream(in).readInt());
     new SnapshotLoader(state, Optional.empty()).load(in);
     Totals.read(state, disk, header.version, new Packed.In(totals));
+    return false;
+  }
+
+  /** Peeks at the version. Those before feature level 10 are not converted. */
+  private static boolean isOfHeap(InputStream in) throws IOException {
+    in.mark(Short.BYTES);
+    int version = new DataInputStream(in).readShort();
+    in.reset();
+    return version == NamespaceSnapshot.VERSION_TREES || version == NamespaceSnapshot.VERSION;
   }
 
   /** Copies a snapshot, with its checkpoint. */
-  public static void export(SortedStore store, InputStream in, OutputStream out)
+  public static void export(SortedStore store, InputStream snapshot, OutputStream out)
       throws IOException {
+    InputStream in = new BufferedInputStream(snapshot);
+    if (isOfHeap(in)) { // Its conversion is not published yet.
+      in.transferTo(out);
+      return;
+    }
     Header header = readCheckpoint(store, in);
     writeHeader(out, header, true);
     store.export(header.checkpoint, out);

@@ -264,6 +264,21 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     }
   }
 
+  /** Removes and returns the changes of a table that has no stored rows. */
+  List<SortedStore.Row> drain() {
+    if (recent.isEmpty()) {
+      return List.of();
+    }
+    List<SortedStore.Row> rows = freeze().toList();
+    clear();
+    return rows;
+  }
+
+  /** Returns the first byte of this table's keys. */
+  byte prefix() {
+    return (byte) format.table();
+  }
+
   /** Forgets the frozen changes, once the store has them. */
   void dropFrozen() {
     store.clear();

@@ -89,6 +89,19 @@ public final class SnapshotLoader {
 
   /** Replaces the whole state; the caller holds the write lock. */
   public void load(InputStream in) throws IOException {
+    clear();
+    PushbackInputStream stream = new PushbackInputStream(new BufferedInputStream(in, 64 << 10));
+    int first = stream.read();
+    if (first > 0) {
+      stream.unread(first);
+      loadRecords(stream);
+    } else if (first == 0) {
+      loadFrames(stream);
+    }
+    namespace.quotas.recount(namespace.tree.inodes.all().values());
+  }
+
+  void clear() {
     namespace.history.clear();
     namespace.tree.clear();
     namespace.extents.runs.clear();
@@ -103,15 +116,17 @@ public final class SnapshotLoader {
     namespace.copies.clear();
     namespace.quotas.clear();
     namespace.schedules.records.clear();
-    PushbackInputStream stream = new PushbackInputStream(new BufferedInputStream(in, 64 << 10));
-    int first = stream.read();
-    if (first > 0) {
-      stream.unread(first);
-      loadRecords(stream);
-    } else if (first == 0) {
-      loadFrames(stream);
+  }
+
+  /** Loads one frame of records. */
+  void loadRecords(NamespaceFrame frame) throws IOException {
+    for (SnapshotRecord record : Records.of(frame).records()) {
+      accept(record);
     }
-    namespace.quotas.recount(namespace.tree.inodes.all().values());
+  }
+
+  NamespaceHeader header() {
+    return header;
   }
 
   /** Versions 1 and 2. */

@@ -118,6 +118,10 @@ public final class Admission {
       if (budget.shortage(ticket.withOthers()).isPresent() && !namespace.hasAnswered(command)) {
         throw rejection(command, cost, deadline);
       }
+      if (budget.awaitsReports(ticket.withOthers(), caughtUpEpoch)
+          && !namespace.hasAnswered(command)) {
+        throw rejection(command, cost, deadline);
+      }
       fate = Reservations.Fate.UNKNOWN;
       Outcome outcome = proposer.propose(command);
       fate = Reservations.Fate.APPLIED;
@@ -126,6 +130,9 @@ public final class Admission {
       fate = Reservations.Fate.REJECTED;
       throw e;
     } finally {
+      if (fate != Reservations.Fate.REJECTED) {
+        budget.heapMembers().charge(cost);
+      }
       reservations.end(ticket, fate);
     }
   }

@@ -17,12 +17,59 @@ import java.util.Optional;
  * that free. Both kinds may also use the disk's reserve.
  */
 public record Budget(
-    String self, Memory memory, Peers peers, Namespace namespace, BlockPlane blocks) {
+    String self,
+    Memory memory,
+    Peers peers,
+    Namespace namespace,
+    BlockPlane blocks,
+    HeapMembers heapMembers) {
 
   private static final int RESERVE_DIVISOR = 30;
 
+  public Budget(String self, Memory memory, Peers peers, Namespace namespace, BlockPlane blocks) {
+    this(self, memory, peers, namespace, blocks, new HeapMembers());
+  }
+
   /** Returns the reason why a cost does not fit on top of the applied state, or empty. */
   public Optional<String> shortage(Cost cost) {
+    return ownShortage(cost)
+        .or(
+            () ->
+                heapMembers.usages().stream()
+                    .filter(member -> exceeds(member, cost))
+                    .findFirst()
+                    .map(
+                        member ->
+                            "not enough memory on %s: finish the change of the profile, or delete files"
+                                .formatted(member.name())));
+  }
+
+  /** Returns true if only a newer report can show that a cost fits the heap members. */
+  boolean awaitsReports(Cost cost, long epoch) {
+    if (!namespace.isOnDisk()) {
+      return false;
+    }
+    return heapMembers.wereAskedIn(epoch)
+        ? heapMembers.usages().stream()
+            .anyMatch(member -> exceeds(member, cost.plusHeap(heapMembers.unreported(member))))
+        : !peers.withMetadataOnHeap().isEmpty();
+  }
+
+  private static boolean exceeds(HeapMembers.Usage member, Cost cost) {
+    long total = member.bytes() + cost.heapBytes();
+    long counted =
+        switch (cost.kind()) {
+          case GROWS -> total;
+          case ADJUSTS -> withoutReserves(total, 1);
+          case FREES ->
+              Math.min(
+                  withoutReserves(total, 2),
+                  RESERVE_DIVISOR * (member.sessionBytes() + cost.heapBytes()));
+        };
+    return counted >= member.bytesMax();
+  }
+
+  private Optional<String> ownShortage(Cost cost) {
     long total = usedBytes() + cost.heapBytes();
     return switch (cost.kind()) {
       case GROWS -> heapShortage(total).or(() -> diskShortage(cost.diskBytes()));

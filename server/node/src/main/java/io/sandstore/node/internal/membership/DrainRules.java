@@ -42,7 +42,7 @@ public final class DrainRules {
             case REMOVE -> isGone(members, name) ? members : leaving(members, name);
             case REPLACE ->
                 isGone(members, name) ? members : replaced(members, name, request.getReplacement());
-            case SET_VOTERS, ACTION_UNKNOWN, UNRECOGNIZED ->
+            case SET_VOTERS, CHANGE_PROFILE, ACTION_UNKNOWN, UNRECOGNIZED ->
                 throw new PosixException(
                     Errno.EINVAL, "unknown membership action " + request.getActionValue());
           };

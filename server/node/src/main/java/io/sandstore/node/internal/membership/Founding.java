@@ -169,6 +169,8 @@ public final class Founding {
         .setClusterId(now.getClusterId())
         .setFounders(now.getFounders())
         .setFormerCluster(now.getFormerCluster())
+        .setProfile(now.getProfile())
+        .setTargetProfile(now.getTargetProfile())
         .setDescription(description)
         .setKnownLevel(known.number())
         .build();
@@ -230,14 +232,7 @@ public final class Founding {
     changing.lock();
     try {
       String former = belongs() ? identity.getClusterId() : identity.getFormerCluster();
-      identity =
-          IdentityFile.renew(
-              disk,
-              identity.getName(),
-              identity.getProfile(),
-              former,
-              identity.getRelease(),
-              host.random());
+      identity = IdentityFile.renew(disk, identity, former, identity.getRelease(), host.random());
     } finally {
       changing.unlock();
     }
@@ -248,6 +243,35 @@ public final class Founding {
     try {
       save(identity.toBuilder().setClusterId(clusterId).setFounders(founders).build());
       log.info("{} belongs to cluster {}", identity.getName(), clusterId);
+    } finally {
+      changing.unlock();
+    }
+  }
+
+  /** Allows this node's next start to convert its data to a profile. */
+  void allowConversion(String target) throws IOException {
+    changing.lock();
+    try {
+      save(identity.toBuilder().setTargetProfile(target).build());
+      log.info("{} is prepared to restart with profile {}", identity.getName(), target);
+    } finally {
+      changing.unlock();
+    }
+  }
+
+  /** Takes over the founding and target profiles of a cluster that has changed its profile. */
+  private void learnProfiles(ProbeReply settled) throws IOException {
+    String target = settled.getTargetProfile();
+    changing.lock();
+    try {
+      if (!target.isEmpty() && identity.getTargetProfile().isEmpty()) {
+        save(
+            identity.toBuilder()
+                .setProfile(settled.getProfile())
+                .setTargetProfile(target)
+                .setConverted(target.equals(profile.id()))
+                .build());
+      }
     } finally {
       changing.unlock();
     }
@@ -518,6 +542,7 @@ public final class Founding {
         return;
       }
     }
+    learnProfiles(settled);
     become(settled.getClusterId(), settled.getFounders());
   }
 }

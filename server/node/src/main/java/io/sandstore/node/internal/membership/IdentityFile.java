@@ -24,7 +24,10 @@ public final class IdentityFile {
 
   private static final Logger log = LoggerFactory.getLogger(IdentityFile.class);
 
-  static final int VERSION = 1;
+  /** Of a converted node only. An earlier release would start there and find no blocks. */
+  static final int VERSION = 2;
+
+  private static final int VERSION_UNCONVERTED = 1;
   private static final long MAGIC = 0x53414E444E4F4431L; // SANDNOD1
   private static final String FILE = "identity";
   private static final String TEMPORARY = FILE + ".tmp";
@@ -53,6 +56,11 @@ public final class IdentityFile {
             "the data directory belongs to node '%s', not '%s'"
                 .formatted(identity.getName(), name));
       }
+      if (!identity.getConverted() && identity.getTargetProfile().equals(profile.id())) {
+        log.info("{} converts its data from {} to {}", name, identity.getProfile(), profile.id());
+        identity = identity.toBuilder().setConverted(true).build();
+        save(disk, identity); // Before any data changes.
+      }
       String same = ofProfile(identity, profile);
       return profile.survivesRestart()
           ? running(disk, identity, same, release)
@@ -66,13 +74,23 @@ public final class IdentityFile {
     return renew(disk, name, profile.id(), "", release, random);
   }
 
-  /** The profile that a disk is of, which must be this one: its data means nothing to another. */
+  /** Checks that a disk's data is of this profile, and returns the cluster's founding profile. */
   private static String ofProfile(Identity identity, Profile profile) throws IOException {
+    if (identity.getConverted()) {
+      if (!identity.getTargetProfile().equals(profile.id())) {
+        throw new IOException(
+            ("the data directory was converted to profile %s, but this node runs profile %s:"
+                    + " correct SANDSTORE_PROFILE; a conversion cannot be undone")
+                .formatted(identity.getTargetProfile(), profile.id()));
+      }
+      return identity.getProfile();
+    }
     String was = identity.getProfile();
     if (!was.equals(profile.id()) && !(was.isEmpty() && profile.name().equals(FIRST_PROFILE))) {
       throw new IOException(
           ("the data directory belongs to profile %s, but this node runs profile %s:"
-                  + " restore SANDSTORE_PROFILE, or empty the directory to start again")
+                  + " restore SANDSTORE_PROFILE, and see 'sandstore profile change --help';"
+                  + " or empty the directory to start again")
               .formatted(was.isEmpty() ? FIRST_PROFILE : was, profile.id()));
     }
     return profile.id();
@@ -112,15 +130,25 @@ public final class IdentityFile {
       String release,
       RandomGenerator random)
       throws IOException {
+    Identity old = Identity.newBuilder().setName(name).setProfile(profile).build();
+    return renew(disk, old, formerCluster, release, random);
+  }
+
+  /** The same, for a node that keeps its name and its place in a change of the profile. */
+  static Identity renew(
+      Disk disk, Identity old, String formerCluster, String release, RandomGenerator random)
+      throws IOException {
     long id;
     do {
       id = random.nextLong();
     } while (id == 0);
     Identity identity =
         Identity.newBuilder()
-            .setName(name)
+            .setName(old.getName())
             .setMemberId(id)
-            .setProfile(profile)
+            .setProfile(old.getProfile())
+            .setTargetProfile(old.getTargetProfile())
+            .setConverted(old.getConverted())
             .setFormerCluster(formerCluster)
             .setRelease(release)
             .build();
@@ -137,7 +165,7 @@ public final class IdentityFile {
     String same = ofProfile(old, profile);
     if (!old.getClusterId().isEmpty()) {
       profile.dropAside(disk);
-      renew(disk, old.getName(), same, old.getClusterId(), release, random);
+      renew(disk, old.toBuilder().setProfile(same).build(), old.getClusterId(), release, random);
     }
     profile.setAside(disk);
   }
@@ -154,9 +182,9 @@ public final class IdentityFile {
       if (bytes.getLong(0) != MAGIC || bytes.getInt(12) != crc(bytes)) {
         throw new IOException("the identity file is corrupt");
       }
-      if (bytes.getInt(8) != VERSION) {
+      if (bytes.getInt(8) < VERSION_UNCONVERTED || bytes.getInt(8) > VERSION) {
         throw new IOException(
-            "the identity file has format version %d; this release reads version %d"
+            "the identity file has format version %d; this release reads versions 1 to %d"
                 .formatted(bytes.getInt(8), VERSION));
       }
       return Identity.parseFrom(bytes.position(HEADER_BYTES));
@@ -168,7 +196,8 @@ public final class IdentityFile {
   static void save(Disk disk, Identity identity) throws IOException {
     byte[] record = identity.toByteArray();
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + record.length);
-    bytes.putLong(MAGIC).putInt(VERSION).putInt(0).put(record).flip();
+    int version = identity.getConverted() ? VERSION : VERSION_UNCONVERTED;
+    bytes.putLong(MAGIC).putInt(version).putInt(0).put(record).flip();
     bytes.putInt(12, crc(bytes));
     disk.delete(TEMPORARY);
     try (DiskFile file = disk.open(TEMPORARY, true)) {

@@ -142,6 +142,12 @@ public record MemberChanges(
       }
       commands.readBarrier(deadline);
       MemberControl control = control();
+      if (request.getAction() == ChangeMembers.Action.CHANGE_PROFILE) {
+        ProfileRules rules =
+            new ProfileRules(config.profile(), namespace.level(), allNodes.get(deadline));
+        control.change(roster -> rules.apply(roster.members(), request), deadline);
+        return;
+      }
       DrainCheck check = new DrainCheck(allNodes.get(deadline), namespace.census());
       int replicas = blocks.replicas(DrainRules.ACTIVE_MIN);
       control.change(

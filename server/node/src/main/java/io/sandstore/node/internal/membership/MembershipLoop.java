@@ -44,6 +44,9 @@ public final class MembershipLoop extends PeriodicJob {
   private volatile boolean removed;
   private boolean hadPrimary;
 
+  /** The applied index when this process first saw a target profile. */
+  private long targetSeenAt;
+
   /** Closes {@code retirement} when this member has been removed. */
   public MembershipLoop(
       Host host,
@@ -94,6 +97,7 @@ public final class MembershipLoop extends PeriodicJob {
       return;
     }
     logChanges();
+    prepareConversion(self);
     reconciler.step();
     if (hasPrimary) {
       publishDescription(self);
@@ -109,6 +113,22 @@ public final class MembershipLoop extends PeriodicJob {
     retirement.close();
     if (!hadPrimary) {
       host.halt().halt(REMOVED, new CorruptLogException(REMOVED));
+    }
+  }
+
+  /** The snapshot comes first, because metadata on disk cannot replay the oldest feature levels. */
+  private void prepareConversion(Identity self) {
+    String target = logged.getTargetProfile();
+    if (target.isEmpty() || !self.getTargetProfile().isEmpty()) {
+      return;
+    }
+    targetSeenAt = targetSeenAt == 0 ? commands.standing().appliedIndex() : targetSeenAt;
+    try {
+      if (commands.requireSnapshot(targetSeenAt)) {
+        founding.allowConversion(target);
+      }
+    } catch (IOException e) {
+      logFailure(e); // A full disk must not stop drains.
     }
   }
 

@@ -14,6 +14,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
@@ -111,6 +113,19 @@ public final class Peers implements Closeable {
       }
     }
     return Optional.empty();
+  }
+
+  /** Returns the nodes whose last handshake announced metadata on the heap. */
+  public Set<String> withMetadataOnHeap() {
+    Set<String> names = new TreeSet<>();
+    peers.forEach(
+        (name, peer) -> {
+          HelloReply greeting = peer.greeting();
+          if (greeting != null && greeting.getMetadataOnHeap() && addresses().containsKey(name)) {
+            names.add(name);
+          }
+        });
+    return names;
   }
 
   /**

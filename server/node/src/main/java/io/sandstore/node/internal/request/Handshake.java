@@ -6,6 +6,7 @@ import io.sandstore.node.Discovery;
 import io.sandstore.node.internal.auth.Login;
 import io.sandstore.node.internal.membership.DrainRules;
 import io.sandstore.node.internal.membership.Founding;
+import io.sandstore.node.internal.membership.ProfileRules;
 import io.sandstore.node.internal.peer.AddressBook;
 import io.sandstore.node.internal.peer.Peers;
 import io.sandstore.replication.Configurations;
@@ -52,7 +53,10 @@ public record Handshake(
             .setReadsEverywhere(config.profile().readsEverywhere())
             .setNarrowLeases(config.profile().givesLeases());
     return caller instanceof Caller.Node
-        ? reply.setStateBytesMax(host.memory().stateBytesMax()).build()
+        ? reply
+            .setStateBytesMax(host.memory().stateBytesMax())
+            .setMetadataOnHeap(!ProfileRules.hasMetadataOnDisk(config.profile()))
+            .build()
         : withNodes(reply).build();
   }
 
@@ -127,10 +131,17 @@ public record Handshake(
     return reply;
   }
 
+  /** A node that is new to a converted cluster knows only the target profile, as its own. */
+  private static boolean sharesProfile(Identity identity, Hello hello) {
+    return hello.getProfile().equals(identity.getProfile())
+        || hello.getProfile().equals(identity.getTargetProfile())
+        || hello.getTargetProfile().equals(identity.getProfile());
+  }
+
   private void checkCluster(Hello hello) throws PosixException {
     Identity identity = founding.identity();
     String profile = config.profile().id();
-    if (!hello.getProfile().isEmpty() && !hello.getProfile().equals(profile)) {
+    if (!hello.getProfile().isEmpty() && !sharesProfile(identity, hello)) {
       throw new PosixException(
           Errno.MISMATCH,
           "%s runs profile %s, but %s runs profile %s: all nodes must run the same profile"

@@ -58,11 +58,46 @@ class IdentitiesTest {
     load();
     Path file = directory.resolve("identity");
     byte[] bytes = Files.readAllBytes(file);
-    bytes[11] = 2;
+    bytes[11] = 3;
     Files.write(file, bytes);
     assertThatThrownBy(this::load)
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("format version 2; this release reads version 1");
+        .hasMessageContaining("format version 3; this release reads versions 1 to 2");
+  }
+
+  private Identity load(String profile) throws IOException {
+    return IdentityFile.loadOrCreate(
+        disk, "n-0", Profile.named(profile), Node.VERSION, new Random(2));
+  }
+
+  private int version() throws IOException {
+    return Files.readAllBytes(directory.resolve("identity"))[11];
+  }
+
+  @Test
+  void nodeConvertsOnlyToTheRecordedProfileAndNeverBack() throws IOException {
+    Identity member = load().toBuilder().setClusterId("00c1").build();
+    assertThatThrownBy(() -> load("large")).hasMessageContaining("belongs to profile raft@");
+    IdentityFile.save(
+        disk, member.toBuilder().setTargetProfile(Profile.named("large").id()).build());
+    assertThatThrownBy(() -> load("flash")).hasMessageContaining("belongs to profile raft@");
+    assertThat(load().getConverted()).isFalse();
+    assertThat(version()).isEqualTo(1);
+
+    assertThat(load("large").getMemberId()).isEqualTo(member.getMemberId());
+    assertThat(version()).as("which earlier releases reject").isEqualTo(2);
+    Path fixture = Path.of("src/test/resources/formats/identity-v2");
+    if (Boolean.getBoolean("formats.write") && Files.notExists(fixture)) {
+      Files.copy(directory.resolve("identity"), fixture);
+    }
+    Files.write(directory.resolve("identity"), Files.readAllBytes(fixture));
+    assertThatThrownBy(this::load).hasMessageContaining("was converted to profile large@");
+
+    Identities.rejoin(disk, Profile.named("large"), new Random(3));
+    Identity rejoining = load("large");
+    assertThat(rejoining.getMemberId()).isNotEqualTo(member.getMemberId());
+    assertThat(rejoining.getProfile()).isEqualTo(RAFT.id());
+    assertThat(rejoining.getConverted()).isTrue();
   }
 
   @Test

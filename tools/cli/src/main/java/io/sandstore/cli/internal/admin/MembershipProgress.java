@@ -155,6 +155,12 @@ public final class MembershipProgress {
         .orElse("");
   }
 
+  /** Prints what {@code pending} returns until that is empty, and returns the view of then. */
+  public MemberView await(Function<MemberView, String> pending)
+      throws IOException, InterruptedException {
+    return await(1, pending);
+  }
+
   /** Polls until {@code pending} returns "" this many times in a row. */
   private MemberView await(int polls, Function<MemberView, String> pending)
       throws IOException, InterruptedException {

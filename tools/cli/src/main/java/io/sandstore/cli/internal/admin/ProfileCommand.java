@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
         "A profile is a file that selects a node's log, storage, replication and read "
             + "strategy. Refer to one by name or by path, such as mine.conf. See "
             + "docs/guides/custom-profile.md.",
-    synopsisSubcommandLabel = "(list | show | check | explain | env)")
+    synopsisSubcommandLabel = "(list | show | check | explain | env | change)")
 public final class ProfileCommand {
 
   private static final String OR_FILE = "profile name or file";
@@ -159,8 +159,8 @@ public final class ProfileCommand {
     }
     if (!a.id().equals(b.id())) {
       System.out.printf(
-          "%nData of %s cannot be opened with %s: migrate files by copying them (sandstore "
-              + "get, sandstore put).%n",
+          "%nData of %s cannot be opened with %s: convert the cluster if that is possible "
+              + "(sandstore profile change --help), or back it up and restore it.%n",
           a.name(), b.name());
     }
   }

@@ -71,7 +71,7 @@ public final class ClusterCommand {
               names = LocalNodes.OPTION,
               description = LocalNodes.DESCRIPTION,
               defaultValue = "raft")
-          String profile,
+          String requestedProfile,
       @Option(names = "--s3", description = "also start an S3 gateway at " + LocalGateway.ADDRESS)
           boolean s3,
       @Option(
@@ -95,6 +95,10 @@ public final class ClusterCommand {
       @Mixin BucketOptions buckets,
       @Mixin LocalSize clusterSize)
       throws Exception {
+    Optional<String> successor =
+        new StartSettings(directory).successor(Profile.named(requestedProfile).name());
+    successor.ifPresent(name -> System.out.println("this cluster was changed to profile " + name));
+    String profile = successor.orElse(requestedProfile);
     List<String> gatewayOptions = buckets.arguments();
     if (!s3 && !gatewayOptions.isEmpty()) {
       throw new IllegalArgumentException(
@@ -117,6 +121,7 @@ public final class ClusterCommand {
     Map<String, String> environment = LocalNodes.environment(profile, 0, caller);
     clusterSize.validate(cluster(directory, environment), Profile.named(profile));
     return alone(
+        directory,
         () -> {
           new LocalGateway(directory).requireApplicable(gatewayOptions);
           reconcile(environment, LocalNodes.chosen(profile, caller), Output::warn);
@@ -159,7 +164,7 @@ public final class ClusterCommand {
   }
 
   /** Two that start the same nodes at once would each know half of them afterwards. */
-  private int alone(Callable<Integer> action) throws Exception {
+  static int alone(Path directory, Callable<Integer> action) throws Exception {
     Files.createDirectories(directory);
     try (RandomAccessFile file = new RandomAccessFile(directory.resolve(LOCK).toFile(), "rw")) {
       file.getChannel().lock(); // until it is closed
@@ -244,11 +249,13 @@ public final class ClusterCommand {
   }
 
   /** Nodes that ran already may be of another profile than was asked for. */
-  private static void refuseOthers(LocalCluster cluster, String profile) throws IOException {
+  private void refuseOthers(LocalCluster cluster, String profile) throws IOException {
     try (SandstoreClient client = cluster.client()) {
       for (ClusterStatus.Entry node : client.status().getNodesList()) {
         String runs = node.getStatus().getProfile();
-        if (node.hasStatus() && !runs.equals(profile)) {
+        if (new StartSettings(directory).successor(runs).isPresent()) {
+          Output.warn(node.getName() + " is not converted yet: repeat 'sandstore profile change'");
+        } else if (node.hasStatus() && !runs.equals(profile)) {
           throw new IllegalArgumentException(
               "%s is running with profile '%s', not '%s': stop the cluster, then use another --dir"
                       .formatted(node.getName(), runs, profile)
@@ -275,7 +282,7 @@ public final class ClusterCommand {
       System.out.println("there is no cluster in " + directory);
       return 0;
     }
-    return alone(() -> stop(wipe));
+    return alone(directory, () -> stop(wipe));
   }
 
   /** Without --dir, the user means the cluster that is running, wherever it was started. */

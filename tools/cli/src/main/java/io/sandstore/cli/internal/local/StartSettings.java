@@ -12,17 +12,26 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.Set;
+import java.util.TreeMap;
 
 /** Records the settings with which {@code cluster up} last started a stopped cluster. */
 final class StartSettings {
 
   private final Path file;
 
+  /** Maps the name of the profile that the cluster has left to the name or file of its new one. */
+  private final Path change;
+
   StartSettings(Path directory) {
     this.file = directory.resolve("started-with.properties");
+    this.change = directory.resolve("profile-change.properties");
   }
 
   private Properties read() throws IOException {
+    return read(file);
+  }
+
+  private static Properties read(Path file) throws IOException {
     Properties settings = new Properties();
     if (Files.exists(file)) {
       try (InputStream in = Files.newInputStream(file)) {
@@ -33,11 +42,30 @@ final class StartSettings {
   }
 
   void write(Map<String, String> environment) throws IOException {
+    write(file, environment);
+  }
+
+  private static void write(Path file, Map<String, String> environment) throws IOException {
     Properties settings = new Properties();
     settings.putAll(environment);
     try (OutputStream out = Files.newOutputStream(file)) {
       settings.store(out, "Written by 'sandstore cluster up'");
     }
+  }
+
+  Map<String, String> all() throws IOException {
+    Map<String, String> all = new TreeMap<>();
+    read().forEach((name, value) -> all.put(name.toString(), value.toString()));
+    return all;
+  }
+
+  void recordChange(String formerName, String profile) throws IOException {
+    write(change, Map.of(formerName, profile));
+  }
+
+  /** Returns the name or file of the profile that has replaced this one, if one has. */
+  Optional<String> successor(String profileName) throws IOException {
+    return Optional.ofNullable(read(change).getProperty(profileName));
   }
 
   /** Returns the last heap size. It is reused, because the metadata may need it by now. */
@@ -63,5 +91,6 @@ final class StartSettings {
 
   void delete() throws IOException {
     Files.deleteIfExists(file);
+    Files.deleteIfExists(change);
   }
 }
