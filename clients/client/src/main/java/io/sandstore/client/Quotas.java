@@ -140,14 +140,27 @@ public final class Quotas {
         stats.setAvailableBytes(
             Math.clamp(quota.bytesMax - quota.bytes, 0, stats.getAvailableBytes()));
         stats.setQuota(true);
+        addLimit(stats, "quota_bytes", quota.bytes, quota.bytesMax);
       }
       if (quota.filesMax != UNLIMITED) {
         stats.setAvailableFiles(
             Math.clamp(quota.filesMax - quota.files, 0, stats.getAvailableFiles()));
+        addLimit(stats, "quota_files", quota.files, quota.filesMax);
       }
       stats.setFiles(quota.files).setDirectories(0);
     }
     return stats.build();
+  }
+
+  private static void addLimit(
+      FileSystemStats.Builder stats, String resource, long used, long max) {
+    if (stats.getLimitsCount() > 0) { // Without the cluster's own limits, the list would mislead.
+      stats
+          .addLimitsBuilder()
+          .setResource(resource)
+          .setUsed(used)
+          .setAvailable(Math.max(0, max - used));
+    }
   }
 
   private static List<Quota> describe(Answer answer) {

@@ -3,16 +3,24 @@ package io.sandstore.mcp;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.Quotas;
+import io.sandstore.health.internal.Code;
+import io.sandstore.health.internal.Condition;
+import io.sandstore.health.internal.Health;
+import io.sandstore.health.internal.Severity;
 import io.sandstore.wire.ClusterStatus;
-import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 
 /** The tool {@code status}: the nodes, the root's quotas, and an explanation of each problem. */
 final class StatusTool {
   /** A JVM's first TLS handshake can take longer than a status request waits. */
   private static final int ATTEMPTS = 3;
+
+  /** The warnings under which the cluster tolerates fewer failures, and counts as degraded. */
+  private static final Set<Code> REDUCED =
+      Set.of(Code.NODE_DOWN, Code.MEMBER_OUT, Code.NODE_NOT_READY, Code.REPLICAS_MISSING);
 
   private final Cluster cluster;
 
@@ -33,12 +41,20 @@ final class StatusTool {
     for (int i = 1; i < ATTEMPTS && !anyResponds(status); i++) {
       status = cluster.client().status();
     }
-    List<String> problems = problems(status);
+    Health health = Health.of(status);
+    boolean available = !health.has(Code.NO_PRIMARY);
+    List<String> problems = new ArrayList<>();
+    List<String> warnings = new ArrayList<>();
+    for (Condition condition : health.conditions()) {
+      boolean problem =
+          condition.code().severity() == Severity.CRITICAL || REDUCED.contains(condition.code());
+      (problem ? problems : warnings)
+          .add(condition.summary() + " For an operator: " + condition.help() + ".");
+    }
     ObjectNode result =
         Json.object()
             .put(
-                "health",
-                !hasPrimary(status) ? "unavailable" : problems.isEmpty() ? "healthy" : "degraded");
+                "health", !available ? "unavailable" : problems.isEmpty() ? "healthy" : "degraded");
     ArrayNode nodes = result.putArray("nodes");
     for (ClusterStatus.Entry node : status.getNodesList()) {
       nodes
@@ -48,15 +64,11 @@ final class StatusTool {
           .put("ready", node.getStatus().getReady())
           .put("free_bytes", node.getStatus().getDiskFreeBytes());
     }
-    if (hasPrimary(status)) {
+    if (available) {
       addQuotas(result.putArray("quotas"), problems);
     }
     problems.forEach(result.putArray("problems")::add);
-    status.getNodesList().stream()
-        .map(node -> node.getStatus().getWarning())
-        .filter(warning -> !warning.isEmpty())
-        .distinct()
-        .forEach(result.putArray("warnings")::add);
+    warnings.forEach(result.putArray("warnings")::add);
     return result;
   }
 
@@ -94,52 +106,11 @@ final class StatusTool {
     }
   }
 
-  static List<String> problems(ClusterStatus status) {
-    List<String> problems = new ArrayList<>();
-    if (!anyResponds(status)) {
-      problems.add(
-          "No node responds. The cluster is down or unreachable, has no quorum to authenticate"
-              + " users, or rejects this server's credentials. An operator should run 'sandstore"
-              + " status' and check --target and --certs.");
-      return problems;
-    }
-    if (!hasPrimary(status)) {
-      problems.add(
-          "There is no primary, so reads and writes time out. A failover takes seconds. If this"
-              + " lasts longer, an operator must start the nodes that are down.");
-    }
-    for (ClusterStatus.Entry entry : status.getNodesList()) {
-      NodeStatus node = entry.getStatus();
-      if (!entry.hasStatus()) {
-        problems.add(
-            name(entry)
-                + " does not respond. The cluster tolerates fewer failures until an operator starts"
-                + " or reconnects it.");
-      } else if (!node.getReady()) {
-        problems.add(name(entry) + " is not ready: " + String.join("; ", node.getNotReadyList()));
-      }
-      if (!node.getDegraded().isEmpty()) {
-        problems.add(name(entry) + " cannot store its replicas: " + node.getDegraded());
-      }
-      if (node.getUnderReplicatedBlocks() > 0) {
-        problems.add(
-            "%s reports %s blocks with too few replicas, which await automatic repair."
-                .formatted(name(entry), node.getUnderReplicatedBlocks()));
-      }
-    }
-    return problems;
-  }
-
   private static String name(ClusterStatus.Entry node) {
     return node.getName().isEmpty() ? node.getAddress() : node.getName();
   }
 
   private static boolean anyResponds(ClusterStatus status) {
     return status.getNodesList().stream().anyMatch(ClusterStatus.Entry::hasStatus);
-  }
-
-  private static boolean hasPrimary(ClusterStatus status) {
-    return status.getNodesList().stream()
-        .anyMatch(node -> !node.getStatus().getPrimary().isEmpty());
   }
 }

@@ -21,6 +21,8 @@ public final class BlockCensus {
   private final LongFunction<List<Member>> holders;
   private final Map<Long, BlockUsage> held = new HashMap<>();
   private final Map<Long, BlockUsage> last = new HashMap<>();
+  private BlockUsage lost = BlockUsage.NONE;
+  private boolean summed;
 
   /**
    * @param holders resolves a key of {@code byWhere} to current members
@@ -41,6 +43,17 @@ public final class BlockCensus {
 
   public BlockUsage underReplicated() {
     return underReplicated;
+  }
+
+  /** Returns the blocks that no member holds. They also count as under-replicated. */
+  public synchronized BlockUsage lost() {
+    sumByMember();
+    return lost;
+  }
+
+  /** Returns the size of the blocks that are not lost, without their replicas. */
+  public long storedBytes() {
+    return byWhere.values().stream().mapToLong(BlockUsage::bytes).sum() - lost().bytes();
   }
 
   /** Returns the blocks recorded on a member, even if it is out. */
@@ -75,12 +88,16 @@ public final class BlockCensus {
   }
 
   private void sumByMember() {
-    if (!held.isEmpty()) {
+    if (summed) {
       return;
     }
+    summed = true;
     byWhere.forEach(
         (where, usage) -> {
           List<Member> members = holders.apply(where);
+          if (members.isEmpty()) {
+            lost = lost.plus(usage);
+          }
           long counted = members.stream().filter(member -> !member.getOut()).count();
           for (Member member : members) {
             held.merge(member.getId(), usage, BlockUsage::plus);

@@ -158,7 +158,17 @@ public interface BlockPlane extends Closeable {
 
   Health health();
 
-  /** Returns true if a file refers to this block and it can never be read again. */
+  /** Returns true if this member found a corrupt block within this time. */
+  default boolean foundCorruptionWithin(Duration time) {
+    return false;
+  }
+
+  /** Returns the number of blocks that this member knows to be lost, but the catalog does not. */
+  default long unrecordedLosses() {
+    return 0;
+  }
+
+  /** Returns true if a file refers to this block and no member is known to have it intact. */
   default boolean isLost(long block) {
     return false;
   }

@@ -56,6 +56,11 @@ public interface Catalog {
     return false;
   }
 
+  /** Returns true if the feature level has the command {@code RecordLoss}. */
+  default boolean recordsLoss() {
+    return false;
+  }
+
   /** Returns the blocks summed by their holders. Required only with {@link #movesBlocks}. */
   default BlockCensus census() {
     return BlockCensus.EMPTY;

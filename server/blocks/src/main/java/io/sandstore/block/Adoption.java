@@ -8,17 +8,25 @@ import io.sandstore.wire.Member;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 
-/** Makes this member a holder of under-replicated blocks, in bounded steps on one thread. */
+/**
+ * Makes this member a holder of under-replicated blocks, in bounded steps on one thread. That
+ * includes lost blocks of which it turns out to have an intact copy.
+ */
 final class Adoption {
   private static final int PAGE = 256;
   private static final int STEP_PAGES = 64;
 
   /** Most under-replicated blocks get their replica sooner, without a query of all members. */
   private static final Duration OVERDUE = Duration.ofSeconds(2);
+
+  // Between two searches for copies of lost blocks: ten times the last one's duration, within
+  // these.
+  private static final Duration SEARCH_PAUSE_MIN = Duration.ofSeconds(10);
+  private static final Duration SEARCH_PAUSE_MAX = Duration.ofMinutes(10);
 
   private final LocalMember local;
   private final BlockFetcher fetcher;
@@ -28,11 +36,19 @@ final class Adoption {
   private boolean busy;
   private Deadline overdue;
 
+  /** True if the current pass also searches the store for copies of lost blocks. */
+  private boolean searching;
+
+  private long passStartNanos;
+  private long lostAtPassStart;
+  private Deadline nextSearch;
+
   Adoption(LocalMember local, BlockFetcher fetcher, PeerSpace peers) {
     this.local = local;
     this.fetcher = fetcher;
     this.peers = peers;
     this.overdue = local.clock.deadline(OVERDUE);
+    this.nextSearch = local.clock.deadline(Duration.ZERO);
   }
 
   /** Returns true if the last step adopted blocks and did not reach the end. */
@@ -53,7 +69,7 @@ final class Adoption {
       return;
     }
     if (cursor == 0) {
-      obtainedAll = true;
+      beginPass();
     }
     if (mayHelp(member.get())) {
       scan();
@@ -61,10 +77,27 @@ final class Adoption {
       cursor = 0;
       overdue = local.clock.deadline(OVERDUE);
     }
+    if (cursor == 0 && searching) {
+      long pause = 10 * (local.clock.nanos() - passStartNanos);
+      nextSearch =
+          local.clock.deadline(
+              Duration.ofNanos(
+                  Math.clamp(pause, SEARCH_PAUSE_MIN.toNanos(), SEARCH_PAUSE_MAX.toNanos())));
+      searching = false;
+    }
     // A member that is catching up may not know all blocks yet.
     if (cursor == 0 && obtainedAll && !Configurations.isCatchingUp(member.get())) {
       local.refilled = true;
     }
+  }
+
+  private void beginPass() {
+    long lost = local.catalog.census().lost().blocks();
+    obtainedAll = true;
+    // A search that an error has interrupted is repeated.
+    searching |= !local.refilled || lost > lostAtPassStart || nextSearch.passed();
+    lostAtPassStart = lost;
+    passStartNanos = local.clock.nanos();
   }
 
   /** Returns false if the census shows that a scan would find nothing for this member. */
@@ -74,7 +107,7 @@ final class Adoption {
     }
     long counted = local.topology().counted;
     BlockCensus census = local.catalog.census();
-    return census.underReplicated().blocks() > 0
+    return census.underReplicated().blocks() > (searching ? 0 : census.lost().blocks())
         && census.byWhere().keySet().stream()
             .anyMatch(
                 where ->
@@ -86,30 +119,39 @@ final class Adoption {
     long unavailable =
         local.usesTopology() && overdue.passed() ? peers.unavailable(local.topology()) : 0;
     List<Long> wanted = new ArrayList<>();
+    List<Long> leftovers = new ArrayList<>();
     long at = cursor;
     int pages = 0;
     do {
       Catalog.Page page = local.catalog.underReplicatedPage(at, PAGE);
       page.blocks().stream().filter(block -> shouldHold(block, unavailable)).forEach(wanted::add);
+      page.blocks().stream().filter(this::isLeftover).forEach(leftovers::add);
       at = page.next();
       pages++;
-      if (wanted.size() >= PAGE || at == 0 || pages == STEP_PAGES) {
-        List<Long> here = fetcher.obtain(wanted);
+      if (wanted.size() + leftovers.size() >= PAGE || at == 0 || pages == STEP_PAGES) {
+        List<Long> here = new ArrayList<>(fetcher.obtain(List.copyOf(wanted)));
+        wanted.removeAll(new HashSet<>(here));
+        here.addAll(fetcher.reclaim(List.copyOf(leftovers)));
         local.announce(here);
-        obtainedAll &= here.size() == wanted.size();
+        obtainedAll &= wanted.stream().allMatch(fetcher.lost::isUnrecorded);
         busy = at != 0 && (busy || !here.isEmpty());
         cursor = at;
-        wanted = new ArrayList<>();
+        wanted.clear();
+        leftovers.clear();
       }
     } while (local.running && at != 0 && pages < STEP_PAGES);
   }
 
+  /** Returns true for a lost block of which this member has a copy, intact or not. */
+  private boolean isLeftover(long block) {
+    return searching && local.isLost(block) && local.store.has(block);
+  }
+
   private boolean shouldHold(long block, long unavailable) {
-    OptionalLong found = local.catalog.where(block);
-    if (found.isEmpty()) {
-      return false;
+    long where = local.catalog.where(block).orElse(0);
+    if (where == 0) {
+      return false; // deleted or lost
     }
-    long where = found.getAsLong();
     Topology topology = local.topology();
     long own = topology.bit(local.id);
     if (local.usesTopology()) {
@@ -121,7 +163,7 @@ final class Adoption {
     }
     if (local.placement.isLossy() && !local.refilled) {
       // A new member takes all that its predecessor left, since the other candidates may be full.
-      return where != 0 && (where & own) == 0;
+      return (where & own) == 0;
     }
     return (HolderMask.of(local.placement.candidates(block, where, topology.configuration)) & own)
         != 0;

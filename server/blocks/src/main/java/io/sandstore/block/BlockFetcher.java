@@ -30,6 +30,7 @@ final class BlockFetcher {
   final BlockReader reader;
   final StoreBackoff backoff;
   final FetchFailures failures;
+  final LostBlocks lost;
   private final LocalMember local;
   private final Catalog catalog;
   private final BlockStore store;
@@ -49,6 +50,7 @@ final class BlockFetcher {
     this.onDamage = onDamage;
     this.backoff = new StoreBackoff(local.clock);
     this.failures = new FetchFailures(local.clock);
+    this.lost = new LostBlocks(local);
     this.reader =
         new BlockReader(
             local.host, local.cluster, local.id, catalog, store, onDamage, this::isInDoubt);
@@ -60,6 +62,11 @@ final class BlockFetcher {
         blocks, backoff.reason().isEmpty() ? PARALLEL : 1, block -> reuse(block) || fetched(block));
   }
 
+  /** Like {@link #obtain}, but fetches nothing. */
+  List<Long> reclaim(List<Long> blocks) throws InterruptedException {
+    return inParallel(blocks, PARALLEL, this::reuse);
+  }
+
   /** Like {@link #obtain}, but reads the copy back. A lack of space does not degrade the node. */
   boolean obtainForMove(Catalog.Row row) throws IOException, InterruptedException {
     if (reuse(row.block())) {
@@ -68,7 +75,7 @@ final class BlockFetcher {
     if (!store.hasRoom(row.length()) || catalog.blockLength(row.block()) == 0) {
       return false;
     }
-    try (Frame whole = reader.fetchWhole(row.block(), row.length())) {
+    try (Frame whole = download(row.block(), row.length())) {
       local.host.telemetry().blockMoved(row.length());
       store.put(
           row.block(), whole.payload(), store.sums(Payloads.sums(whole.header()), whole.payload()));
@@ -202,10 +209,21 @@ final class BlockFetcher {
       backoff.noSpace();
       return false;
     }
-    try (Frame whole = reader.fetchWhole(block, length)) {
+    try (Frame whole = download(block, length)) {
       keep(block, whole);
       failures.succeeded(block);
       return true;
+    }
+  }
+
+  private Frame download(long block, int length) throws IOException, InterruptedException {
+    try {
+      Frame whole = reader.fetchWhole(block, length);
+      lost.forget(block);
+      return whole;
+    } catch (PosixException e) {
+      lost.suspect(block);
+      throw e;
     }
   }
 

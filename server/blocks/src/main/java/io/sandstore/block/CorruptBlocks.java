@@ -1,6 +1,7 @@
 package io.sandstore.block;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
@@ -18,6 +19,8 @@ final class CorruptBlocks {
 
   /** Blocks that could not be replaced yet, in the order of the last attempts. */
   private final LinkedHashSet<Long> lost = new LinkedHashSet<>();
+
+  private volatile long foundAtNanos;
 
   CorruptBlocks(LocalMember local, BlockFetcher fetcher, PresenceCheck presence) {
     this.local = local;
@@ -43,6 +46,7 @@ final class CorruptBlocks {
         return;
       }
       if (lost.add(block)) {
+        foundAtNanos = local.clock.nanos();
         found.incrementAndGet();
         log.warn("block {} is corrupt on this node; repairing it", block);
       }
@@ -75,7 +79,12 @@ final class CorruptBlocks {
     }
   }
 
+  boolean foundWithin(Duration time) {
+    return found.get() > 0 && local.clock.nanos() - foundAtNanos < time.toNanos();
+  }
+
+  /** Also true for a lost block, which has no holders. */
   private boolean hasMovedAway(long block) {
-    return local.usesTopology() && !fetcher.reader.isHolder(block);
+    return local.isLost(block) || (local.usesTopology() && !fetcher.reader.isHolder(block));
   }
 }

@@ -82,6 +82,11 @@ final class LocalMember {
         && catalog.configuration().getMembersCount() > placement.replicas();
   }
 
+  /** Returns true for a referenced block without holders. */
+  boolean isLost(long block) {
+    return catalog.where(block).orElse(-1) == 0;
+  }
+
   /** Returns a referenced block with its holders among the current members. */
   Optional<Catalog.Row> row(long block) {
     OptionalLong where = catalog.where(block);

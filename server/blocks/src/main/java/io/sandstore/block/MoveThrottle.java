@@ -1,6 +1,7 @@
 package io.sandstore.block;
 
 import io.sandstore.host.Deadline;
+import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.Catalog;
 import java.time.Duration;
 
@@ -71,7 +72,8 @@ final class MoveThrottle {
 
   /** Ignores a backlog of less than one batch, which is normal under load. */
   private boolean isRepairing() {
-    long backlog = local.catalog.census().underReplicated().bytes();
+    BlockCensus census = local.catalog.census();
+    long backlog = census.underReplicated().minus(census.lost()).bytes();
     if (backlog <= batchCost()) {
       expectRepair();
       return false;

@@ -92,7 +92,7 @@ final class PresenceCheck {
       clean &= checkPage(member.get());
     }
     trusted = clean && (trusted || (afterStart && passesStarted == 1));
-    lacksSome = overflowed || !missing.isEmpty();
+    lacksSome = overflowed || !missing.stream().allMatch(fetcher.lost::isUnrecorded);
   }
 
   private void begin(boolean replayed) {

@@ -131,6 +131,10 @@ public final class Repair {
     return corrupt.found.get();
   }
 
+  boolean foundCorruptionWithin(Duration time) {
+    return corrupt.foundWithin(time);
+  }
+
   public long corruptRepaired() {
     return corrupt.repaired.get();
   }
@@ -159,6 +163,7 @@ public final class Repair {
           done &= fetchRound();
           fetcher.backoff.endRound();
         }
+        done &= !replayed || Chore.attempt(NAME, fetcher.lost::step);
         if (replayed && clock.nanos() >= nextScrub) {
           done &= Chore.attempt(NAME, scrubber::step);
           nextScrub = clock.nanos() + pace.scrub.toNanos();

@@ -17,8 +17,10 @@ import io.sandstore.replication.Whereabouts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.ReadBlock;
+import io.sandstore.wire.ReadBlockReply;
 import io.sandstore.wire.StoreBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
@@ -232,21 +234,46 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public Reply read(ReadBlock request, Deadline deadline) throws IOException, InterruptedException {
-    if (isLost(request.getBlock())) {
+    long block = request.getBlock();
+    if (request.getLocal() && request.getProbe()) {
+      parts().repair.fetcher.lost.answerProbe(block);
+      return Reply.of(Header.newBuilder().setReadBlockReply(ReadBlockReply.getDefaultInstance()));
+    }
+    if (placement.isLossy() && isLost(block)) {
       throw new PosixException(
-          Errno.EIO,
-          "block %d was lost: every node that held it has stopped".formatted(request.getBlock()));
+          Errno.EIO, "block %d was lost: every node that held it has stopped".formatted(block));
     }
     boolean copyForPeer = request.getLocal() && request.getUnchecked();
     if (!copyForPeer) {
       parts().local.noteClientActivity();
     }
-    return parts().repair.reader().read(request, deadline);
+    try {
+      // Also for a lost block: the range may be intact in one of its corrupt copies.
+      return parts().repair.reader().read(request, deadline);
+    } catch (PosixException e) {
+      if (request.getLocal() || e.errno() == Errno.EINVAL || !isLost(block)) {
+        throw e;
+      }
+      throw new PosixException(
+          Errno.EIO,
+          "block %d was lost: no node has an intact replica; run 'sandstore fsck'"
+              .formatted(block));
+    }
   }
 
   @Override
   public boolean isLost(long block) {
-    return placement.isLossy() && parts().local.catalog.where(block).orElse(-1) == 0;
+    return parts().local.isLost(block);
+  }
+
+  @Override
+  public long unrecordedLosses() {
+    return parts().repair.fetcher.lost.unrecorded();
+  }
+
+  @Override
+  public boolean foundCorruptionWithin(Duration time) {
+    return parts().repair.foundCorruptionWithin(time);
   }
 
   @Override

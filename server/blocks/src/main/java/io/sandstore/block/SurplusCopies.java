@@ -180,6 +180,9 @@ final class SurplusCopies {
     if (own == 0 || row == null || (row.where() & own) != 0) {
       return false;
     }
+    if (row.where() == 0) {
+      return false; // The block is lost, and this copy may be all that is left of it.
+    }
     if (!local.usesTopology()) {
       return local.placement.candidates(block, row.where(), topology.configuration).isEmpty();
     }

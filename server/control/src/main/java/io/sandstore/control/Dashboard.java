@@ -89,9 +89,8 @@ final class Dashboard {
     message.put("from", config.name());
     message.put("time_ms", System.currentTimeMillis());
     message.put("nodes", StatusJson.nodes(all));
-    MemberView members = new MemberView(all);
-    message.put("bytes_to_move", members.bytesToMove());
-    message.put("advice", members.advice());
+    message.put("bytes_to_move", new MemberView(all).bytesToMove());
+    message.put("health", StatusJson.health(all));
     message.put("configuration", NodeConfig.values(settings));
     return message;
   }

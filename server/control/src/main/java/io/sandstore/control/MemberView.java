@@ -1,38 +1,33 @@
 package io.sandstore.control;
 
+import io.sandstore.health.internal.Code;
+import io.sandstore.health.internal.Health;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.MemberStatus;
 import io.sandstore.wire.NodeStatus;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The membership in a cluster's status, as the primary or else the most current node reports it.
  */
 public final class MemberView {
 
-  private static final Pattern ORDINAL = Pattern.compile("-(\\d{1,4})$");
+  private static final Set<Code> OF_MISSING_MEMBERS =
+      Set.of(Code.DATA_UNAVAILABLE, Code.NODE_DOWN, Code.MEMBER_OUT);
 
   private final ClusterStatus all;
   private final NodeStatus source;
 
   public MemberView(ClusterStatus all) {
     this.all = all;
-    this.source =
-        responding().stream()
-            .max(
-                Comparator.comparingLong(NodeStatus::getTerm)
-                    .thenComparing(node -> node.getName().equals(node.getPrimary()))
-                    .thenComparingLong(NodeStatus::getAppliedIndex))
-            .orElse(NodeStatus.getDefaultInstance());
+    this.source = Health.mostCurrent(all);
   }
 
   public List<NodeStatus> responding() {
@@ -104,33 +99,20 @@ public final class MemberView {
         : 1 - (double) node.getDiskFreeBytes() / node.getDiskTotalBytes();
   }
 
-  /** Returns lines that tell an operator how to recover from missing members of a grown cluster. */
+  /**
+   * Returns lines that tell an operator how to recover from missing members of a grown cluster.
+   *
+   * @deprecated the health conditions of {@code status} contain this advice
+   */
+  @Deprecated
   public List<String> advice() {
-    List<String> missing = names(member -> node(member.getName()).isEmpty());
-    if (missing.isEmpty() || members().size() <= 3 || source.getVotersWanted() == 0) {
+    if (members().size() <= 3 || source.getVotersWanted() == 0) {
       return List.of();
     }
-    List<String> lines = new ArrayList<>();
-    lines.add(
-        "members not responding: " + String.join(", ", missing) + "; their data is not deleted");
-    if (all.getUnavailableBlocks() > 0) {
-      lines.add(all.getUnavailableBlocks() + " blocks are unavailable until they return");
-    }
-    lines.add(
-        "to recover, start them again; after a scale-down: kubectl scale statefulset sandstore --replicas="
-            + replicasForAll());
-    if (hasPrimary() && all.getUnavailableBlocks() == 0 && members().size() - missing.size() >= 3) {
-      lines.add("to continue without them: sandstore node remove " + String.join(" ", missing));
-    }
-    return lines;
-  }
-
-  /** Returns the StatefulSet size that starts every member, even if ordinals have gaps. */
-  private int replicasForAll() {
-    return members().stream()
-        .map(member -> ORDINAL.matcher(member.getMember().getName()))
-        .filter(Matcher::find)
-        .mapToInt(ordinal -> Integer.parseInt(ordinal.group(1)) + 1)
-        .reduce(members().size(), Math::max);
+    return Health.of(all).conditions().stream()
+        .filter(condition -> OF_MISSING_MEMBERS.contains(condition.code()))
+        .flatMap(condition -> Stream.of(condition.summary(), condition.help()))
+        .distinct()
+        .toList();
   }
 }

@@ -34,6 +34,7 @@ final class NodeMetrics {
 
   static void register(Node node, PrometheusRegistry registry) {
     new NodeMetrics(node, registry).registerAll();
+    new HealthMetrics(node.status()).register(registry);
     registerJvm(registry);
   }
 
@@ -93,6 +94,12 @@ final class NodeMetrics {
         "blocks_under_replicated",
         "Blocks with fewer replicas than required",
         NodeStatus::getUnderReplicatedBlocks);
+    gauge("blocks_lost", "Blocks without an intact replica", NodeStatus::getLostBlocks);
+    gauge(
+        "heap_used_bytes",
+        "Heap that the metadata and, with metadata on disk, the block index take",
+        NodeStatus::getHeapUsedBytes);
+    gauge("heap_limit_bytes", "Heap usage at which writes fail", NodeStatus::getHeapLimitBytes);
     gauge("disk_free_bytes", "Free space on the data file system", NodeStatus::getDiskFreeBytes);
     gauge("disk_size_bytes", "Size of the data file system", NodeStatus::getDiskTotalBytes);
     gauge(

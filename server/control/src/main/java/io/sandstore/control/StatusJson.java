@@ -4,6 +4,8 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import io.sandstore.health.internal.Condition;
+import io.sandstore.health.internal.Health;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Door;
@@ -25,7 +27,30 @@ public final class StatusJson {
 
   /** Indented, for people who look. */
   public static String pretty(ClusterStatus all) throws JsonProcessingException {
-    return JSON.writer(SerializationFeature.INDENT_OUTPUT).writeValueAsString(nodes(all));
+    List<Map<String, Object>> nodes = nodes(all);
+    Map<String, Object> health = health(all);
+    // The document is an array in every release, so each element repeats the cluster's health.
+    nodes.forEach(node -> node.put("health", health));
+    return JSON.writer(SerializationFeature.INDENT_OUTPUT).writeValueAsString(nodes);
+  }
+
+  static Map<String, Object> health(ClusterStatus all) {
+    Health health = Health.of(all);
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("status", health.severity().label());
+    fields.put("redundancy", health.redundancy());
+    fields.put("conditions", health.conditions().stream().map(StatusJson::condition).toList());
+    return fields;
+  }
+
+  private static Map<String, Object> condition(Condition condition) {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("code", condition.code().label());
+    fields.put("severity", condition.code().severity().label());
+    fields.put("node", condition.node());
+    fields.put("summary", condition.summary());
+    fields.put("help", condition.help());
+    return fields;
   }
 
   static String line(Map<String, ?> values) throws JsonProcessingException {
@@ -52,7 +77,7 @@ public final class StatusJson {
 
   private static void put(Map<String, Object> node, NodeStatus s) {
     for (FieldDescriptor field : s.getDescriptorForType().getFields()) {
-      if (!field.isRepeated()) {
+      if (!field.isRepeated() && field.getJavaType() != FieldDescriptor.JavaType.MESSAGE) {
         node.put(field.getName(), s.getField(field));
       }
     }

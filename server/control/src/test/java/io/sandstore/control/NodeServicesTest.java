@@ -150,6 +150,11 @@ class NodeServicesTest {
           .contains("# TYPE sandstore_log_term gauge")
           .contains("sandstore_log_primary 1.0")
           .contains("sandstore_ready 1.0")
+          .contains("sandstore_health_status 1.0")
+          .contains(
+              "sandstore_health_condition{code=\"insecure\",node=\"\",severity=\"warning\"} 1.0")
+          .contains(
+              "sandstore_health_condition{code=\"heap_full\",node=\"\",severity=\"critical\"} 0.0")
           .contains("sandstore_disk_free_bytes")
           .contains("# TYPE sandstore_blocks_corrupt_found_total counter")
           .contains("jvm_memory_used_bytes");

@@ -793,6 +793,11 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   }
 
   @Override
+  public boolean recordsLoss() {
+    return state.level.includes(FeatureLevel.RELEASE_0_4);
+  }
+
+  @Override
   public BlockCensus census() {
     return reading(n -> n.blocks.census());
   }

@@ -282,7 +282,14 @@ public final class Node implements Closeable {
     long id = founding.identity().getMemberId();
     // Each user has its own cache, so that polling for write-back does not make statfs stale.
     Supplier<ClusterSpace> space =
-        () -> new ClusterSpace(host, id, namespace, blocks, status::ofOthers, members::isResizable);
+        () ->
+            new ClusterSpace(
+                host,
+                id,
+                budget,
+                status::ofOthers,
+                members::isResizable,
+                !profile.survivesRestart());
     WriteBackSpace writeBack =
         new WriteBackSpace(host, space.get(), budget, namespace::bytes, leases.cacheTable());
     FileRequests files =
@@ -291,7 +298,8 @@ public final class Node implements Closeable {
     jobs = List.of(heapPoll, rewriter, evictor, chores);
     state.publish(
         new Parts(
-            commands, namespace, blocks, router, files, members, level, evictor, chores, rewriter));
+            commands, namespace, blocks, router, files, members, level, evictor, chores, rewriter,
+            budget));
     commands.refersTo(() -> blocks.health().complete());
     commands.waitsFor(silent -> haveLastReplicas(silent, namespace, blocks));
     if (profile.isResizable()) {

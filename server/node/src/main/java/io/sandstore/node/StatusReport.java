@@ -1,6 +1,7 @@
 package io.sandstore.node;
 
 import io.sandstore.config.NodeConfig;
+import io.sandstore.health.internal.HeapUsage;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
@@ -39,6 +40,7 @@ import java.util.concurrent.CompletableFuture;
 public final class StatusReport {
 
   private static final Duration ASK_LIMIT = Duration.ofMillis(1500);
+  private static final Duration RECENT = Duration.ofMinutes(10);
 
   private final Node node;
   private final Host host;
@@ -110,11 +112,11 @@ public final class StatusReport {
     parts.log().describe(status);
     describeMembers(parts, status);
     describeConversion(parts, status.getConversionBuilder());
+    describeHealth(parts, status);
     return status
         .setBlocks(health.blocks())
         .setFeatureLevel(parts.namespace().level().number())
         .setUpgrade(parts.level().forecast())
-        .setUnderReplicatedBlocks(parts.namespace().underReplicatedCount())
         .setDiskFreeBytes(capacity.freeBytes())
         .setDiskTotalBytes(capacity.totalBytes())
         .setDiskAvailableBytes(capacity.availableBytes())
@@ -141,6 +143,25 @@ public final class StatusReport {
           .setSessionBytes(parts.namespace().sessionBytes())
           .setStateBytesMax(host.memory().stateBytesMax());
     }
+  }
+
+  /** Adds the facts from which readers compute the health conditions. */
+  private void describeHealth(Parts parts, NodeStatus.Builder status) throws IOException {
+    BlockPlane blocks = parts.blocks();
+    BlockCensus census = parts.namespace().census();
+    HeapUsage heap = parts.budget().heapUsage();
+    status
+        .setHeapUsedBytes(heap.usedBytes())
+        .setHeapLimitBytes(heap.limitBytes())
+        .setIndexBytes(heap.indexBytes())
+        .setDiskShortage(blocks.lacks())
+        .setReplicas(blocks.replicas(parts.namespace().configuration().getMembersCount()))
+        .setUnderReplicatedBlocks(census.underReplicated().blocks())
+        .setLostBlocks(census.lost().blocks())
+        .setUnrecordedLosses(blocks.unrecordedLosses())
+        .setRecentCorruption(blocks.foundCorruptionWithin(RECENT))
+        .setFailingSchedules(parts.housekeeping().failingSchedules())
+        .setEvictsForWriters(parts.evictor().evictsForWriters());
   }
 
   private void describeMembers(Parts parts, NodeStatus.Builder status) {

@@ -53,6 +53,7 @@ import io.sandstore.wire.RaiseBlockFloor;
 import io.sandstore.wire.RaiseLevel;
 import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.ReapOrphans;
+import io.sandstore.wire.RecordLoss;
 import io.sandstore.wire.Rename;
 import io.sandstore.wire.ReserveInodes;
 import io.sandstore.wire.RetainOrphans;
@@ -260,6 +261,9 @@ class CommandCheckTest {
             .build(),
         Command.newBuilder()
             .setMoveHolder(MoveHolder.newBuilder().setSource(8).setTarget(7).addBlocks(1))
+            .build(),
+        Command.newBuilder()
+            .setRecordLoss(RecordLoss.newBuilder().setWhere(1).addBlocks(1))
             .build(),
         Command.newBuilder()
             .setExpireSessions(ExpireSessions.newBuilder().setUnusedSinceMs(-5))

@@ -399,6 +399,10 @@ final class SimDisk implements Disk {
     return path.contains("/log-") ? data.newestWrite : data.size;
   }
 
+  List<String> paths(String prefix) {
+    return names.keySet().stream().filter(path -> path.startsWith(prefix)).toList();
+  }
+
   /** A copy of a small file, as a look from outside finds it; empty if there is none. */
   ByteBuffer contentOf(String path) {
     Data data = names.get(path);

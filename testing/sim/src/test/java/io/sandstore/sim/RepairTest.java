@@ -206,7 +206,8 @@ class RepairTest {
     cluster.world.run(Duration.ofSeconds(20).toNanos(), () -> requests.get() > 1000);
     requests.set(0);
     cluster.world.run(Duration.ofSeconds(12).toNanos(), () -> requests.get() > 1000);
-    assertThat(requests.get()).isBetween(1, 30);
+    // A block that is recorded as lost is not requested at all.
+    assertThat(requests.get()).isBetween(fault.endsWith("down") ? 1 : 0, 30);
 
     if (fault.endsWith("down")) {
       cluster.restart("n-2", false);
@@ -346,7 +347,7 @@ class RepairTest {
     }
   }
 
-  /** Who reads it asks until its time is up, and leaves the nodes to others meanwhile. */
+  /** A reader retries, with pauses, until the loss is recorded. */
   @Test
   void aBlockThatNobodyHasIsNotAskedForWithoutAPause() {
     SimCluster.NAMES.forEach(cluster::kill);
@@ -361,7 +362,7 @@ class RepairTest {
           }
         };
     cluster.inClient(() -> assertThatThrownBy(() -> read("/f")).isInstanceOf(PosixException.class));
-    assertThat(asked.get()).isBetween(100, 1500);
+    assertThat(asked.get()).isBetween(10, 1500);
   }
 
   @Test

@@ -12,6 +12,8 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
+import io.sandstore.health.internal.Code;
+import io.sandstore.health.internal.Health;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.CacheFiles;
 import io.sandstore.rpc.PosixException;
@@ -101,10 +103,12 @@ class ScheduledSnapshotsTest {
           write("/d/f", "b".getBytes(UTF_8));
           host.clock().sleep(MINUTE.multipliedBy(2));
           assertThat(failures()).isBetween(1L, 2L);
+          assertThat(Health.of(client.status()).has(Code.SCHEDULE_FAILING)).isTrue();
 
           client.setattr("/d", AttributeChange.NONE.withMode(0777));
           host.clock().sleep(MINUTE.multipliedBy(2));
           assertThat(versions()).containsExactly("a", "b");
+          assertThat(Health.of(client.status()).has(Code.SCHEDULE_FAILING)).isFalse();
         });
   }
 
@@ -120,6 +124,8 @@ class ScheduledSnapshotsTest {
           for (int i = 0; i < 10; i++) {
             write("/d/" + i, new byte[60_000]);
           }
+          assertThat(cluster.node(cluster.primary(host)).status().ofThis().getEvictsForWriters())
+              .isTrue();
           new Snapshots(client).create("/d", "holder");
           client.truncate("/d/0", 0);
           assertThatThrownBy(
@@ -133,6 +139,7 @@ class ScheduledSnapshotsTest {
               .hasMessageContaining("hold 60000 bytes")
               .hasMessageContaining("holder of /d");
           assertThat(client.readdir("/d")).hasSize(10);
+          assertThat(Health.of(client.status()).has(Code.DISK_FULL)).isTrue();
 
           new Quotas(client).setForDirectory("/d", 300_000, Quotas.UNLIMITED);
           host.clock().sleep(MINUTE);

@@ -94,7 +94,7 @@ final class Commands {
                   "sandstore node add prod node4",
                   "sandstore node remove node2"),
               new Entry(
-                  "status", "Show the role and health of each node.", "sandstore status --watch"),
+                  "status", "Show the cluster's health and its nodes.", "sandstore status --watch"),
               new Entry(
                   "finalize",
                   "Finish an upgrade now: enable new features, give up rollback.",

@@ -1,6 +1,8 @@
 package io.sandstore.chaos.mixed;
 
 import io.sandstore.chaos.Shell;
+import io.sandstore.health.internal.Code;
+import io.sandstore.health.internal.Health;
 import io.sandstore.replication.Profile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,6 +31,9 @@ final class FullDiskFeature implements Shortage {
     }
     world.journal.await(
         "df shows little space", () -> available(world) < Deployment.RESERVE_MB << 20);
+    world.journal.await(
+        "status reports the full disk, unless garbage collection has freed space",
+        () -> Health.of(world.admin().status()).has(Code.DISK_FILLING) || available(world) > 0);
   }
 
   @Override

@@ -226,8 +226,8 @@ class ObservabilityTest {
       browser.resize(1200, 1400);
       browser.prefer("light");
       browser.open(cluster.nodes.dashboard(witness));
-      TestCluster.await(() -> state(browser).startsWith("All 3 nodes"));
-      assertThat(browser.evaluate("$('warnings').textContent").asText()).startsWith("INSECURE");
+      TestCluster.await(() -> state(browser).contains("3 of 3 nodes are ready"));
+      assertThat(conditions(browser)).contains("warning: INSECURE", "sandstore certs create");
       gateway.showAsDoor("s3", "<b>there</b>:9000", () -> 7);
       TestCluster.await(
           () ->
@@ -241,7 +241,7 @@ class ObservabilityTest {
       browser.screenshot(SCREENSHOTS.resolve("healthy-light.png"));
 
       cluster.nodes.kill(primary);
-      TestCluster.await(() -> state(browser).contains(primary + " is unresponsive"));
+      TestCluster.await(() -> conditions(browser).contains(primary + " does not respond"));
       assertThat(browser.evaluate("document.querySelector('.silent h3').textContent").asText())
           .contains(primary, "unresponsive");
       TestCluster.await(
@@ -268,11 +268,15 @@ class ObservabilityTest {
 
       cluster.nodes.start(primary);
       cluster.awaitAll();
-      TestCluster.await(() -> state(browser).startsWith("All 3 nodes"));
+      TestCluster.await(() -> state(browser).contains("3 of 3 nodes are ready"));
       assertThat(browser.evaluate("document.getElementById('primaries').textContent").asText())
           .contains("PRIMARY");
       writer.verify();
     }
+  }
+
+  private static String conditions(Browser browser) throws Exception {
+    return browser.evaluate("$('conditions').textContent").asText();
   }
 
   private static String state(Browser browser) throws Exception {

@@ -22,6 +22,7 @@ import io.sandstore.wire.Merge;
 import io.sandstore.wire.MoveHolder;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.RaiseBlockFloor;
+import io.sandstore.wire.RecordLoss;
 import java.io.IOException;
 
 /** The commands with which nodes allocate, replicate and rewrite blocks. */
@@ -98,6 +99,23 @@ final class BlockOperations {
     @Override
     public Outcome apply(Effects effects) {
       return effects.contents().moveHolder(op);
+    }
+  }
+
+  static final class RecordLossOp extends NodeOperation.Bookkeeping<RecordLoss> {
+    RecordLossOp(Command command, RecordLoss op) {
+      super(command, op, FeatureLevel.RELEASE_0_4);
+    }
+
+    @Override
+    public void validate() {
+      checkCount("blocks", op.getBlocksCount(), 0, ADOPTED_MAX);
+      checkIds("block", op.getBlocksList());
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      return Outcomes.value(effects.state().blocks.recordLoss(op.getWhere(), op.getBlocksList()));
     }
   }
 

@@ -56,6 +56,7 @@ public final class Operations {
       case RAISE_BLOCK_FLOOR -> new BlockOperations.RaiseBlockFloorOp(c, c.getRaiseBlockFloor());
       case ADD_HOLDER -> new BlockOperations.AddHolderOp(c, c.getAddHolder());
       case MOVE_HOLDER -> new BlockOperations.MoveHolderOp(c, c.getMoveHolder());
+      case RECORD_LOSS -> new BlockOperations.RecordLossOp(c, c.getRecordLoss());
       case MERGE -> new BlockOperations.MergeOp(c, c.getMerge());
       case COMPACT -> new BlockOperations.CompactOp(c, c.getCompact());
       case SET_ACCOUNT -> new ClusterOperations.SetAccountOp(c, c.getSetAccount());

@@ -312,6 +312,22 @@ public final class Blocks {
     return moved;
   }
 
+  /**
+   * Removes all holders of those blocks whose holders are still {@code checked}, and returns their
+   * number. A block that has gained a holder since the check is not lost.
+   */
+  public int recordLoss(long checked, List<Long> ids) {
+    int lost = 0;
+    for (long id : ids) {
+      Keys.Block block = blocks.get(id);
+      if (block != null && checked != 0 && where(block) == checked) {
+        relocate(id, block, 0);
+        lost++;
+      }
+    }
+    return lost;
+  }
+
   public long underReplicatedCount() {
     return underReplicated.blocks();
   }

@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.admission;
 
+import io.sandstore.health.internal.HeapUsage;
 import io.sandstore.host.Memory;
 import io.sandstore.namespace.Cost;
 import io.sandstore.namespace.Namespace;
@@ -107,6 +108,12 @@ public record Budget(
   /** Returns true if sessions take half of their reserve. */
   public boolean isCrowdedBySessions() {
     return heapShortage(2 * RESERVE_DIVISOR * namespace.sessionBytes()).isPresent();
+  }
+
+  /** Returns the usage to report, without what the next snapshot of the log releases. */
+  public HeapUsage heapUsage() {
+    long index = namespace.isOnDisk() ? blocks.indexBytes() : 0;
+    return new HeapUsage(namespace.cacheSpace().heapBytes() + index, index, heapLimit());
   }
 
   /** Returns the limit that holds {@code bytes} together with this many reserves. */

@@ -147,6 +147,9 @@ public final class Evictor extends PeriodicJob {
   private final ExpiryClock date;
   private CacheFiles.Position cursor = CacheFiles.Position.BEGIN;
 
+  /** True from a writer's failed search for files to evict until the next eviction. */
+  private volatile boolean nothingToEvict;
+
   /** The deadline of the request that waits for the current round. Guarded by {@link #turn}. */
   private Optional<Deadline> waiter = Optional.empty();
 
@@ -187,6 +190,11 @@ public final class Evictor extends PeriodicJob {
   /** Files that went to make room. */
   public long evicted() {
     return evicted.get();
+  }
+
+  /** Returns true if a writer that finds no space can expect to get some. Thread-safe. */
+  public boolean evictsForWriters() {
+    return config.evict() && !nothingToEvict && namespace.hasCache();
   }
 
   /** Of both. */
@@ -306,6 +314,7 @@ public final class Evictor extends PeriodicJob {
     try {
       if (!pressure.evictedAfter(begin - deletion.toNanos())
           && (!namespace.hasCache() || round(pressure.needs(true), Cause.FULL) == 0)) {
+        nothingToEvict = true;
         throw new PosixException(Errno.ENOSPC, "no space left, and no cache file to evict");
       }
     } finally {
@@ -395,6 +404,9 @@ public final class Evictor extends PeriodicJob {
     // Lost files free space too. If that is too little, the next round takes more.
     long room = evict(lost.isEmpty() ? enough(chosen, needs, cause) : lost, false);
     evicted.addAndGet(room);
+    if (room > 0) {
+      nothingToEvict = false;
+    }
     return files + room;
   }
 

@@ -80,6 +80,11 @@ public final class Housekeeping extends PeriodicJob {
     return schedules.failures();
   }
 
+  /** Returns the number of schedules whose last run on this primary failed. Thread-safe. */
+  public int failingSchedules() {
+    return commands.coordinates() ? schedules.failing() : 0;
+  }
+
   /**
    * The cluster's age now, though nothing may have been applied for a while. More than two rounds
    * between two looks are time in which no client could say that it is there.

@@ -16,7 +16,10 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,6 +33,7 @@ final class ScheduleRunner {
   private final Cluster cluster;
   private final Map<ScheduleTable.Key, Deadline> retries = new HashMap<>();
   private final AtomicLong failures = new AtomicLong();
+  private final Set<ScheduleTable.Key> failing = ConcurrentHashMap.newKeySet();
 
   ScheduleRunner(Clock clock, Cluster cluster) {
     this.clock = clock;
@@ -41,14 +45,22 @@ final class ScheduleRunner {
     return failures.get();
   }
 
+  /** Returns the number of schedules whose last run failed. Thread-safe. */
+  int failing() {
+    return failing.size();
+  }
+
   /** Runs schedules in order until the budget has passed. One that fails does not stop others. */
   void run(List<ScheduleRecord> due, Deadline budget) throws InterruptedException {
     retries.values().removeIf(Deadline::passed);
+    // A schedule stays due until it has run or is removed.
+    failing.retainAll(due.stream().map(ScheduleTable.Key::of).collect(Collectors.toSet()));
     for (ScheduleRecord schedule : due) {
       ScheduleTable.Key key = ScheduleTable.Key.of(schedule);
       if (!budget.passed() && !retries.containsKey(key)) {
         try {
           propose(key);
+          failing.remove(key);
         } catch (IOException e) {
           failed(schedule, e);
         }
@@ -77,6 +89,7 @@ final class ScheduleRunner {
       return;
     }
     failures.incrementAndGet();
+    failing.add(ScheduleTable.Key.of(schedule));
     retries.put(ScheduleTable.Key.of(schedule), clock.deadline(RETRY));
     log.warn("scheduled snapshot of {} failed: {}", schedule.getPath(), cause.getMessage());
   }

@@ -1,8 +1,10 @@
 package io.sandstore.node.internal.membership;
 
+import io.sandstore.health.internal.HeapUsage;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.admission.Budget;
 import io.sandstore.node.internal.peer.StatusPoll;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockPlane;
@@ -47,8 +49,10 @@ public final class ClusterSpace {
   private final long memberId;
   private final Namespace namespace;
   private final BlockPlane blocks;
+  private final Budget budget;
   private final StatusPoll<List<NodeStatus>> otherNodes;
   private final BooleanSupplier resizable;
+  private final boolean inMemory;
   private final ReentrantLock lock = new ReentrantLock();
   private List<NodeStatus> others = List.of();
   private Deadline expires;
@@ -56,20 +60,22 @@ public final class ClusterSpace {
   public ClusterSpace(
       Host host,
       long memberId,
-      Namespace namespace,
-      BlockPlane blocks,
+      Budget budget,
       StatusPoll<List<NodeStatus>> otherNodes,
-      BooleanSupplier resizable) {
+      BooleanSupplier resizable,
+      boolean inMemory) {
     this.host = host;
     this.memberId = memberId;
-    this.namespace = namespace;
-    this.blocks = blocks;
+    this.namespace = budget.namespace();
+    this.blocks = budget.blocks();
+    this.budget = budget;
     this.otherNodes = otherNodes;
     this.resizable = resizable;
+    this.inMemory = inMemory;
     this.expires = host.clock().deadline(Duration.ZERO);
   }
 
-  /** Sets the capacity and the available bytes. */
+  /** Sets the capacity, the available bytes and files, and the limits. */
   public void describe(FileSystemStats.Builder stats, Deadline deadline)
       throws IOException, InterruptedException {
     BlockPlane.Capacity own = blocks.capacity();
@@ -99,12 +105,26 @@ public final class ClusterSpace {
       long share = degraded ? 0 : smallestShare(spaces, Space::availableBytes);
       stats.setAvailableBytes(share * members / replicas);
     }
-    long heapBytes = host.memory().stateBytesMax() - namespace.bytes();
-    long files =
-        namespace.isOnDisk()
-            ? (heapBytes - blocks.indexBytes()) / INDEX_ENTRY_BYTES
-            : heapBytes / SMALL_FILE_HEAP_BYTES;
-    stats.setAvailableFiles(Math.max(0, files));
+    describeLimits(stats);
+  }
+
+  private void describeLimits(FileSystemStats.Builder stats) {
+    HeapUsage heap = budget.heapUsage();
+    stats
+        .addLimitsBuilder()
+        .setResource(inMemory ? "memory" : "disk")
+        .setUsed(namespace.census().storedBytes())
+        .setAvailable(stats.getAvailableBytes());
+    stats
+        .addLimitsBuilder()
+        .setResource(heap.isMostlyIndex() ? "block_index" : "heap")
+        .setUsed(heap.usedBytes())
+        .setAvailable(heap.availableBytes());
+    stats.setAvailableFiles(
+        heap.availableBytes() / (namespace.isOnDisk() ? INDEX_ENTRY_BYTES : SMALL_FILE_HEAP_BYTES));
+    if (heap.isFull()) {
+      stats.setAvailableBytes(0); // A write needs metadata too.
+    }
   }
 
   private void describeLarge(FileSystemStats.Builder stats, List<Space> spaces, int replicas) {

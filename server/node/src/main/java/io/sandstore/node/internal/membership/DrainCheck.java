@@ -1,7 +1,6 @@
 package io.sandstore.node.internal.membership;
 
 import io.sandstore.replication.BlockCensus;
-import io.sandstore.replication.BlockUsage;
 import io.sandstore.replication.Configurations;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Configuration;
@@ -57,7 +56,7 @@ public record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
               + "the last copies of %d blocks are on nodes that do not respond; start those nodes first"
                   .formatted(lastCopies));
     }
-    long stored = census.byWhere().values().stream().mapToLong(BlockUsage::bytes).sum();
+    long stored = census.storedBytes();
     long fits =
         ClusterSpace.storable(
             remaining.stream().mapToLong(node -> space(node, remaining, after)), replicas);

@@ -14,6 +14,7 @@ import io.sandstore.wire.MemberStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -52,6 +53,11 @@ public final class MemberReconciler {
   private volatile Map<Long, MemberControl.Contact> contacts = Map.of();
   private volatile List<Long> withoutUploads = List.of();
 
+  /** What a drain waits for, and since when that has not changed. */
+  private record Progress(String obstacle, long sinceNanos) {}
+
+  private volatile Map<Long, Progress> drains = Map.of();
+
   public MemberReconciler(
       Clock clock,
       CommandLog commands,
@@ -76,8 +82,10 @@ public final class MemberReconciler {
     if (!commands.standing().serves()) {
       contacts = Map.of();
       withoutUploads = List.of();
+      drains = Map.of();
       return;
     }
+    trackDrains();
     MemberControl.Roster roster =
         control.change(MemberReconciler::withNextRole, clock.deadline(TIMEOUT));
     if (!marked(roster).equals(roster.members())) {
@@ -101,6 +109,23 @@ public final class MemberReconciler {
 
   private Configuration marked(MemberControl.Roster roster) {
     return DrainRules.marked(roster, outAfter, blocks.replicas(DrainRules.ACTIVE_MIN));
+  }
+
+  private void trackDrains() {
+    Map<Long, Progress> unfinished = new HashMap<>();
+    for (Member member : catalog.configuration().getMembersList()) {
+      String obstacle =
+          member.getDraining() ? obstacle(member, catalog.census().heldBy(member).blocks()) : "";
+      if (!obstacle.isEmpty()) {
+        Progress last = drains.get(member.getId());
+        unfinished.put(
+            member.getId(),
+            last != null && last.obstacle.equals(obstacle)
+                ? last
+                : new Progress(obstacle, clock.nanos()));
+      }
+    }
+    drains = unfinished;
   }
 
   private static Configuration withNextRole(MemberControl.Roster roster) {
@@ -180,6 +205,10 @@ public final class MemberReconciler {
     }
     if (entry.getMember().getDraining()) {
       entry.setWaitingFor(obstacle(entry.getMember(), entry.getBlocks()));
+    }
+    Progress drain = drains.get(entry.getMember().getId());
+    if (drain != null && drain.obstacle.equals(entry.getWaitingFor())) {
+      entry.setStalledMs(Duration.ofNanos(clock.nanos() - drain.sinceNanos).toMillis());
     }
   }
 }

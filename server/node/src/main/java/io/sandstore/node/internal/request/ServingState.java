@@ -1,6 +1,7 @@
 package io.sandstore.node.internal.request;
 
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.admission.Budget;
 import io.sandstore.node.internal.eviction.Evictor;
 import io.sandstore.node.internal.extent.ExtentRewriter;
 import io.sandstore.node.internal.maintenance.Housekeeping;
@@ -26,7 +27,8 @@ public final class ServingState {
       LevelRaise level,
       Evictor evictor,
       Housekeeping housekeeping,
-      ExtentRewriter rewriter) {}
+      ExtentRewriter rewriter,
+      Budget budget) {}
 
   private volatile Optional<Parts> parts = Optional.empty();
 

@@ -57,6 +57,21 @@ class BlocksTest {
   }
 
   @Test
+  void lossIsRecordedOnlyForTheCheckedHoldersAndANewHolderUndoesIt() {
+    long lost = add(0b011);
+    long repaired = add(0b111);
+    assertThat(blocks.recordLoss(0b011, List.of(lost, lost, repaired, 99L))).isOne();
+    assertThat(blocks.recordLoss(0, List.of(lost))).isZero();
+    assertThat(blocks.census().lost().blocks()).isOne();
+    assertThat(blocks.census().storedBytes()).isEqualTo(10);
+    assertThat(blocks.census().heldBy(FIVE.getMembers(0)).blocks()).isOne();
+
+    blocks.addHolder(5, List.of(lost));
+    assertThat(blocks.census().lost().blocks()).isZero();
+    assertThat(blocks.underReplicatedCount()).isOne();
+  }
+
+  @Test
   void copiesOnAnOutMemberStayRecordedButDoNotCount() {
     add(0b111);
     add(0b1111);

@@ -168,6 +168,13 @@ final class LargestCommands {
                   "add_holder { member: 4 }",
                   4096,
                   i -> "add_holder { blocks: " + i + " }"));
+      case RECORD_LOSS ->
+          List.of(
+              repeated(
+                  Fixture.FRAGMENTS,
+                  "record_loss { where: 7 }",
+                  4096,
+                  i -> "record_loss { blocks: " + i + " }"));
       case MOVE_HOLDER ->
           List.of(
               repeated(

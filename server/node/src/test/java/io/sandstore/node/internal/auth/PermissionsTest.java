@@ -126,6 +126,7 @@ class PermissionsTest {
       mutate.allocate_blocks      x      -      -       -        -     -      -      -
       mutate.raise_block_floor    x      -      -       -        -     -      -      -
       mutate.move_holder          x      -      -       -        -     -      -      -
+      mutate.record_loss          x      -      -       -        -     -      -      -
       mutate.add_holder           x      -      -       -        -     -      -      -
       mutate.expire_sessions      x      -      -       -        -     -      -      -
       mutate.expire_locks         x      -      -       -        -     -      -      -

@@ -48,7 +48,6 @@ final class MemberTable {
                   status.getWaitingFor())
               .stripTrailing());
     }
-    lines.addAll(view.advice());
     return lines;
   }
 }

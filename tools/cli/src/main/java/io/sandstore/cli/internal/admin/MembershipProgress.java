@@ -3,6 +3,7 @@ package io.sandstore.cli.internal.admin;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
+import io.sandstore.health.internal.Health;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Member;
@@ -129,7 +130,7 @@ public final class MembershipProgress {
     await(
         1,
         view -> {
-          long blocks = view.source().getUnderReplicatedBlocks();
+          long blocks = Health.repairableBlocks(view.source());
           return blocks == 0 ? "" : "repairing: " + blocks + " blocks lack a replica";
         });
     awaitBalanced();

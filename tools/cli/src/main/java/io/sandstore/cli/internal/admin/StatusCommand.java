@@ -7,6 +7,10 @@ import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
 import io.sandstore.control.StatusJson;
+import io.sandstore.health.internal.Code;
+import io.sandstore.health.internal.Condition;
+import io.sandstore.health.internal.Health;
+import io.sandstore.health.internal.Severity;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Door;
 import io.sandstore.wire.Event;
@@ -30,11 +34,10 @@ import picocli.CommandLine.Option;
 /** What every node says of itself. */
 @Command(
     description =
-        "Show each node's role, readiness, term, log position, blocks, disk usage, "
-            + "zone and data still to move. "
-            + "Exits with 69 if there is no primary, and with 3 if the cluster is degraded: "
-            + "a node cannot store its replicas, for example because its disk is full, "
-            + "or all replicas of a block are on unresponsive nodes.")
+        "Show the cluster's health conditions, and each node's role, readiness, term, "
+            + "log position, blocks, disk usage, zone and data still to move. "
+            + "Exits with 69 if there is no primary, and with 3 for any other critical condition, "
+            + "such as a full heap or disk, or lost data. Warnings do not change the exit code.")
 public final class StatusCommand extends FileCommand {
 
   @Option(names = "--json", description = "print JSON")
@@ -69,16 +72,12 @@ public final class StatusCommand extends FileCommand {
     }
   }
 
-  /** A node that is down or catching up is no failure: that is normal during an update. */
   static ExitCode exitCode(ClusterStatus all) {
-    List<NodeStatus> nodes = all.getNodesList().stream().map(n -> n.getStatus()).toList();
-    if (nodes.stream().allMatch(node -> node.getPrimary().isEmpty())) {
+    Health health = Health.of(all);
+    if (health.has(Code.NO_PRIMARY)) {
       return ExitCode.UNAVAILABLE;
     }
-    return all.getUnavailableBlocks() == 0
-            && nodes.stream().allMatch(node -> node.getDegraded().isEmpty())
-        ? ExitCode.DONE
-        : ExitCode.DEGRADED;
+    return health.severity() == Severity.CRITICAL ? ExitCode.DEGRADED : ExitCode.DONE;
   }
 
   /** On a busy machine a JVM's first handshake takes longer than a node has for its answer. */
@@ -136,30 +135,38 @@ public final class StatusCommand extends FileCommand {
           s.getAppliedIndex(),
           Math.max(0, commit - s.getAppliedIndex()),
           s.getBlocks(),
-          s.getUnderReplicatedBlocks(),
+          Health.repairableBlocks(s),
           Text.bytes(s.getDiskTotalBytes() - s.getDiskFreeBytes()),
           Text.bytes(s.getDiskFreeBytes()),
           String.join(", ", members));
-      if (!s.getReady()) {
-        System.out.printf("%-12s not ready: %s%n", "", String.join("; ", s.getNotReadyList()));
-      }
     }
-    for (ClusterStatus.Entry node : all.getNodesList()) {
-      if (!node.getStatus().getDegraded().isEmpty()) {
-        System.out.printf("degraded: %s: %s%n", node.getName(), node.getStatus().getDegraded());
-      }
-    }
-    all.getNodesList().stream()
-        .map(node -> node.getStatus().getWarning())
-        .filter(warning -> !warning.isEmpty())
-        .distinct()
-        .forEach(warning -> System.out.println("warning: " + warning));
+    healthLines(Health.of(all)).forEach(System.out::println);
     MemberView view = new MemberView(all);
     MemberTable.lines(view).forEach(System.out::println);
     printLevels(view.responding());
     printGeneration(all);
     printDoors(all);
     printLoad(all);
+  }
+
+  /** Consecutive conditions with the same help share its line. */
+  static List<String> healthLines(Health health) {
+    List<String> lines = new ArrayList<>();
+    lines.add("health: " + health.severity().label());
+    List<Condition> conditions = health.conditions();
+    for (int i = 0; i < conditions.size(); i++) {
+      Condition condition = conditions.get(i);
+      Code code = condition.code();
+      lines.add(
+          "  %s: %s [%s]".formatted(code.severity().label(), condition.summary(), code.label()));
+      if (i + 1 == conditions.size() || !conditions.get(i + 1).help().equals(condition.help())) {
+        lines.add("    help: " + condition.help());
+      }
+    }
+    if (!health.redundancy().isEmpty()) {
+      lines.add(health.redundancy());
+    }
+    return lines;
   }
 
   /** Mounts and gateways, each once: it may have spoken to several nodes. */

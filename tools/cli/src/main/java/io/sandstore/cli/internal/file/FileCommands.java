@@ -332,6 +332,7 @@ public final class FileCommands {
         fields.put("under_replicated_blocks", s.getUnderReplicatedBlocks());
         fields.put("snapshot_held_bytes", held.bytes());
         fields.put("largest_snapshots", held.largest().stream().map(Df::fields).toList());
+        FirstLimit.of(s).ifPresent(first -> fields.put("first_limit", first.fields()));
         Output.json(fields);
       } else {
         System.out.printf(
@@ -345,6 +346,7 @@ public final class FileCommands {
             s.getDirectories(),
             s.getBlocks(),
             s.getUnderReplicatedBlocks());
+        FirstLimit.of(s).ifPresent(first -> System.out.println(first.line()));
         print(held);
       }
     }

@@ -16,7 +16,7 @@ import java.nio.file.NotDirectoryException;
 public enum ExitCode {
   DONE(0, "done"),
   REFUSED(1, "operation rejected; see the error message"),
-  DEGRADED(3, "the cluster works, but a node cannot store its replicas"),
+  DEGRADED(3, "the cluster responds, but has a critical health condition"),
   USAGE(64, "invalid usage; nothing was changed"),
   DATA(65, "verification failed, or a file could not be copied"),
   NOT_FOUND(66, "no such file or directory"),

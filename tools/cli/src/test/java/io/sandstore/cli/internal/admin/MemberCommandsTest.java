@@ -8,6 +8,7 @@ import io.sandstore.cli.CommandLines;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.control.MemberView;
 import io.sandstore.control.StatusJson;
+import io.sandstore.health.internal.Health;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
@@ -56,6 +57,10 @@ class MemberCommandsTest {
     return all;
   }
 
+  private static String health(ClusterStatus status) {
+    return String.join("\n", StatusCommand.healthLines(Health.of(status)));
+  }
+
   private static MemberView view(int members) {
     return new MemberView(cluster(members, members).build());
   }
@@ -91,7 +96,8 @@ class MemberCommandsTest {
     assertThat(String.join("\n", MemberTable.lines(new MemberView(status))).replaceAll(" +", " "))
         .contains(
             "s-0 voter active east - 25% 2.0 KiB 0 B",
-            "s-4 storage draining east - - 2.0 KiB 2.0 KiB", "--replicas=5", "node remove s-3 s-4");
+            "s-4 storage draining east - - 2.0 KiB 2.0 KiB");
+    assertThat(health(status)).contains("--replicas=5", "node remove s-3 s-4");
     assertThat(
             new ObjectMapper().readTree(StatusJson.pretty(status)).at("/4/member/state").asText())
         .isEqualTo("draining");
@@ -101,15 +107,13 @@ class MemberCommandsTest {
   void advisedReplicasCoverTheHighestOrdinal() {
     ClusterStatus.Builder status = cluster(5, 1);
     status.getNodesBuilder(0).getStatusBuilder().removeMembers(3);
-    assertThat(new MemberView(status.build()).advice().toString()).contains("--replicas=5");
+    assertThat(health(status.build())).contains("--replicas=5");
   }
 
   @Test
   void removalIsNotAdvisedWhileBlocksAreUnavailable() {
     ClusterStatus status = cluster(9, 3).setUnavailableBlocks(7).build();
-    assertThat(new MemberView(status).advice().toString())
-        .contains("7 blocks", "--replicas=9")
-        .doesNotContain("node remove");
+    assertThat(health(status)).contains("7 blocks", "--replicas=9").doesNotContain("node remove");
     assertThat(StatusCommand.exitCode(status)).isEqualTo(ExitCode.DEGRADED);
   }
 
