@@ -183,6 +183,21 @@ public interface BlockPlane extends Closeable {
   BufferPool.Lease peek(long block, int offset, int length) throws IOException;
 
   /**
+   * Reads a block that this member should hold, and returns true if it is intact. Otherwise a plane
+   * that repairs blocks starts to.
+   *
+   * @param length of the block, in bytes
+   */
+  default boolean verify(long block, int length) {
+    try {
+      peek(block, 0, length).close();
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /**
    * Reads everything: what is wrong with one of the blocks here, if anything is. Costs time in
    * proportion to them.
    */

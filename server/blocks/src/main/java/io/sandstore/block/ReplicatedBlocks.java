@@ -396,6 +396,15 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
+  public boolean verify(long block, int length) {
+    try {
+      return parts().repair.fetcher.isIntact(block);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  @Override
   public Optional<String> audit() throws IOException {
     Catalog catalog = parts().local.catalog;
     Optional<Member> member = parts().local.member();

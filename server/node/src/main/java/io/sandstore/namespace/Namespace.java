@@ -5,6 +5,7 @@ import io.sandstore.lock.internal.FileLocks.Delegation;
 import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.namespace.internal.auth.Callers;
+import io.sandstore.namespace.internal.check.Scans;
 import io.sandstore.namespace.internal.checkpoint.DiskSnapshot;
 import io.sandstore.namespace.internal.checkpoint.DiskTables;
 import io.sandstore.namespace.internal.checkpoint.NamespaceSnapshot;
@@ -110,6 +111,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   private final CacheSpace cacheSpace;
   private final CommandExecutor commands;
   private final Queries queries;
+  private final Scans scans;
   private final LockWaits lockWaits = new LockWaits();
 
   /** Estimated heap size of the state after the last batch. */
@@ -173,6 +175,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     this.commands = new CommandExecutor(state, sink);
     this.cacheSpace = new CacheSpace(state, commands.effects.cache(), lock.readLock());
     this.queries = new Queries(state, commands.effects.locks());
+    this.scans = new Scans(state, lock);
   }
 
   /**
@@ -217,6 +220,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
         state.changes.at(index, outcomes.size() + 1);
         outcomes.add(commands.apply(command));
       }
+      scans.applied(index);
       garbage = state.blocks.takeReleased();
       waitsEnded = state.locks.takeEnded();
       measure();
@@ -381,6 +385,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   public void restore(InputStream snapshot) throws IOException {
     lock.writeLock().lock();
     try {
+      scans.dropAll();
       if (disk.isPresent()) {
         imported = DiskSnapshot.load(state, disk.get(), snapshot);
         lacksSnapshot = false;
@@ -834,6 +839,11 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   /** Returns a hash that is equal for equal states. Takes time linear in the size of the state. */
   public long digest() {
     return reading(NamespaceSnapshot::digest);
+  }
+
+  /** Returns the consistency checks of this namespace. Not a stable API. */
+  public Scans scans() {
+    return scans;
   }
 
   /** Receives the stored outcome of a client's request. */

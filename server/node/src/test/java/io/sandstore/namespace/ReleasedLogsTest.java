@@ -74,8 +74,10 @@ class ReleasedLogsTest {
             FeatureLevel.newest(),
             log.level(),
             Optional.empty());
+    ConcurrentScan scan = new ConcurrentScan(namespace);
     for (Entry entry : log.entries()) {
       List<Outcome> outcomes = namespace.apply(entry.index(), entry.batch());
+      scan.after(entry.batch());
       CRC32C checksum = new CRC32C();
       outcomes.forEach(outcome -> checksum.update(outcome.toByteArray()));
       assertThat((int) checksum.getValue())

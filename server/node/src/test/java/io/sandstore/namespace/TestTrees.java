@@ -23,6 +23,7 @@ import java.util.List;
 /** A namespace with shorthands for the commands on trees and quotas. */
 final class TestTrees {
   private final TestNamespace store;
+  private final ConcurrentScan scan;
   final Namespace namespace;
   final NamespaceState state;
   final List<Batch> log;
@@ -36,6 +37,7 @@ final class TestTrees {
     namespace = store.namespace;
     state = namespace.state;
     log = store.log;
+    scan = new ConcurrentScan(namespace);
   }
 
   static Command command(String text, Object... values) {
@@ -146,7 +148,9 @@ final class TestTrees {
   }
 
   Outcome apply(Command command) {
-    return store.apply(command.toBuilder());
+    Outcome outcome = store.apply(command.toBuilder());
+    scan.after(log.getLast());
+    return outcome;
   }
 
   void ok(Command... commands) {

@@ -128,6 +128,10 @@ public final class Chaos implements Callable<Integer> {
           System.out.printf("verifying %d files and trees%n", load.partitions.get());
         }
         load.verify();
+        if (load.violations.isEmpty()) {
+          System.out.println("running fsck");
+          load.violations.addAll(fsck(lab));
+        }
         return report(lab, load);
       }
     }
@@ -186,6 +190,14 @@ public final class Chaos implements Callable<Integer> {
       } catch (IOException e) {
         load.violations.add("final check: " + e.getMessage());
       }
+    }
+  }
+
+  private static List<String> fsck(Lab lab) throws InterruptedException {
+    try (SandstoreClient admin = lab.client(Duration.ofMinutes(1))) {
+      return FinalCheck.problems(admin, () -> {});
+    } catch (IOException e) {
+      return List.of("fsck: " + e.getMessage());
     }
   }
 

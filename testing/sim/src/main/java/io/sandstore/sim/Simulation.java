@@ -380,6 +380,7 @@ public final class Simulation {
     }
     Duration clean = checkReplicas();
     checkLevels();
+    checkMetadata();
     checkDeadBytes();
     if (scenario.losesAllLogs()) {
       loseAllLogs();
@@ -663,6 +664,16 @@ public final class Simulation {
               });
     }
     return clean;
+  }
+
+  /** Runs the metadata checks of fsck on every replica. */
+  private void checkMetadata() {
+    for (Member member : members.values()) {
+      var findings = member.inspect().map(i -> i.namespace().scans().checkAll()).orElse(List.of());
+      if (!findings.isEmpty()) {
+        throw violation("Consistent: on %s: %s".formatted(member.name, findings));
+      }
+    }
   }
 
   private void checkDeadBytes() {

@@ -14,7 +14,9 @@ import io.sandstore.cli.internal.bench.RatiosCommand;
 import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.file.AttributeCommands;
 import io.sandstore.cli.internal.file.FileCommands;
+import io.sandstore.cli.internal.file.FsckCommand;
 import io.sandstore.cli.internal.file.HistoryCommand;
+import io.sandstore.cli.internal.file.InfoCommand;
 import io.sandstore.cli.internal.file.MakeCommands;
 import io.sandstore.cli.internal.file.QuotaCommands;
 import io.sandstore.cli.internal.file.ReadCommands;
@@ -96,6 +98,11 @@ final class Commands {
               new Entry(
                   "status", "Show the cluster's health and its nodes.", "sandstore status --watch"),
               new Entry(
+                  "fsck",
+                  "Check metadata and replicas, and list damaged files.",
+                  "sandstore fsck",
+                  "sandstore fsck --read --json /data"),
+              new Entry(
                   "finalize",
                   "Finish an upgrade now: enable new features, give up rollback.",
                   "sandstore finalize"),
@@ -154,6 +161,10 @@ final class Commands {
                   "sandstore ls -l /pictures",
                   "sandstore ls '/pictures/2024-*/*.jpg'"),
               new Entry("stat", "Show file attributes.", "sandstore stat --json /pictures"),
+              new Entry(
+                  "info",
+                  "Show a file's blocks and nodes, quotas, grants and snapshots.",
+                  "sandstore info /pictures/cat.jpg"),
               new Entry("cat", "Write files to standard output.", "sandstore cat /notes | less"),
               new Entry("head", "Print the first lines of files.", "sandstore head -n 3 /log"),
               new Entry(
@@ -332,6 +343,8 @@ final class Commands {
     return switch (name) {
       case "ls" -> new FileCommands.Ls();
       case "stat" -> new FileCommands.Stat();
+      case "info" -> new InfoCommand();
+      case "fsck" -> new FsckCommand();
       case "cat" -> new FileCommands.Cat();
       case "head" -> new ReadCommands.Head();
       case "tail" -> new ReadCommands.Tail();

@@ -105,6 +105,8 @@ class CommandsTest {
       Map.ofEntries(
           Map.entry("ls", List.of("/a")),
           Map.entry("stat", List.of("/a")),
+          Map.entry("info", List.of("/a")),
+          Map.entry("fsck", List.of()),
           Map.entry("cat", List.of("/a")),
           Map.entry("head", List.of("/a")),
           Map.entry("tail", List.of("/a")),

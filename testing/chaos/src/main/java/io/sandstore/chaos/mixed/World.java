@@ -3,6 +3,7 @@ package io.sandstore.chaos.mixed;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.chaos.FinalCheck;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -83,6 +84,8 @@ final class World {
     deployment.awaitHealthy();
     audit(Tree.ROOT);
     new Reads(this).listEverywhere(Tree.ROOT);
+    List<String> problems = FinalCheck.problems(admin(), journal::progress);
+    journal.check(problems.isEmpty(), String.join("; ", problems));
   }
 
   private boolean hasTime() {

@@ -91,7 +91,7 @@ final class Overlay {
       }
       case STAT_FS, GET_ACCOUNTS -> false;
       case GET_HELD_SPACE -> false;
-      case LIST_SCHEDULES -> true;
+      case LIST_SCHEDULES, INSPECT, GET_GRANTS -> true;
       case LIST_SNAPSHOTS,
           DESCRIBE_TREE,
           DIFF_TREES,

@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.checkpoint;
 import io.sandstore.namespace.internal.table.Packed;
 import io.sandstore.namespace.internal.table.RangeView;
 import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Watchers;
 import io.sandstore.replication.SortedStore;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -56,6 +57,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   private K oldKeysEnd;
 
   private long size;
+  private final Watchers<K, V> watchers = new Watchers<>();
   private Observer<V> observer = (_, _) -> {};
 
   DiskTable(
@@ -115,6 +117,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     if (old != null && !isNew(key)) {
       loaded.update(key, value);
     }
+    watchers.changed(key, old, value);
     observer.changed(old, value);
   }
 
@@ -193,6 +196,21 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     NavigableMap<K, Optional<V>> range = changes.subMap(from, true, to, false);
     NavigableMap<K, Optional<V>> view = backward ? range.descendingMap() : range;
     return previous -> previous == null ? view.firstEntry() : view.higherEntry(previous);
+  }
+
+  @Override
+  public Map<K, V> from(K key) {
+    return range(key, format.highest());
+  }
+
+  @Override
+  public Comparator<? super K> order() {
+    return order;
+  }
+
+  @Override
+  public Watchers<K, V> watchers() {
+    return watchers;
   }
 
   @Override

@@ -92,7 +92,8 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
     parts.forEach(part -> part.onHeap().freeze());
   }
 
-  private static NamespaceHeader header(NamespaceState namespace) {
+  /** Returns the part of the state that is in no table. */
+  public static NamespaceHeader header(NamespaceState namespace) {
     NamespaceHeader.Builder header =
         NamespaceHeader.newBuilder()
             .setNextInode(namespace.tree.nextInode)
@@ -193,6 +194,10 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
       map = map.stored();
     }
 
+    void accept(TableVisitor visitor) {
+      visitor.visit(map, packer);
+    }
+
     HeapTable<K, V> onHeap() {
       return (HeapTable<K, V>) map;
     }
@@ -206,8 +211,18 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
 
   /** Lays one entry after the other into a frame. */
   @FunctionalInterface
-  private interface Packer<K, V> {
+  public interface Packer<K, V> {
     void pack(Packed.Out out, K key, V value);
+  }
+
+  /** Receives a stored table, and the encoding of its rows. */
+  public interface TableVisitor {
+    <K extends Comparable<K>, V> void visit(Table<K, V> table, Supplier<Packer<K, V>> packer);
+  }
+
+  /** Visits every table that {@link #digest} covers. */
+  public static void forEachTable(NamespaceState namespace, TableVisitor visitor) {
+    parts(namespace).forEach(part -> part.accept(visitor));
   }
 
   private static <K extends Comparable<K>, V> Part<K, V> records(

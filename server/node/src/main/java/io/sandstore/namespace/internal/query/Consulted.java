@@ -103,7 +103,8 @@ public final class Consulted {
         }
       }
       case LIST_SCHEDULES -> file(0, query.getListSchedules().getDirectory(), true);
-      case GET_HELD_SPACE -> {}
+      case GET_GRANTS -> file(0, query.getGetGrants().getLocation(), true);
+      case GET_HELD_SPACE, INSPECT -> {}
       case LIST_QUOTAS, WATCH, GET_LOCK, GET_ACCOUNTS, OP_NOT_SET -> {}
     }
   }

@@ -86,6 +86,10 @@ public final class Queries {
         case GET_LOCK -> lockCommands.answer(query.getGetLock());
         case LIST_SCHEDULES -> ScheduleQuery.answer(namespace, query.getListSchedules(), caller);
         case GET_HELD_SPACE -> HeldSpaceQuery.answer(namespace, caller);
+        case INSPECT -> InspectQuery.answer(namespace, query.getInspect());
+        case GET_GRANTS ->
+            GrantsQuery.answer(
+                namespace, query.getGetGrants(), caller, ask.getCredentials().getUser());
         case GET_ACCOUNTS -> namespace.accounts.answer(query.getGetAccounts());
         case OP_NOT_SET -> throw new Refused(Errno.EPROTO, Reason.UNKNOWN_QUERY);
       };

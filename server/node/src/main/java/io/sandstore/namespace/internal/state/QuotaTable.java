@@ -118,7 +118,7 @@ public final class QuotaTable {
   }
 
   /** The name in an upload counts only among the held files, which bounds the number of parts. */
-  Usage usageOf(Inode inode) {
+  public Usage usageOf(Inode inode) {
     Usage all = Usage.of(inode);
     return all.files() > 0 && isOfUpload(inode)
         ? new Usage(all.bytes(), all.files() - 1, all.heldBytes(), all.heldFiles())

@@ -27,7 +27,7 @@ public record Usage(long bytes, long files, long heldBytes, long heldFiles) {
   }
 
   /** May overflow with sparse files, which subtracting them undoes. */
-  Usage plus(Usage other) {
+  public Usage plus(Usage other) {
     return new Usage(
         bytes + other.bytes,
         files + other.files,

@@ -6,6 +6,7 @@ import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.namespace.internal.table.RangeView;
 import io.sandstore.namespace.internal.table.Saved;
 import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.namespace.internal.table.Watchers;
 import io.sandstore.wire.Errno;
 import java.util.Comparator;
 import java.util.Iterator;
@@ -257,6 +258,21 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
   @Override
   public Map<K, V> all() {
     return live.all();
+  }
+
+  @Override
+  public Map<K, V> from(K key) {
+    return live.from(key);
+  }
+
+  @Override
+  public Comparator<? super K> order() {
+    return live.order();
+  }
+
+  @Override
+  public Watchers<K, V> watchers() {
+    return live.watchers();
   }
 
   @Override

@@ -29,6 +29,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements HeapTable<K,
   public final TreeMap<K, V> live;
   private final Weight<K, V> weight;
   private final Comparator<? super K> order;
+  private final Watchers<K, V> watchers = new Watchers<>();
   private Observer<V> observer = (_, _) -> {};
   private long bytes;
   private boolean frozen;
@@ -117,6 +118,21 @@ public final class FrozenMap<K extends Comparable<K>, V> implements HeapTable<K,
   }
 
   @Override
+  public Map<K, V> from(K key) {
+    return live.tailMap(key, true);
+  }
+
+  @Override
+  public Comparator<? super K> order() {
+    return order;
+  }
+
+  @Override
+  public Watchers<K, V> watchers() {
+    return watchers;
+  }
+
+  @Override
   public K sharedKey(K key) {
     K own = live.floorKey(key);
     return own != null && own.equals(key) ? own : key;
@@ -126,6 +142,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements HeapTable<K,
   public void put(K key, V value) {
     remember(key);
     V old = live.put(key, value);
+    watchers.changed(key, old, value);
     observer.changed(old, value);
     bytes += weight.of(key, value) - (old == null ? 0 : weight.of(key, old));
   }
@@ -134,6 +151,7 @@ public final class FrozenMap<K extends Comparable<K>, V> implements HeapTable<K,
   public @Nullable V remove(K key) {
     remember(key);
     V old = live.remove(key);
+    watchers.changed(key, old, null);
     observer.changed(old, null);
     bytes -= old == null ? 0 : weight.of(key, old);
     return old;

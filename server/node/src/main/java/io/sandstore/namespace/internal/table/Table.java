@@ -37,6 +37,14 @@ public interface Table<K extends Comparable<K>, V> {
 
   Map<K, V> all();
 
+  /** Returns the live rows from a key on. */
+  Map<K, V> from(K key);
+
+  Comparator<? super K> order();
+
+  /** Returns those who see the changes of the live rows, except while a snapshot is loaded. */
+  Watchers<K, V> watchers();
+
   Map.@Nullable Entry<K, V> first(K from, K to);
 
   Map.@Nullable Entry<K, V> last(K from, K to);

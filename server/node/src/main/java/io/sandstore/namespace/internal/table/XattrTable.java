@@ -13,6 +13,7 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
   /** Each row is its own key, which saves an object. */
   private final FrozenMap<XattrRow, XattrRow> rows = new FrozenMap<>((_, row) -> row.weight());
 
+  private final Watchers<Keys.Xattr, ByteString> watchers = new Watchers<>();
   private Observer<ByteString> observer = (_, _) -> {};
   private long savedBytes;
 
@@ -33,12 +34,14 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
     XattrRow row = XattrRow.of(key, value);
     rows.put(row, row);
     savedBytes += Weights.xattr(key, value) - row.weight();
+    watchers.changed(key, old, value);
     observer.changed(old, value);
   }
 
   @Override
   public @Nullable ByteString remove(Keys.Xattr key) {
     ByteString old = take(key);
+    watchers.changed(key, old, null);
     observer.changed(old, null);
     return old;
   }
@@ -66,6 +69,21 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
   @Override
   public Map<Keys.Xattr, ByteString> all() {
     return view(rows.all());
+  }
+
+  @Override
+  public Map<Keys.Xattr, ByteString> from(Keys.Xattr key) {
+    return view(rows.from(XattrRow.at(key)));
+  }
+
+  @Override
+  public Comparator<? super Keys.Xattr> order() {
+    return Comparator.naturalOrder();
+  }
+
+  @Override
+  public Watchers<Keys.Xattr, ByteString> watchers() {
+    return watchers;
   }
 
   private static Map<Keys.Xattr, ByteString> view(Map<XattrRow, XattrRow> range) {

@@ -70,6 +70,7 @@ public final class Permissions {
               : Operations.of(request.getMutate().getCommand()).roles();
       case WRITE_BLOCK -> WHO_WRITES;
       case STEP_ASIDE -> WHO_OPERATES;
+      case CHECK_NODE -> request.getCheckNode().getForwarded() ? NODES : WHO_GOVERNS;
       case BEGIN_ANEW, FINALIZE_UPGRADE -> ADMINS;
       case CHANGE_MEMBERS -> request.getChangeMembers().getForwarded() ? NODES : ADMINS;
       case BLOCK_CALL, LOG_CALL, PROBE, ADOPT, JOIN, CACHE_USE, MAKE_ROOM -> NODES;
@@ -81,6 +82,7 @@ public final class Permissions {
           WRITE_BLOCK_REPLY,
           READ_BLOCK_REPLY,
           READ_RANGES_REPLY,
+          CHECK_NODE_REPLY,
           NODE_STATUS,
           CLUSTER_STATUS,
           DONE,
@@ -96,6 +98,6 @@ public final class Permissions {
     if (query.hasGetAccounts()) {
       return query.getGetAccounts().getSecrets() ? NODES : WHO_GOVERNS;
     }
-    return WHO_READS;
+    return query.hasInspect() ? WHO_GOVERNS : WHO_READS;
   }
 }

@@ -50,6 +50,10 @@ public record RequestDispatcher(
       case WRITE_BLOCK -> files().writeBlock(principal, request, payload, deadline);
       case READ_BLOCK -> files().readBlock(principal, request.getReadBlock(), deadline);
       case READ_RANGES -> files().readRanges(principal, request.getReadRanges(), deadline);
+      case CHECK_NODE ->
+          Reply.of(
+              Header.newBuilder()
+                  .setCheckNodeReply(checks().handle(request.getCheckNode(), deadline)));
       case STATUS_REQUEST ->
           Reply.of(
               request.getStatusRequest().getAll()
@@ -118,6 +122,7 @@ public record RequestDispatcher(
           WRITE_BLOCK_REPLY,
           READ_BLOCK_REPLY,
           READ_RANGES_REPLY,
+          CHECK_NODE_REPLY,
           NODE_STATUS,
           CLUSTER_STATUS,
           DONE,
@@ -127,6 +132,13 @@ public record RequestDispatcher(
           BODY_NOT_SET ->
           throw new IllegalStateException("not a request: " + request.getBodyCase());
     };
+  }
+
+  private CheckRequests checks() throws PosixException {
+    ServingState.Parts parts = node.serving();
+    long member = founding.identity().getMemberId();
+    return new CheckRequests(
+        handshake.host().clock(), member, parts.router(), parts.namespace(), parts.blocks());
   }
 
   private FileRequests files() throws PosixException {

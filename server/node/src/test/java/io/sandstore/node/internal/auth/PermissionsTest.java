@@ -56,6 +56,7 @@ class PermissionsTest {
       begin_anew                  -      -      x       -        -     -      -      -
       change_members              -      -      x       -        -     -      -      -
       finalize_upgrade            -      -      x       -        -     -      -      -
+      check_node                  x      x      x       -        -     -      -      -
       read_block                  x      x      x       -        -     x      x      -
       read_ranges                 x      x      x       -        -     x      x      -
       write_block                 x      x      x       -        -     x      -      -
@@ -74,6 +75,8 @@ class PermissionsTest {
       ask.get_lock                x      x      x       -        -     x      x      -
       ask.list_schedules          x      x      x       -        -     x      x      -
       ask.get_held_space          x      x      x       -        -     x      x      -
+      ask.get_grants              x      x      x       -        -     x      x      -
+      ask.inspect                 x      x      x       -        -     -      -      -
       ask.watch                   x      x      x       -        -     x      x      -
       ask.list_snapshots          x      x      x       -        -     x      x      -
       ask.describe_tree           x      x      x       -        -     x      x      -
@@ -153,6 +156,7 @@ class PermissionsTest {
       write_block_reply           -      -      -       -        -     -      -      -
       read_block_reply            -      -      -       -        -     -      -      -
       read_ranges_reply           -      -      -       -        -     -      -      -
+      check_node_reply            -      -      -       -        -     -      -      -
       node_status                 -      -      -       -        -     -      -      -
       cluster_status              -      -      -       -        -     -      -      -
       done                        -      -      -       -        -     -      -      -

@@ -152,7 +152,7 @@ public final class QuotaCommands {
       System.out.printf("%10s %10s %10s %10s  %s%n", columns);
     }
 
-    private static Map<String, Object> fields(Quota quota) {
+    static Map<String, Object> fields(Quota quota) {
       Map<String, Object> fields = new LinkedHashMap<>();
       if (quota.isOfUser()) {
         fields.put("uid", Integer.toUnsignedLong(quota.uid()));
