@@ -175,6 +175,13 @@ public final class BlockWriter {
         collect(copies, more -> topology.isEnough(stored | HolderMask.of(more)), round, result);
       } while (!deadline.passed()
           && (!topology.isEnough(HolderMask.of(result.having)) || !patience.passed()));
+      long counted = HolderMask.of(result.having);
+      if (topology.replicas < Placement.REPLICAS_MAX && !topology.isEnough(counted)) {
+        // Where all members are slow, a copy that missed its round may have finished since.
+        List<Copy> late =
+            all.stream().filter(copy -> !result.having.contains(copy.member)).toList();
+        collect(late, more -> topology.isEnough(counted | HolderMask.of(more)), deadline, result);
+      }
     } finally {
       release(all, limit);
     }

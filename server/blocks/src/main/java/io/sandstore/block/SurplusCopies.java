@@ -153,18 +153,21 @@ final class SurplusCopies {
   }
 
   /**
-   * Confirms that this member has a block and knows that it is a holder. Two members whose logs
-   * differ thus never delete their copies on each other's word.
+   * Confirms that this member has an intact, durable block and knows that it is a holder. Two
+   * members whose logs differ thus never delete their copies on each other's word.
    *
    * @throws PosixException ENOENT otherwise
    */
-  void confirm(long block) throws PosixException {
+  void confirm(long block) throws IOException {
     deleting.lock();
     try {
       long own = local.topology().bit(local.id);
-      if ((local.catalog.where(block).orElse(0) & own) == 0 || !local.store.has(block)) {
+      if ((local.catalog.where(block).orElse(0) & own) == 0
+          || !local.store.has(block)
+          || !local.store.verify(block)) {
         throw new PosixException(Errno.ENOENT, "this node does not hold block " + block);
       }
+      local.store.makeDurable(block);
     } finally {
       deleting.unlock();
     }

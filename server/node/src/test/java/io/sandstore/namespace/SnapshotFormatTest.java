@@ -399,7 +399,7 @@ class SnapshotFormatTest {
     TestTrees loaded = new TestTrees();
     loaded.namespace.restore(new ByteArrayInputStream(fixture));
     assertThat(loaded.namespace.digest()).isEqualTo(trees.namespace.digest());
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < 5; i++) {
       loaded.ok(step, TestTrees.command("advance_quotas {}"));
     }
     loaded.ok(TestTrees.command("continue_clone { root: %d target { path: '/w' } }", clone));

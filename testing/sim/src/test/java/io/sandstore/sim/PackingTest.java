@@ -111,6 +111,27 @@ class PackingTest {
   }
 
   @Test
+  void packingWaitsForANodeThatIsDown() throws Exception {
+    run(
+        "raft",
+        () -> {
+          writeFiles("/small", 20, 20_000);
+          String primary = cluster.primary(host);
+          String down =
+              cluster.names().stream()
+                  .filter(name -> !name.equals(primary))
+                  .findFirst()
+                  .orElseThrow();
+          cluster.kill(down);
+          sleep(FLOOR_SECONDS);
+          assertThat(rows()).hasSize(20);
+          cluster.start(down);
+          sleep(FLOOR_SECONDS);
+          assertThat(rows()).hasSize(1);
+        });
+  }
+
+  @Test
   void aSmallPackIsNotPackedAgain() throws Exception {
     run(
         "raft",

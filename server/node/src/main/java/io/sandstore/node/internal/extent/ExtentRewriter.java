@@ -94,6 +94,8 @@ public final class ExtentRewriter extends PeriodicJob {
     // Also after a failure: on a full disk, only compaction can free space.
     if (active.getAsBoolean() && extents.supports(FeatureLevel.RELEASE_0_3)) {
       compactions.step();
+    }
+    if (active.getAsBoolean() && extents.supports(FeatureLevel.RELEASE_0_4)) {
       packs.step();
     }
     if (failed) {
@@ -202,6 +204,9 @@ public final class ExtentRewriter extends PeriodicJob {
           case MERGE, PACK -> blocks.write(data, Optional.empty(), clock.deadline(CALL_LIMIT));
           case COMPACT -> blocks.writeCompacted(data, clock.deadline(CALL_LIMIT));
         };
+    if (plan.kind() == Rewrite.Kind.PACK && !extents.isComplete(blocks, stored.getWhere())) {
+      throw new PosixException(Errno.EAGAIN, "a pack would have fewer replicas than its sources");
+    }
     for (Command command : plan.commands(moves, stored, length)) {
       Responses.check(cluster.mutate(command, clock.deadline(CALL_LIMIT)));
     }

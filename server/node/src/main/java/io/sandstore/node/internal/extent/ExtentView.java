@@ -5,6 +5,7 @@ import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Namespace.BlockUse;
 import io.sandstore.namespace.Namespace.Piece;
 import io.sandstore.namespace.internal.state.Moments;
+import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockUsage;
 import io.sandstore.replication.Catalog;
 import java.util.List;
@@ -24,6 +25,11 @@ public final class ExtentView {
 
   boolean supports(FeatureLevel level) {
     return namespace.level().includes(level);
+  }
+
+  /** Returns true if a block with these holders has all its replicas. */
+  boolean isComplete(BlockPlane blocks, long where) {
+    return blocks.whereabouts().isComplete(where, namespace.configuration());
   }
 
   List<Piece> page(long inode, long offset, long endInode) {
