@@ -117,5 +117,5 @@ scale_to() {
   membership "$1" || die "scaling is incomplete; no pod was stopped" "see: make k8s-status; then run the same command again"
   [ "$1" -gt "$node_count" ] || set_size "$1"
   for ((i = $1; i < node_count; i++)); do claims="$claims data-sandstore-$i"; done
-  [ -z "$claims" ] || say "the removed nodes' volumes are no longer needed: $kube_words delete pvc$claims"
+  [ -z "$claims" ] || say "unless 'make k8s-status' reports data_lost, the removed nodes' volumes are no longer needed: $kube_words delete pvc$claims"
 }

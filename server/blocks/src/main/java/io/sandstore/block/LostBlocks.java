@@ -39,7 +39,7 @@ final class LostBlocks {
   /** A loss is confirmed by two checks that are this far apart. */
   private static final Duration CONFIRMATION = Duration.ofSeconds(3);
 
-  /** The same if a holder that is out or draining does not respond: it may only be restarting. */
+  /** The same if a holder that is being removed does not respond: it may only be restarting. */
   private static final Duration CONFIRMATION_WITHOUT_HOLDER = Duration.ofSeconds(60);
 
   private static final Duration RECHECK = Duration.ofSeconds(10);
@@ -51,7 +51,7 @@ final class LostBlocks {
     INTACT,
     UNKNOWN,
     GONE,
-    /** Gone from the holders that respond, and all others are out or draining. */
+    /** Gone from the holders that respond, and all others are being removed. */
     GONE_WHERE_CHECKED
   }
 
@@ -153,7 +153,7 @@ final class LostBlocks {
     for (Member holder : local.topology().members(where)) {
       Finding finding = holder.getId() == local.id ? checkOwn(block) : probe(holder, block);
       if (finding == Finding.INTACT
-          || (finding == Finding.UNKNOWN && !holder.getOut() && !holder.getDraining())) {
+          || (finding == Finding.UNKNOWN && !holder.getLeaving())) {
         return finding;
       }
       anyGone |= finding == Finding.GONE;

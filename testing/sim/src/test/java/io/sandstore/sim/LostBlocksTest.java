@@ -201,8 +201,10 @@ class LostBlocksTest {
           flip("n-0");
           flip("n-1");
           cluster.add("n-3");
-          cluster.sleep(Duration.ofSeconds(90));
-          assertThat(codes()).as("an active holder may return").doesNotContain(Code.DATA_LOST);
+          cluster.sleep(Duration.ofSeconds(5));
+          cluster.client.members().drain(List.of("n-2"));
+          cluster.sleep(Duration.ofSeconds(120));
+          assertThat(codes()).as("a holder that stays a member may return").doesNotContain(Code.DATA_LOST);
 
           cluster.client.members().replace("n-2", "n-3");
           await("the replacement", 200, () -> cluster.client.members().list().size() == 3);

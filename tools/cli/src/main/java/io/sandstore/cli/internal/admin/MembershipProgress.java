@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -80,7 +81,21 @@ public final class MembershipProgress {
   }
 
   void awaitDrained(List<String> names) throws IOException, InterruptedException {
-    await(1, view -> draining(view, names, MembershipProgress::isDrained));
+    warnOfLoss(await(1, view -> draining(view, names, MembershipProgress::isDrained)), names);
+  }
+
+  private static void warnOfLoss(MemberView view, List<String> names) {
+    lossWarning(view, names).ifPresent(text -> System.err.println("sandstore: warning: " + text));
+  }
+
+  /** Returns why the disks of drained nodes must be kept: lost blocks are not moved off them. */
+  public static Optional<String> lossWarning(MemberView view, List<String> names) {
+    long lost = view.source().getLostBlocks();
+    return lost == 0 || names.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            "%d block(s) are lost, and %s may have the last readable copies: keep their data until 'sandstore fsck' finds no damaged file"
+                .formatted(lost, String.join(", ", names)));
   }
 
   private static boolean isDrained(MemberStatus status) {
@@ -91,7 +106,7 @@ public final class MembershipProgress {
   }
 
   void awaitRemoved(List<String> names) throws IOException, InterruptedException {
-    await(1, view -> draining(view, names, status -> false));
+    warnOfLoss(await(1, view -> draining(view, names, status -> false)), names);
     System.out.println("removed " + String.join(", ", names));
   }
 

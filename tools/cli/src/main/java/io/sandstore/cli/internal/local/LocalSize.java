@@ -4,10 +4,13 @@ import io.sandstore.cli.internal.admin.MembershipProgress;
 import io.sandstore.cli.internal.admin.ScalePlan;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.replication.Profile;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -80,6 +83,11 @@ final class LocalSize {
       }
       // A node of an interrupted run may have joined after the plan was made.
       ScalePlan.of(progress.current(RESPONSE), size, null).shrink(client, progress);
+      Optional<String> loss = MembershipProgress.lossWarning(progress.current(RESPONSE), surplus);
+      if (loss.isPresent()) {
+        throw new PosixException(
+            Errno.EIO, "the directories of the removed nodes were not deleted: " + loss.get());
+      }
       for (String name : surplus.reversed()) {
         cluster.discard(name);
       }

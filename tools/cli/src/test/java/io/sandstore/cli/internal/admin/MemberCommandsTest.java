@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -101,6 +102,17 @@ class MemberCommandsTest {
     assertThat(
             new ObjectMapper().readTree(StatusJson.pretty(status)).at("/4/member/state").asText())
         .isEqualTo("draining");
+  }
+
+  @Test
+  void disksOfRemovedNodesMustBeKeptOnlyWhileDataIsLost() {
+    ClusterStatus.Builder status = cluster(3, 3);
+    assertThat(MembershipProgress.lossWarning(view(3), List.of("s-3"))).isEmpty();
+    status.getNodesBuilder(0).getStatusBuilder().setLostBlocks(2);
+    MemberView lost = new MemberView(status.build());
+    assertThat(MembershipProgress.lossWarning(lost, List.of())).isEmpty();
+    assertThat(MembershipProgress.lossWarning(lost, List.of("s-3")).orElseThrow())
+        .contains("2 block(s)", "s-3", "keep their data");
   }
 
   @Test
