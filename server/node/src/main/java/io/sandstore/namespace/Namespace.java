@@ -749,6 +749,27 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
         });
   }
 
+  /**
+   * An extent that uses only a part of its block.
+   *
+   * @deprecated use {@link BlockUse}
+   */
+  @Deprecated
+  public record PartialUse(Piece piece, int blockLength, int references) {}
+
+  /**
+   * Returns those of the extents that use only a part of a block that is still referenced.
+   *
+   * @deprecated use {@link #blockUses}
+   */
+  @Deprecated
+  public List<PartialUse> partialUses(List<Piece> pieces) {
+    return blockUses(pieces).stream()
+        .filter(use -> use.piece().length() < use.blockLength())
+        .map(use -> new PartialUse(use.piece(), use.blockLength(), use.references()))
+        .toList();
+  }
+
   /** Returns a number that changes whenever the use of a part of a block may have changed here. */
   public long blockUseChanges() {
     return reading(n -> n.blocks.useChanges);
