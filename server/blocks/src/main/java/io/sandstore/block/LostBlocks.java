@@ -152,8 +152,7 @@ final class LostBlocks {
     boolean anyUnchecked = false;
     for (Member holder : local.topology().members(where)) {
       Finding finding = holder.getId() == local.id ? checkOwn(block) : probe(holder, block);
-      if (finding == Finding.INTACT
-          || (finding == Finding.UNKNOWN && !holder.getLeaving())) {
+      if (finding == Finding.INTACT || (finding == Finding.UNKNOWN && !holder.getLeaving())) {
         return finding;
       }
       anyGone |= finding == Finding.GONE;

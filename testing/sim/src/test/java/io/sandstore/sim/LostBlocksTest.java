@@ -204,7 +204,9 @@ class LostBlocksTest {
           cluster.sleep(Duration.ofSeconds(5));
           cluster.client.members().drain(List.of("n-2"));
           cluster.sleep(Duration.ofSeconds(120));
-          assertThat(codes()).as("a holder that stays a member may return").doesNotContain(Code.DATA_LOST);
+          assertThat(codes())
+              .as("a holder that stays a member may return")
+              .doesNotContain(Code.DATA_LOST);
 
           cluster.client.members().replace("n-2", "n-3");
           await("the replacement", 200, () -> cluster.client.members().list().size() == 3);
