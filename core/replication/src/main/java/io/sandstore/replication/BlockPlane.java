@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Deadline;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.WriteBlockReply;
@@ -187,12 +188,13 @@ public interface BlockPlane extends Closeable {
    * that repairs blocks starts to.
    *
    * @param length of the block, in bytes
+   * @throws IOException if that cannot be decided now
    */
-  default boolean verify(long block, int length) {
+  default boolean verify(long block, int length) throws IOException {
     try {
       peek(block, 0, length).close();
       return true;
-    } catch (IOException e) {
+    } catch (PosixException e) {
       return false;
     }
   }

@@ -396,12 +396,13 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
-  public boolean verify(long block, int length) {
-    try {
-      return parts().repair.fetcher.isIntact(block);
-    } catch (IOException e) {
-      return false;
+  public boolean verify(long block, int length) throws IOException {
+    boolean mayStillArrive = !parts().local.cluster.hasReplayed() || store.owesBlocks();
+    boolean intact = parts().repair.fetcher.isIntact(block);
+    if (!intact && mayStillArrive) {
+      throw new PosixException(Errno.EAGAIN, "this node cannot verify block " + block + " yet");
     }
+    return intact;
   }
 
   @Override

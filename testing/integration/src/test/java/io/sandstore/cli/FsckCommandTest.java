@@ -98,6 +98,23 @@ class FsckCommandTest {
     assertThat(json(ok("fsck -q --json")).get("result").asText()).isEqualTo("clean");
   }
 
+  @Test
+  void fileInTheIntactChunksOfALostBlockIsNotCalledLost() throws Exception {
+    client.mkdirs("/part");
+    write("/part/whole", 5);
+    ok("clone /part /short");
+    client.truncate("/short/whole", 1000);
+    corrupt("/part/whole");
+
+    Run run = cluster.run("fsck", "-q", "--read", "--json", "/short");
+
+    assertThat(run.code()).isEqualTo(3);
+    assertThat(json(run).get("findings").findValuesAsText("code")).containsExactly("at-risk");
+    assertThat(cluster.run("fsck", "-q", "--read", "/part").code()).isEqualTo(DAMAGED);
+    ok("discard /short");
+    ok("rm /part/whole");
+  }
+
   private static void follow(String remedy, Path backups) {
     for (String command : remedy.substring(remedy.indexOf("sandstore ")).split(" && ", -1)) {
       ok(command.replace("sandstore ", "").replace("PLACE", backups.toString()));

@@ -11,6 +11,7 @@ import io.sandstore.client.internal.check.BlockVerdicts.Verdict;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Inspect;
@@ -34,6 +35,7 @@ public final class ClusterCheck {
   private final ReplicaCheck replicas;
   private final DamagedFiles lost;
   private final DamagedFiles unavailable;
+  private final DamagedFiles atRisk;
   private final long batchBytesMax;
   private final List<Finding> findings = new ArrayList<>();
 
@@ -53,8 +55,9 @@ public final class ClusterCheck {
     this.nodes = new Nodes(host, cluster, metadata);
     this.replicas = new ReplicaCheck(nodes, read);
     this.batchBytesMax = read ? READ_BATCH_BYTES : Long.MAX_VALUE;
-    this.lost = new DamagedFiles(true, filesMax);
-    this.unavailable = new DamagedFiles(false, filesMax);
+    this.lost = new DamagedFiles(DamagedFiles.Kind.LOST, filesMax);
+    this.unavailable = new DamagedFiles(DamagedFiles.Kind.UNAVAILABLE, filesMax);
+    this.atRisk = new DamagedFiles(DamagedFiles.Kind.AT_RISK, filesMax);
   }
 
   public CheckReport run(String path, boolean withMetadata, CheckReport.Progress listener)
@@ -138,8 +141,9 @@ public final class ClusterCheck {
     for (int i = 0; i < batch.size(); i++) {
       Verdict verdict = replicas.verdicts.get(batch.get(i).getBlock());
       if (verdict == Verdict.LOST || verdict == Verdict.UNAVAILABLE) {
-        unreadable = true;
-        (verdict == Verdict.LOST ? lost : unavailable).add(inodes.get(i), batch.get(i));
+        DamagedFiles list = verdict == Verdict.LOST ? tryToRead(batch.get(i)) : unavailable;
+        unreadable |= !list.equals(atRisk);
+        list.add(inodes.get(i), batch.get(i));
       }
     }
     extents += batch.size();
@@ -149,10 +153,21 @@ public final class ClusterCheck {
     progress.reached("data", extents, totalExtents);
   }
 
+  /** Many files can share a block, and most of them may be in its intact chunks. */
+  private DamagedFiles tryToRead(Extent extent) throws IOException {
+    try {
+      nodes.read(extent);
+      return atRisk;
+    } catch (PosixException e) {
+      return e.errno() == Errno.EIO || e.errno() == Errno.ENOENT ? lost : unavailable;
+    }
+  }
+
   private void findPaths(PathFinder finder, MetadataCheck scans) throws IOException {
     List<Long> affected = new ArrayList<>(scans.inodes());
     affected.addAll(lost.inodes());
     affected.addAll(unavailable.inodes());
+    affected.addAll(atRisk.inodes());
     finder.find(affected);
     // Until a deleted file is reaped, its snapshots have no extents of their own.
     List<Long> versions = finder.versionsOfUnnamed(lost.inodes());
@@ -176,6 +191,7 @@ public final class ClusterCheck {
           findings.add(incomplete("node-not-checked", message, "", List.of(node), remedy));
         });
     findings.addAll(unavailable.findings(finder));
+    findings.addAll(atRisk.findings(finder));
     findings.addAll(replicas.findings());
     findings.sort(Comparator.comparing(Finding::severity));
   }

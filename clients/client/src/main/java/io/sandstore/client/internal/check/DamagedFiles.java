@@ -11,22 +11,41 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Collects a bounded number of files with lost data, or with unavailable data. */
+/** Collects a bounded number of the files that have one kind of problem with their data. */
 final class DamagedFiles {
+  enum Kind {
+    LOST(Severity.DAMAGE, CheckReport.LOST_DATA, "have no intact replica", ""),
+    UNAVAILABLE(Severity.INCOMPLETE, "unavailable", "are only on nodes that were not checked", ""),
+    AT_RISK(
+        Severity.DEGRADED,
+        "at-risk",
+        "are readable, but in a block that is corrupt elsewhere and cannot be repaired",
+        "write the file anew: 'sandstore get' it, and 'sandstore put' it back");
+
+    private final Severity severity;
+    private final String code;
+    private final String problem;
+    private final String remedy;
+
+    Kind(Severity severity, String code, String problem, String remedy) {
+      this.severity = severity;
+      this.code = code;
+      this.problem = problem;
+      this.remedy = remedy;
+    }
+  }
+
   private record Damage(long offset, long end, long bytes) {}
 
-  private final boolean lost;
+  private final Kind kind;
   private final int filesMax;
   private final Map<Long, Damage> files = new LinkedHashMap<>();
   private long unlisted;
   private long lastUnlisted;
   private int deleted;
 
-  /**
-   * @param lost false for files whose blocks may be on a node that was not checked
-   */
-  DamagedFiles(boolean lost, int filesMax) {
-    this.lost = lost;
+  DamagedFiles(Kind kind, int filesMax) {
+    this.kind = kind;
     this.filesMax = filesMax;
   }
 
@@ -55,23 +74,21 @@ final class DamagedFiles {
   }
 
   List<Finding> findings(PathFinder finder) {
+    dropUnnamed(finder);
     List<Finding> all = new ArrayList<>();
-    String problem = lost ? "have no intact replica" : "are only on nodes that were not checked";
     files.forEach(
         (inode, damage) -> {
-          if (!finder.unnamed.contains(inode)) {
-            String message =
-                "%d bytes %s, the first at offset %d"
-                    .formatted(damage.bytes, problem, damage.offset);
-            all.add(finding(message, finder.paths.getOrDefault(inode, ""), inode, ""));
-          }
+          String message =
+              "%d bytes %s, the first at offset %d"
+                  .formatted(damage.bytes, kind.problem, damage.offset);
+          all.add(finding(message, finder.paths.getOrDefault(inode, ""), inode, kind.remedy));
         });
     all.sort(Comparator.comparing(Finding::path));
     if (unlisted > 0) {
-      String message = "further files with bytes that %s: %d".formatted(problem, unlisted);
+      String message = "further files with bytes that %s: %d".formatted(kind.problem, unlisted);
       all.add(finding(message, "", 0, "check a subdirectory, or raise --limit"));
     }
-    if (deleted > 0 && lost) {
+    if (deleted > 0 && kind == Kind.LOST) {
       String message = "deleted files and internal copies with lost data: " + deleted;
       all.add(new Finding(Severity.NOTICE, "lost-unnamed", message, "", 0, List.of(), ""));
     }
@@ -79,9 +96,6 @@ final class DamagedFiles {
   }
 
   private Finding finding(String message, String path, long inode, String remedy) {
-    return lost
-        ? new Finding(
-            Severity.DAMAGE, CheckReport.LOST_DATA, message, path, inode, List.of(), remedy)
-        : new Finding(Severity.INCOMPLETE, "unavailable", message, path, inode, List.of(), remedy);
+    return new Finding(kind.severity, kind.code, message, path, inode, List.of(), remedy);
   }
 }

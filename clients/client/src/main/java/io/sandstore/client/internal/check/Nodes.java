@@ -10,11 +10,13 @@ import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.CheckNode;
 import io.sandstore.wire.CheckNodeReply;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Extent;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Inspect;
 import io.sandstore.wire.Inspected;
 import io.sandstore.wire.Query;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
@@ -60,6 +62,12 @@ final class Nodes {
           : new PosixException(
               Errno.EOPNOTSUPP, "cannot check the cluster: upgrade its nodes to 0.4.0 or later");
     }
+  }
+
+  /** Reads an extent as a program would, and throws if that fails. */
+  void read(Extent extent) throws IOException {
+    ByteBuffer bytes = ByteBuffer.allocate(extent.getLength());
+    cluster.read(bytes, extent, extent.getBlockOffset(), extent.getLength(), false);
   }
 
   CheckNodeReply callAny(CheckNode.Builder request) throws IOException {

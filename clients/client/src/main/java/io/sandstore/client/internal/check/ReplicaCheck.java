@@ -39,6 +39,9 @@ final class ReplicaCheck {
   private final SortedMap<String, Long> missing = new TreeMap<>();
   private final SortedMap<String, Long> corrupt = new TreeMap<>();
 
+  /** By node: the replicas that it could not check. */
+  private final SortedMap<String, Long> unverified = new TreeMap<>();
+
   private long underReplicated;
   private int wanted;
 
@@ -149,8 +152,11 @@ final class ReplicaCheck {
   private void judge(Extent block) {
     blocks++;
     bytes += block.getBlockLength();
+    block.getHoldersList().stream()
+        .filter(node -> state(block, node) == Replica.UNVERIFIED)
+        .forEach(node -> unverified.merge(node, 1L, Long::sum));
     if (count(block, Replica.INTACT) == 0) {
-      boolean unknown = count(block, Replica.NOT_HOLDER) > 0;
+      boolean unknown = count(block, Replica.NOT_HOLDER) + count(block, Replica.UNVERIFIED) > 0;
       verdicts.put(block.getBlock(), unknown ? Verdict.UNAVAILABLE : Verdict.LOST);
       return;
     }
@@ -168,6 +174,17 @@ final class ReplicaCheck {
     List<Finding> all = new ArrayList<>();
     missing.forEach((node, count) -> all.add(badReplicas("missing", node, count)));
     corrupt.forEach((node, count) -> all.add(badReplicas("corrupt", node, count)));
+    unverified.forEach(
+        (node, count) ->
+            all.add(
+                new Finding(
+                    Severity.INCOMPLETE,
+                    "unverified-replicas",
+                    "replicas that the node cannot read, or has yet to store: " + count,
+                    "",
+                    0,
+                    List.of(node),
+                    "run fsck again; if they remain, see 'sandstore status' and check the disk")));
     if (underReplicated > 0) {
       all.add(
           new Finding(

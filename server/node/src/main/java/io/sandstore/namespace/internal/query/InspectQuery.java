@@ -69,7 +69,10 @@ final class InspectQuery {
       Keys.Block block = state.blocks.blocks.get(run.block());
       if (block != null) { // The metadata scan reports the others.
         page.addInodes(extent.getKey().inode());
-        add(run.block(), block).setOffset(extent.getKey().offset()).setLength(run.length());
+        add(run.block(), block)
+            .setOffset(extent.getKey().offset())
+            .setLength(run.length())
+            .setBlockOffset(run.blockOffset());
       }
     }
     Keys.Offset next = found.next();

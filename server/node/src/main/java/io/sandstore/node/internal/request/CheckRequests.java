@@ -109,11 +109,16 @@ record CheckRequests(
     if (!isHolder(block)) {
       return Replica.NOT_HOLDER;
     }
-    if (blocks.verify(block, namespace.blockLength(block))) {
-      return Replica.INTACT;
+    Replica state = present ? Replica.CORRUPT : Replica.MISSING;
+    try {
+      if (blocks.verify(block, namespace.blockLength(block))) {
+        return Replica.INTACT;
+      }
+    } catch (IOException e) {
+      state = Replica.UNVERIFIED;
     }
     // The block may have been released or moved, and deleted, during the check.
-    return !isHolder(block) ? Replica.NOT_HOLDER : present ? Replica.CORRUPT : Replica.MISSING;
+    return isHolder(block) ? state : Replica.NOT_HOLDER;
   }
 
   private boolean isHolder(long block) {

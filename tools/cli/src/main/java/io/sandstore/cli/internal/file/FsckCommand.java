@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
       "Checks a running cluster: references, link counts, quota totals and snapshots on every",
       "node, that the nodes agree, and that every replica exists. Changes no file. Needs the",
       "admin role. Exits with 65 if it finds damage, with 75 if it could not check every node,",
-      "and with 3 if it finds only bad replicas that the cluster repairs.",
+      "and with 3 if it finds bad replicas but no lost data.",
       "See docs/operations/fsck.md."
     })
 public final class FsckCommand extends FileCommand {
