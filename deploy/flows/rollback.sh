@@ -15,7 +15,7 @@ broken() { # POD REASON
   exit 1
 }
 
-# A pod that never became Ready with the new profile may have failed before it changed its data.
+# A node marks its data as converted when it starts, long before it is Ready.
 require_nothing_converted() {
   local pod new_profile
   see_conversion
@@ -26,8 +26,9 @@ require_nothing_converted() {
   see_pods
   for pod in $(all_pods); do
     look "$pod"
-    if [ "$pod_revision" = "$set_update" ] && pod_is_ready; then
-      die "$pod has converted its data to profile '$set_converts', which cannot be undone" \
+    [ -n "$pod_uid" ] || continue
+    if [ "$pod_revision" = "$set_update" ] || [ "$pod_revision" != "$set_current" ]; then
+      die "$pod may have begun to convert its data to profile '$set_converts', which cannot be undone" \
         "finish the change: make k8s-update PROFILE=$set_converts"
     fi
   done

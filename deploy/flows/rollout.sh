@@ -89,6 +89,25 @@ set_template() {
 
 others_of() { all_pods | tr ' ' '\n' | grep -v "^$1\$" | tr '\n' ' '; }
 
+# An old pod that is out of the quorum during a conversion may be unable to return until it is converted.
+awaits_conversion() { # POD
+  [ -n "${converts:-}" ] || return 1
+  look "$1"
+  [ "$pod_revision" != "$set_update" ] && ! { pod_is_ready && says_ready "$1"; }
+}
+
+# Prints the pods that must be steady before POD is replaced: all others, except that pods which await their
+# conversion do not wait for each other if the rest are a majority.
+needed_to_replace() { # POD
+  local other rest='' count=0
+  if awaits_conversion "$1"; then
+    for other in $(others_of "$1"); do
+      awaits_conversion "$other" || { rest="$rest $other" && count=$((count + 1)); }
+    done
+  fi
+  if [ "$count" -gt $((node_count / 2)) ]; then printf '%s' "$rest"; else others_of "$1"; fi
+}
+
 # Sets next to the pod that is replaced next: one that runs nothing, where it comes back right by
 # itself; else the highest ordinal that is not of the wanted revision. Empty when all are.
 choose_next() {
@@ -139,7 +158,7 @@ replace() {
   look "$pod"
   if ! pod_is_dead; then
     # shellcheck disable=SC2046 # the names are words
-    pod_holds_up_the_other || await_steady "$POD_TIMEOUT" $(others_of "$pod") ||
+    pod_holds_up_the_other || await_steady "$POD_TIMEOUT" $(needed_to_replace "$pod") ||
       stop_here "$pod is not replaced, because $missing: stopping another pod could lose the quorum"
   fi
   find_failed_create

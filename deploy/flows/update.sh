@@ -134,7 +134,7 @@ find_profile_change() {
 
 # A pod that is not converted yet may be unable to catch up. It is safe to go on: each replacement checks the others.
 require_steady_unless_converting() {
-  if [ -z "$set_converts" ] || [ -n "$changes_profile" ]; then require_all_steady "$1"; fi
+  [ -n "$set_converts" ] || require_all_steady "$1"
 }
 
 # The nodes check their release and disk space, and record the profile that they may convert to.

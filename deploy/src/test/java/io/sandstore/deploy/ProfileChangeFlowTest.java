@@ -68,6 +68,41 @@ class ProfileChangeFlowTest {
   }
 
   @Test
+  void changeWhoseFirstPodIsNotReadyCannotRollBackButContinues() throws Exception {
+    try (StandIns here = new StandIns(directory)) {
+      here.deployed();
+      here.pushed = 2;
+      here.cluster.images.put(StandIns.image(2), SimulatedCluster.Image.CRASHES);
+      run(here, "halted", "update", "PROFILE=large");
+      assertThat(run(here, "refused", "rollback")).contains("cannot be undone");
+
+      here.cluster.images.clear();
+      run(here, "updated", "update", "PROFILE=large");
+      assertThat(pods(here)).containsOnly("large 832Mi 832Mi");
+    }
+  }
+
+  @Test
+  void strandedPodsDoNotWaitForEachOther() throws Exception {
+    try (StandIns here = new StandIns(directory)) {
+      here.deployed();
+      SimulatedCluster.map(here.cluster.get("statefulset", "sandstore").orElseThrow(), "spec")
+          .put("replicas", 5);
+      here.cluster.advance(20_000);
+      here.pushed = 2;
+      here.cluster.replacing =
+          pod -> {
+            if (pod.equals("sandstore-2")) {
+              here.cluster.away("sandstore-0", 3_600_000);
+              here.cluster.away("sandstore-1", 3_600_000);
+            }
+          };
+      run(here, "updated", "update", "PROFILE=large", "POD_TIMEOUT=30");
+      assertThat(replaced(here)).hasSize(5);
+    }
+  }
+
+  @Test
   void interruptedChangeCannotRollBackAndContinuesWithAStrandedPod() throws Exception {
     try (StandIns here = new StandIns(directory)) {
       here.deployed();

@@ -42,7 +42,10 @@ final class FileMover {
   private final FileBlockStore files;
   private final SegmentBlockStore segments;
 
-  /** The file store counts a block twice if two threads delete it. */
+  /**
+   * Keeps a batch from restoring a block that was deleted after it was read. Also, the file store
+   * counts a block twice if two threads delete it.
+   */
   private final ReentrantLock deleting = new ReentrantLock();
 
   private final Deque<Long> listed = new ArrayDeque<>();
@@ -113,7 +116,12 @@ final class FileMover {
       }
       bytes += Math.max(BLOCK_BYTES_MIN, length);
     }
-    segments.adopt(batch);
+    deleting.lock();
+    try {
+      segments.adopt(batch.stream().filter(block -> files.has(block.id())).toList());
+    } finally {
+      deleting.unlock();
+    }
     for (long id : obsolete) {
       deleteFile(id);
     }

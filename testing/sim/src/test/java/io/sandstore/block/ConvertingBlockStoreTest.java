@@ -150,6 +150,30 @@ class ConvertingBlockStoreTest {
   }
 
   @Test
+  void blockThatIsDeletedDuringItsMoveStaysDeleted() throws IOException {
+    putFiles(1, 2);
+    AtomicReference<@Nullable BlockStore> armed = new AtomicReference<>();
+    InvocationHandler deletesFirstOfBatch =
+        (_, method, arguments) -> {
+          BlockStore moving = armed.get();
+          if (moving != null && method.getName().equals("open") && arguments[0].equals(path(2))) {
+            moving.delete(1);
+          }
+          return method.invoke(disk, arguments);
+        };
+    BlockStore store =
+        open(
+            (Disk)
+                Proxy.newProxyInstance(
+                    getClass().getClassLoader(), new Class<?>[] {Disk.class}, deletesFirstOfBatch));
+    armed.set(store);
+    store.tidy();
+    assertThat(store.unconverted()).isZero();
+    assertThat(store.has(1)).isFalse();
+    assertThat(read(store, 2)).isEqualTo(content(2));
+  }
+
+  @Test
   void corruptFileGoesToRepairAndGetsNoNewChecksums() throws IOException {
     putFiles(1, 2);
     try (DiskFile file = disk.open(path(1), false)) {

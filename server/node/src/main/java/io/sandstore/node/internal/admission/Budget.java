@@ -52,7 +52,10 @@ public record Budget(
     }
     return heapMembers.wereAskedIn(epoch)
         ? heapMembers.usages().stream()
-            .anyMatch(member -> exceeds(member, cost.plusHeap(heapMembers.unreported(member))))
+            .anyMatch(
+                member ->
+                    (cost.kind() == Cost.Kind.GROWS && !member.caughtUp())
+                        || exceeds(member, cost.plusHeap(heapMembers.unreported(member))))
         : !peers.withMetadataOnHeap().isEmpty();
   }
 

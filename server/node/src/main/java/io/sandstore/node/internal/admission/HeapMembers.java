@@ -34,6 +34,7 @@ public final class HeapMembers {
    *
    * @param charged the total cost of the commands that the report is known to include
    * @param awaited the position that its next report must have reached to include more
+   * @param caughtUp false while it may lack earlier commands, whose cost is unknown
    */
   record Usage(
       String name,
@@ -42,6 +43,7 @@ public final class HeapMembers {
       long bytesMax,
       long charged,
       Mark awaited,
+      boolean caughtUp,
       long heardNanos) {}
 
   private final AtomicLong charged = new AtomicLong();
@@ -102,10 +104,12 @@ public final class HeapMembers {
   private static Usage usage(NodeStatus report, @Nullable Usage last, Mark mark, long nowNanos) {
     long included = mark.charged;
     Mark awaited = mark;
-    if (last != null && report.getAppliedIndex() < mark.index) {
+    boolean caughtUp = report.getAppliedIndex() >= mark.index;
+    if (last != null && !caughtUp) {
       boolean reached = report.getAppliedIndex() >= last.awaited.index;
       included = reached ? last.awaited.charged : last.charged;
       awaited = reached ? mark : last.awaited;
+      caughtUp = reached || last.caughtUp;
     }
     ConversionStatus sizes = report.getConversion();
     return new Usage(
@@ -115,6 +119,7 @@ public final class HeapMembers {
         sizes.getStateBytesMax(),
         included,
         awaited,
+        caughtUp,
         nowNanos);
   }
 }

@@ -57,6 +57,7 @@ public final class IdentityFile {
                 .formatted(identity.getName(), name));
       }
       if (!identity.getConverted() && identity.getTargetProfile().equals(profile.id())) {
+        requireSpaceToConvert(disk, identity, profile);
         log.info("{} converts its data from {} to {}", name, identity.getProfile(), profile.id());
         identity = identity.toBuilder().setConverted(true).build();
         save(disk, identity); // Before any data changes.
@@ -72,6 +73,31 @@ public final class IdentityFile {
               + " that file, or empty the directory to start as a new node");
     }
     return renew(disk, name, profile.id(), "", release, random);
+  }
+
+  /** The disk may have filled since the cluster checked it. Rows grow when they are unpacked. */
+  private static void requireSpaceToConvert(Disk disk, Identity identity, Profile profile)
+      throws IOException {
+    long snapshotBytes = 0;
+    for (String name : disk.list("raft")) {
+      if (name.startsWith("snapshot-") && !name.endsWith(".tmp")) {
+        try (DiskFile file = disk.open("raft/" + name, false)) {
+          snapshotBytes = file.size(); // The newest is the last.
+        }
+      }
+    }
+    long needed = 2 * snapshotBytes + ProfileRules.COMPACTION_BYTES;
+    long free = disk.freeBytes();
+    if (free < needed) {
+      throw new IOException(
+          ("cannot convert to profile %s: the disk has %d MiB free and needs %d; enlarge it, or"
+                  + " start this node with profile %s again and delete files")
+              .formatted(
+                  profile.name(),
+                  free >> 20,
+                  Math.ceilDiv(needed, 1 << 20),
+                  identity.getProfile().replaceFirst("@.*", "")));
+    }
   }
 
   /** Checks that a disk's data is of this profile, and returns the cluster's founding profile. */

@@ -35,7 +35,7 @@ public record ProfileRules(Profile running, FeatureLevel level, List<NodeStatus>
   private static final int SEGMENTS_OF_A_DISK = 16;
 
   /** The most that one compaction of RocksDB writes before it frees anything. */
-  private static final long COMPACTION_BYTES = 64L << 20;
+  static final long COMPACTION_BYTES = 64L << 20;
 
   public static boolean hasMetadataOnDisk(Profile profile) {
     return "rocksdb".equals(parts(profile).get("metadata"));

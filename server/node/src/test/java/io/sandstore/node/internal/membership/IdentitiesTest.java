@@ -11,6 +11,8 @@ import io.sandstore.replication.Profile;
 import io.sandstore.wire.Identity;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
@@ -98,6 +100,35 @@ class IdentitiesTest {
     assertThat(rejoining.getMemberId()).isNotEqualTo(member.getMemberId());
     assertThat(rejoining.getProfile()).isEqualTo(RAFT.id());
     assertThat(rejoining.getConverted()).isTrue();
+  }
+
+  private void setFreeBytes(long bytes) throws IOException {
+    Disk real = new FileDisk(directory);
+    InvocationHandler handler =
+        (_, method, arguments) ->
+            method.getName().equals("freeBytes") ? bytes : method.invoke(real, arguments);
+    disk =
+        (Disk)
+            Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {Disk.class}, handler);
+  }
+
+  @Test
+  void nodeWithoutSpaceToConvertKeepsItsProfile() throws IOException {
+    IdentityFile.save(
+        disk, load().toBuilder().setTargetProfile(Profile.named("large").id()).build());
+    Path log = Files.createDirectories(directory.resolve("raft"));
+    Files.write(log.resolve("snapshot-0000000000000009"), new byte[1 << 20]);
+    setFreeBytes((66 << 20) - 1);
+    assertThatThrownBy(() -> load("large"))
+        .hasMessageContaining("has 65 MiB free and needs 66")
+        .hasMessageContaining("with profile raft again");
+    assertThat(load().getConverted()).isFalse();
+
+    setFreeBytes(66 << 20);
+    assertThat(load("large").getConverted()).isTrue();
+    setFreeBytes(0);
+    assertThat(load("large").getConverted()).as("checked only once").isTrue();
   }
 
   @Test

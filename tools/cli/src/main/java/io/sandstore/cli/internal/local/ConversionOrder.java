@@ -60,13 +60,18 @@ record ConversionOrder(MemberView view, String profile) {
     return "";
   }
 
-  /** Returns which nodes may not restart with the new profile yet, or "". */
-  String unprepared() {
+  /**
+   * Returns which nodes may not restart with the new profile yet, or "".
+   *
+   * @param onlyResponding ignores members that are down, as one may be that has begun to convert
+   */
+  String unprepared(boolean onlyResponding) {
     if (members().stream().anyMatch(name -> is(name, node -> node.getProfile().equals(profile)))) {
       return ""; // An earlier run has waited for this, and may have left a node stopped.
     }
     List<String> names =
         members().stream()
+            .filter(name -> !onlyResponding || view.node(name).isPresent())
             .filter(name -> !is(name, node -> !node.getConversion().getTargetProfile().isEmpty()))
             .toList();
     return names.isEmpty() ? "" : "waiting for a log snapshot on " + String.join(", ", names);

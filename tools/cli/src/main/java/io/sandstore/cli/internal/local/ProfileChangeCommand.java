@@ -124,8 +124,10 @@ public final class ProfileChangeCommand implements Callable<Integer> {
     // A deployment that restarts the nodes itself uses the name that it gave.
     String name = noWait ? requested : withReplicasOf(node.getProfile());
     Profile profile = Profile.named(name);
+    // Only its deployment can restart a node that an earlier attempt left down.
+    boolean resumes = noWait && !node.getConversion().getTargetProfile().isEmpty();
     client.members().changeProfile(profile.name(), profile.line(), memoryAdded);
-    progress.await(view -> new ConversionOrder(view, profile.name()).unprepared());
+    progress.await(view -> new ConversionOrder(view, profile.name()).unprepared(resumes));
     System.out.println("all nodes may restart with profile " + profile.name() + ", one at a time");
     return name;
   }

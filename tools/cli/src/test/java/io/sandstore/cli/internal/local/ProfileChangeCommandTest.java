@@ -184,7 +184,13 @@ class ProfileChangeCommandTest {
     assertThat(order("raft", "large starting", "raft").obstacle()).contains("n1");
     assertThat(order("large", "large", "large", "raft stranded", "raft stranded").obstacle())
         .isEmpty();
-    assertThat(order("raft", "raft", "raft").unprepared()).contains("n0, n1, n2");
-    assertThat(order("raft", "large", "down").unprepared()).isEmpty();
+    assertThat(order("raft", "raft", "raft").unprepared(false)).contains("n0, n1, n2");
+    assertThat(order("raft", "large", "down").unprepared(false)).isEmpty();
+  }
+
+  @Test
+  void resumedChangeDoesNotWaitForANodeThatIsDown() {
+    assertThat(order("raft", "raft", "down").unprepared(false)).endsWith("n0, n1, n2");
+    assertThat(order("raft", "raft", "down").unprepared(true)).endsWith("n0, n1");
   }
 }
