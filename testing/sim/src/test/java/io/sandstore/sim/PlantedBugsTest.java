@@ -148,12 +148,12 @@ class PlantedBugsTest {
             "client",
             "client/internal/io/HandleCommands",
             "return metadata.mutate(command, locks.session());",
-            "return metadata.mutate(command, Session.ANY);"),
+            "return metadata.mutate(command, 0L);"),
         edit(
             "client",
             "client/internal/io/WriteCommitter",
             "command, locks.session(), handoverRecord, bytes,",
-            "command, Session.ANY, handoverRecord, bytes,")),
+            "command, 0L, handoverRecord, bytes,")),
     LOCKS_OUTLIVE_THEIR_SESSION(
         Guests.LOCKING,
         edit(
