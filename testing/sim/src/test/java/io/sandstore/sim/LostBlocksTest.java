@@ -203,7 +203,7 @@ class LostBlocksTest {
           cluster.add("n-3");
           cluster.sleep(Duration.ofSeconds(5));
           cluster.client.members().drain(List.of("n-2"));
-          cluster.sleep(Duration.ofSeconds(120));
+          cluster.sleep(Duration.ofMinutes(2));
           assertThat(codes())
               .as("a holder that stays a member may return")
               .doesNotContain(Code.DATA_LOST);
