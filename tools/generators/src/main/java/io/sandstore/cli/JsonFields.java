@@ -72,6 +72,8 @@ final class JsonFields {
     add("ls", cluster.run("ls", "--json", "/data"));
     add("stat", cluster.run("stat", "--json", "/data/file", "/data/link"));
     add("df", cluster.run("df", "--json"));
+    add("info", cluster.run("info", "--json", "/data/file"));
+    add("fsck", cluster.run("fsck", "--json"));
     add("watch", cluster.run("watch", "--json", "-n", "1", "--after", position, "/data"));
     add("backup", cluster.run("backup", "--json", "/data", backups));
     add("restore", cluster.run("restore", "--json", backups, "/restored"));
