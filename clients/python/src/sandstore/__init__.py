@@ -5,7 +5,7 @@ Only `sandstore.torch` needs PyTorch. See docs/guides/python.md.
 
 from ._checkpoints import Checkpoint, Checkpoints
 from ._client import Client, Item, Member
-from ._dataset import BatchDataset, ResumableSampler
+from ._dataset import BatchDataset
 from ._errors import (
     AccessDenied,
     AlreadyExists,
@@ -16,6 +16,7 @@ from ._errors import (
     SandstoreError,
     Unavailable,
 )
+from ._sampler import ResumableSampler
 from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Workspaces
 
 __all__ = [
