@@ -5,7 +5,7 @@ Only `sandstore.torch` needs PyTorch. See docs/guides/python.md.
 
 from ._checkpoints import Checkpoint, Checkpoints
 from ._client import Client, Item, Member
-from ._dataset import BatchDataset
+from ._dataset import BatchDataset, ConcatDataset
 from ._errors import (
     AccessDenied,
     AlreadyExists,
@@ -27,6 +27,7 @@ __all__ = [
     "Checkpoint",
     "Checkpoints",
     "Client",
+    "ConcatDataset",
     "Item",
     "Member",
     "NotFound",

@@ -9,31 +9,21 @@ from typing import Any, NamedTuple, TypeVar
 from urllib.parse import unquote_plus
 from xml.etree import ElementTree
 
-from . import _tar
+from . import _batch_reads, _tar
+from ._batch_reads import Item as Item  # Items pickled by 0.3.0 name this module.
+from ._batch_reads import PinnedRange
 from ._errors import SandstoreError
 from ._signing import Credentials
 from ._streams import ObjectReader, ObjectWriter
-from ._transport import Backoff, Request, Transient, Transport
+from ._transport import Request, Transport, bucket_path, object_path, valid_key
 from ._workspaces import Quotas, Snapshots, Workspaces
 
 # The gateway's limits for one request.
-_READ_ITEMS = 10_000
-_READ_JSON_BYTES = (2 << 20) - 64
 _WRITE_OBJECTS = 1024
 _WRITE_BYTES = 4 << 20
 
 _T = TypeVar("_T")
 _Objects = Mapping[str, bytes] | Iterable[tuple[str, bytes]]
-
-
-class Item(NamedTuple):
-    """An object, a member of a tar shard, or a range of either. Without a length, it reads to the end."""
-
-    key: str
-    member: str | None = None
-    start: int = 0
-    length: int | None = None
-    bucket: str | None = None
 
 
 class Member(NamedTuple):
@@ -99,24 +89,13 @@ class Client:
         """
         if isinstance(items, str | Item):
             raise TypeError("items must be a list of keys or Items, not a single one")
-        for group in _groups(map(_encode, items), _READ_ITEMS, _READ_JSON_BYTES, lambda item: len(item) + 1):
-            yield from self._read(bucket, group)
+        yield from self._read(bucket, items)
 
-    def _read(self, bucket: str, items: list[str]) -> Iterator[bytes | SandstoreError]:
-        done = 0
-        backoff = Backoff(self._transport.timeout)
-        while done < len(items):
-            body = '{"strm":true,"coer":true,"in":[' + ",".join(items[done:]) + "]}"
-            request = Request("POST", "/v1/ml/moss" + _bucket_path(bucket), body.encode())
-            try:
-                with self._transport.attempt(request) as response:
-                    while done < len(items):
-                        yield _tar.read_member(response)
-                        done += 1
-                        backoff.reset()
-                    response.read()
-            except Transient as failure:
-                backoff.wait(failure)
+    def _read(self, bucket: str, items: Iterable[str | Item | PinnedRange]) -> Iterator[Any]:
+        reads = map(_batch_reads.prepare, items)
+        limits = _batch_reads.ITEMS_MAX, _batch_reads.JSON_BYTES_MAX
+        for group in _groups(reads, *limits, lambda read: len(read.json) + 1):
+            yield from _batch_reads.fetch(self._transport, bucket, group)
 
     def put_batch(self, bucket: str, objects: _Objects) -> None:
         """Stores up to 1,024 objects of 4 MiB in total atomically: all appear at once, or none does."""
@@ -127,7 +106,7 @@ class Client:
                 f"the batch has {len(batch)} objects and {size} bytes, but the limits are "
                 f"{_WRITE_OBJECTS} and {_WRITE_BYTES}: use put_many"
             )
-        self._transport.call(Request("PUT", "/v1/ml/batch" + _bucket_path(bucket), _tar.pack(batch)))
+        self._transport.call(Request("PUT", "/v1/ml/batch" + bucket_path(bucket), _tar.pack(batch)))
 
     def put_many(self, bucket: str, objects: _Objects) -> None:
         """Stores any number of objects of any size, in successive batches."""
@@ -148,21 +127,21 @@ class Client:
 
     def members(self, bucket: str, shard: str) -> list[Member]:
         """Lists the regular files in an uncompressed tar object, sorted by name."""
-        body, _ = self._transport.call(Request("GET", "/v1/ml/members" + _object_path(bucket, shard)))
+        body, _ = self._transport.call(Request("GET", "/v1/ml/members" + object_path(bucket, shard)))
         return [Member(each["name"], each["offset"], each["size"]) for each in json.loads(body)]
 
     def create_bucket(self, bucket: str) -> None:
         """Creates a bucket, unless it exists."""
         try:
-            self._transport.call(Request("GET", _bucket_path(bucket), query={"location": ""}))
+            self._transport.call(Request("GET", bucket_path(bucket), query={"location": ""}))
         except FileNotFoundError:  # Creating it again would reset its ACL.
-            self._transport.call(Request("PUT", _bucket_path(bucket)))
+            self._transport.call(Request("PUT", bucket_path(bucket)))
 
     def get(self, bucket: str, key: str) -> bytes:
         return self.get_with_etag(bucket, key)[0]
 
     def get_with_etag(self, bucket: str, key: str) -> tuple[bytes, str]:
-        return self._transport.call(Request("GET", _object_path(bucket, key)))
+        return self._transport.call(Request("GET", object_path(bucket, key)))
 
     def put(
         self, bucket: str, key: str, data: bytes, *, if_match: str | None = None, if_absent: bool = False
@@ -174,29 +153,29 @@ class Client:
         headers = {} if if_match is None else {"if-match": if_match}
         if if_absent:
             headers["if-none-match"] = "*"
-        return self._transport.call(Request("PUT", _object_path(bucket, key), _bytes(data), headers=headers))[
+        return self._transport.call(Request("PUT", object_path(bucket, key), _bytes(data), headers=headers))[
             1
         ]
 
     def reader(self, bucket: str, key: str) -> io.RawIOBase:
         """Opens an object as a seekable file. If it is replaced, a read raises `PreconditionFailed`."""
-        return ObjectReader(self._transport, _object_path(bucket, key))
+        return ObjectReader(self._transport, object_path(bucket, key))
 
     @contextmanager
     def writer(self, bucket: str, key: str) -> Iterator[io.RawIOBase]:
         """Streams an object, which appears when the ``with`` block ends without an exception."""
-        with ObjectWriter(self._transport, _object_path(bucket, key)) as file:
+        with ObjectWriter(self._transport, object_path(bucket, key)) as file:
             yield file
 
     def delete(self, bucket: str, key: str) -> None:
         """Deletes an object if it exists."""
-        self._transport.call(Request("DELETE", _object_path(bucket, key)))
+        self._transport.call(Request("DELETE", object_path(bucket, key)))
 
     def keys(self, bucket: str, prefix: str = "") -> Iterator[str]:
         """Yields the keys with a prefix in sorted order."""
         query = {"list-type": "2", "encoding-type": "url", "prefix": prefix}
         while True:
-            body, _ = self._transport.call(Request("GET", _bucket_path(bucket), query=query))
+            body, _ = self._transport.call(Request("GET", bucket_path(bucket), query=query))
             page = ElementTree.fromstring(body)
             for key in page.iterfind("{*}Contents/{*}Key"):
                 yield unquote_plus(key.text or "")
@@ -227,22 +206,6 @@ def _setting(argument: str, *variables: str) -> str:
     raise ValueError(f"pass {argument}, or set {' or '.join(variables)}")
 
 
-def _bucket_path(bucket: str) -> str:
-    if not bucket or "/" in bucket:
-        raise ValueError(f"invalid bucket {bucket!r}: expected a name, not a URL or a path")
-    return "/" + bucket
-
-
-def _object_path(bucket: str, key: str) -> str:
-    return f"{_bucket_path(bucket)}/{_key(key)}"
-
-
-def _key(key: str) -> str:
-    if not key or "\0" in key:
-        raise ValueError(f"invalid key {key!r}: it must not be empty or contain NUL")
-    return key
-
-
 def _bytes(data: bytes) -> bytes:
     """Also accepts arrays, whose length is not their size in bytes."""
     return data if isinstance(data, bytes) else memoryview(data).tobytes()
@@ -250,22 +213,7 @@ def _bytes(data: bytes) -> bytes:
 
 def _pairs(objects: _Objects) -> Iterator[tuple[str, bytes]]:
     for key, data in objects.items() if isinstance(objects, Mapping) else objects:
-        yield _key(key), _bytes(data)
-
-
-def _encode(item: str | Item) -> str:
-    if isinstance(item, str):
-        return '{"objname":' + json.dumps(item) + "}"
-    if item.start < 0 or (item.length is not None and item.length < 1):
-        raise ValueError(f"invalid range in {item}: start must be at least 0 and length at least 1")
-    fields = {
-        "objname": item.key,
-        "archpath": item.member,
-        "start": int(item.start),
-        "length": int(item.length or -1),
-        "bucket": item.bucket,
-    }
-    return json.dumps({name: value for name, value in fields.items() if value}, separators=(",", ":"))
+        yield valid_key(key), _bytes(data)
 
 
 def _groups(

@@ -1,18 +1,166 @@
-"""A dataset for PyTorch's DataLoader. It does not need to import PyTorch."""
+"""Datasets for PyTorch's DataLoader. They do not need to import PyTorch."""
 
+from bisect import bisect_right
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from contextvars import ContextVar
+from functools import partial
+from itertools import accumulate
+from typing import Any, NamedTuple
 
-from ._client import Client, Item
+from ._batch_reads import Item, PinnedRange
+from ._client import Client
+from ._errors import SandstoreError
 from ._sampler import ResumableSampler as ResumableSampler  # Samplers pickled by 0.3.0 name this module.
+from ._shards import ShardSamples, position
+
+_Pair = tuple[Any, Any]
+
+# Stands for a sample that `decode` must read itself.
+_NOT_FETCHED: _Pair = (None, None)
 
 
-class BatchDataset:
+class _Decoding(NamedTuple):
+    dataset: object
+    at: int
+    pair: _Pair
+
+
+# The fetched sample for which a subclass's `__getitem__` is running in this thread.
+_decoding: ContextVar[_Decoding | None] = ContextVar("decoding", default=None)
+
+
+class _Requests:
+    """Collects the reads of several datasets, and sends one request per client."""
+
+    def __init__(self) -> None:
+        self._batches: dict[Client, tuple[str, list[str | Item | PinnedRange], list[Any]]] = {}
+
+    def add(
+        self, client: Client, bucket: str, items: Sequence[str | Item | PinnedRange]
+    ) -> Callable[[], list[Any]]:
+        """Returns a function that gives each item's data or error after `send`."""
+        default, queued, results = self._batches.setdefault(client, (bucket, [], []))
+        span = slice(len(queued), len(queued) + len(items))
+        queued += items if bucket == default else [_in_bucket(bucket, item) for item in items]
+        return lambda: results[span]
+
+    def send(self) -> None:
+        for client, (bucket, items, results) in self._batches.items():
+            results += client._read(bucket, items)
+
+
+def _in_bucket(bucket: str, item: str | Item | PinnedRange) -> Item | PinnedRange:
+    return Item(item, bucket=bucket) if isinstance(item, str) else item._replace(bucket=item.bucket or bucket)
+
+
+class _Dataset:
+    """Fetches a minibatch with one request, and passes each sample through a subclass's overrides."""
+
+    def __len__(self) -> int:
+        raise NotImplementedError
+
+    def _stored_length(self) -> int:
+        """Returns the length that the dataset has without a subclass's `__len__`."""
+        raise NotImplementedError
+
+    def _plan_stored(self, indices: list[int], requests: _Requests, defer: bool) -> Callable[[], list[_Pair]]:
+        """Adds the reads of samples, and returns a function that gives them after they were sent.
+
+        With `defer`, a sample that fails is `_NOT_FETCHED`, so that a subclass can handle its error.
+        """
+        raise NotImplementedError
+
+    def _transform_pair(self, index: int, pair: _Pair) -> Any:
+        raise NotImplementedError
+
+    def __add__(self, other: Any) -> "ConcatDataset":
+        return ConcatDataset([self, other])
+
+    def __getitem__(self, index: int) -> Any:
+        if self._overrides() == (False, True):
+            return self.__getitems__([index])[0]
+        return self._load_plain([index])[0]
+
+    def __getitems__(self, indices: Sequence[int]) -> list[Any]:
+        if self._overrides() != (True, False):
+            return self._load_plain(indices)
+        current = _decoding.get()
+        if current and current.dataset is self:
+            raise TypeError(
+                f"{type(self).__name__}.__getitem__ must call super().__getitem__, not __getitems__"
+            )
+        return list(map(self._decode_pair, indices, self._fetch_pairs(indices)))
+
+    def fetch(self, indices: Sequence[int]) -> list[tuple[Any, Any]]:
+        """Returns each sample's description and data for `decode`, with one request. Thread-safe.
+
+        A pair is ``(None, None)`` if `decode` must read the sample: that of another kind of dataset,
+        of a subclass with its own length, or one whose error a subclass may handle.
+        """
+        return self._fetch_pairs(indices)
+
+    def decode(self, index: int, sample: Any, data: Any) -> Any:
+        """Returns ``dataset[index]`` from a pair that `fetch` returned."""
+        return self._decode_pair(index, (sample, data))
+
+    # Subclasses may use the names `fetch` and `decode` for methods of their own.
+
+    def _fetch_pairs(self, indices: Sequence[int]) -> list[_Pair]:
+        requests = _Requests()
+        result = self._plan_reads(indices, requests, False)
+        requests.send()
+        return result()
+
+    def _decode_pair(self, index: int, pair: _Pair) -> Any:
+        if pair[0] is not None and not any(self._overrides()):
+            return self._transform_pair(index, pair)
+        token = _decoding.set(_Decoding(self, index, pair))
+        try:
+            self._before_override(index, pair)
+            return self[index]
+        finally:
+            _decoding.reset(token)
+
+    def _before_override(self, index: int, pair: _Pair) -> None:
+        """Lets the dataset answer what a subclass is likely to ask about a fetched sample."""
+
+    def _overrides(self) -> tuple[bool, bool]:
+        """Returns whether a subclass overrides `__getitem__` and `__getitems__`."""
+        own = type(self)
+        return own.__getitem__ is not _Dataset.__getitem__, own.__getitems__ is not _Dataset.__getitems__
+
+    def _plan_reads(
+        self, indices: Sequence[int], requests: _Requests, defer: bool
+    ) -> Callable[[], list[_Pair]]:
+        length, overridden = self._stored_length(), any(self._overrides())
+        if overridden and len(self) != length:  # Its indices have another meaning.
+            return lambda: [_NOT_FETCHED] * len(indices)
+        positions = [position(index, length) for index in indices]
+        return self._plan_stored(positions, requests, defer or overridden)
+
+    def _load_plain(self, indices: Sequence[int]) -> list[Any]:
+        """Returns samples without applying a subclass's overrides."""
+        current = _decoding.get()
+        if current and current.dataset is self and current.pair[0] is not None and [*indices] == [current.at]:
+            sample, data = current.pair
+            pairs = [(sample, dict(data) if isinstance(data, dict) else data)]  # It may be asked twice.
+        else:
+            length, requests = self._stored_length(), _Requests()
+            result = self._plan_stored([position(index, length) for index in indices], requests, False)
+            requests.send()
+            pairs = result()
+        return list(map(self._transform_pair, indices, pairs))
+
+
+class BatchDataset(_Dataset):
     """A map-style dataset from which a DataLoader fetches each minibatch with one request.
+
+    A subclass can override ``__getitem__``: ``super().__getitem__(index)`` then uses the data of that
+    request. One that also overrides ``__getitems__`` must keep the two consistent itself.
 
     Args:
         samples: Each is a key, an `Item`, or a dict of them, such as an image and its label.
-            Every rank must pass them in the same order.
+            Every rank must pass them in the same order. Keys that end in "/" are folders, and are skipped.
         transform: Called with a sample's description and its bytes, or its dict of bytes.
     """
 
@@ -23,11 +171,12 @@ class BatchDataset:
         samples: Iterable[str | Item | dict[str, str | Item]],
         transform: Callable[[Any, Any], Any] | None = None,
     ) -> None:
-        if isinstance(samples, str | set | frozenset):
-            raise TypeError("samples must be an ordered collection, such as client.keys(bucket, prefix)")
+        _require_order("samples", samples)
         self.client = client
         self.bucket = bucket
-        self.samples = list(samples)
+        self.samples: Sequence[str | Item | dict[str, str | Item]] = (
+            samples if isinstance(samples, ShardSamples) else [s for s in samples if not _is_folder(s)]
+        )
         self.transform = transform
 
     @classmethod
@@ -38,30 +187,132 @@ class BatchDataset:
         shards: Iterable[str],
         transform: Callable[[Any, Any], Any] | None = None,
     ) -> "BatchDataset":
-        """Groups members as WebDataset does: ``7.jpg`` and ``7.cls`` become ``{"jpg": ..., "cls": ...}``."""
-        samples: dict[tuple[str, str, str], dict[str, str | Item]] = {}
-        for shard in shards:
-            for member in client.members(bucket, shard):
-                directory, _, name = member.name.rpartition("/")
-                stem, _, extension = name.partition(".")
-                if stem and extension:
-                    samples.setdefault((shard, directory, stem), {})[extension] = Item(shard, member.name)
-        return cls(client, bucket, samples.values(), transform)
+        """Groups members as WebDataset does: ``7.jpg`` and ``7.cls`` become ``{"jpg": ..., "cls": ...}``.
+
+        Samples are in the order of the shards and of their members. Reading from a shard that has
+        changed since this call raises `PreconditionFailed`.
+        """
+        _require_order("shards", shards)
+        keys = (key for key in shards if not _is_folder(key))
+        return cls(client, bucket, ShardSamples(client, bucket, keys), transform)
 
     def __len__(self) -> int:
         return len(self.samples)
 
-    def __getitem__(self, index: int) -> Any:
-        return self.__getitems__([index])[0]
+    def _stored_length(self) -> int:
+        return len(self.samples)
 
-    def __getitems__(self, indices: Sequence[int]) -> list[Any]:
+    def _plan_stored(self, indices: list[int], requests: _Requests, defer: bool) -> Callable[[], list[_Pair]]:
+        if isinstance(self.samples, ShardSamples):
+            ranges = list(self.samples.ranges(indices))
+            results = requests.add(self.client, self.bucket, [pinned for _, pinned in ranges])
+            return partial(_from_ranges, [positions for positions, _ in ranges], results, defer)
         samples = [self.samples[index] for index in indices]
         items: list[str | Item] = []
         for sample in samples:
             items += sample.values() if isinstance(sample, dict) else [sample]
-        fetched = iter(self.client.get_batch(self.bucket, items))
-        batch = []
-        for sample in samples:
-            data = {name: next(fetched) for name in sample} if isinstance(sample, dict) else next(fetched)
-            batch.append(data if self.transform is None else self.transform(sample, data))
-        return batch
+        return partial(_from_items, samples, requests.add(self.client, self.bucket, items), defer)
+
+    def _transform_pair(self, index: int, pair: _Pair) -> Any:
+        return pair[1] if self.transform is None else self.transform(*pair)
+
+    def _before_override(self, index: int, pair: _Pair) -> None:
+        if isinstance(self.samples, ShardSamples) and pair[0] is not None:
+            self.samples.remember(position(index, len(self.samples)), pair[0])
+
+
+def _require_order(name: str, values: object) -> None:
+    if isinstance(values, str | set | frozenset):
+        raise TypeError(f"{name} must be an ordered collection, such as client.keys(bucket, prefix)")
+
+
+def _is_folder(sample: object) -> bool:
+    return isinstance(sample, str) and sample.endswith("/")
+
+
+def _failed(result: object, defer: bool) -> bool:
+    if isinstance(result, SandstoreError) and not defer:
+        raise result
+    return isinstance(result, SandstoreError)
+
+
+def _from_items(samples: list[Any], results: Callable[[], list[Any]], defer: bool) -> list[_Pair]:
+    fetched = iter(results())
+    pairs = []
+    for sample in samples:
+        if isinstance(sample, dict):
+            data = {name: next(fetched) for name in sample}
+            failed = any(_failed(each, defer) for each in data.values())
+        else:
+            data = next(fetched)
+            failed = _failed(data, defer)
+        pairs.append(_NOT_FETCHED if failed else (sample, data))
+    return pairs
+
+
+def _from_ranges(groups: list[list[int]], results: Callable[[], list[Any]], defer: bool) -> list[_Pair]:
+    pairs = [_NOT_FETCHED] * sum(map(len, groups))
+    for positions, result in zip(groups, results(), strict=True):
+        if not _failed(result, defer):
+            for at, pair in zip(positions, result, strict=True):
+                pairs[at] = pair
+    return pairs
+
+
+class ConcatDataset(_Dataset):
+    """Datasets in sequence, as ``a + b`` returns them. A minibatch takes one request per `Client`.
+
+    The parts can be wrapped in PyTorch's ``Subset`` and ``ConcatDataset``. Any other map-style dataset
+    is read one sample at a time.
+    """
+
+    def __init__(self, datasets: Iterable[Any]) -> None:
+        self.datasets: list[Any] = []
+        for each in datasets:  # A sum of many datasets must not nest deeply.
+            self.datasets += each.datasets if type(each) is ConcatDataset else [each]
+        self.cumulative_sizes = list(accumulate(map(len, self.datasets)))
+
+    def __len__(self) -> int:
+        return self._stored_length()
+
+    def _stored_length(self) -> int:
+        return self.cumulative_sizes[-1] if self.datasets else 0
+
+    def _plan_stored(self, indices: list[int], requests: _Requests, defer: bool) -> Callable[[], list[_Pair]]:
+        groups: dict[int, tuple[_Dataset, list[int], list[int]]] = {}
+        for at, index in enumerate(indices):
+            part, inner = _locate(self, index)
+            if isinstance(part, _Dataset):
+                _, positions, inners = groups.setdefault(id(part), (part, [], []))
+                positions.append(at)
+                inners.append(inner)
+        plans = [(ats, part._plan_reads(inners, requests, defer)) for part, ats, inners in groups.values()]
+
+        def result() -> list[_Pair]:
+            pairs = [_NOT_FETCHED] * len(indices)
+            for positions, plan in plans:
+                for at, pair in zip(positions, plan(), strict=True):
+                    pairs[at] = pair
+            return pairs
+
+        return result
+
+    def _transform_pair(self, index: int, pair: _Pair) -> Any:
+        part, inner = _locate(self, position(index, self._stored_length()))
+        return part._decode_pair(inner, pair) if isinstance(part, _Dataset) else part[inner]
+
+
+def _locate(dataset: Any, index: int) -> tuple[Any, int]:
+    """Returns the part of a concatenation that has a sample, and its index there."""
+    kind = "ConcatDataset"
+    while kind in ("ConcatDataset", "Subset"):
+        if kind == "Subset":
+            dataset, index = dataset.dataset, dataset.indices[index]
+        else:
+            sizes = dataset.cumulative_sizes
+            index = position(index, sizes[-1])
+            number = bisect_right(sizes, index)
+            dataset, index = dataset.datasets[number], index - (sizes[number - 1] if number else 0)
+        # Not subclasses, which may override `__getitem__`.
+        kind = type(dataset).__name__ if type(dataset).__module__ == "torch.utils.data.dataset" else ""
+    return dataset, index

@@ -5,7 +5,7 @@ import random
 import ssl
 import time
 from base64 import b64encode
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from hashlib import sha256
@@ -18,7 +18,7 @@ from http.client import (
     IncompleteRead,
 )
 from io import BytesIO
-from typing import Any
+from typing import Any, TypeVar
 from urllib.parse import quote, urlencode, urlsplit
 from xml.etree import ElementTree
 from zlib import crc32
@@ -30,6 +30,8 @@ _IDLE_CONNECTIONS_MAX = 16
 _CONNECT_SECONDS = 3
 _ERROR_BYTES_MAX = 64 << 10
 _READ_BYTES_MAX = 1 << 30  # macOS fails a socket read of 2 GiB or more with EINVAL.
+
+_T = TypeVar("_T")
 
 # The global generator belongs to the training program, whose results a retry must not change.
 _random = random.SystemRandom()
@@ -112,11 +114,15 @@ class Transport:
         return body, headers.get("etag", "")
 
     def exchange(self, request: Request) -> tuple[bytes, HTTPMessage]:
+        return self.consume(request, lambda response: (_read_all(response), response.headers))
+
+    def consume(self, request: Request, read: Callable[[HTTPResponse], _T]) -> _T:
+        """Returns what `read` makes of the response. It starts again with each attempt."""
         backoff = Backoff(self.timeout)
         while True:
             try:
                 with self.attempt(request) as response:
-                    return _read_all(response), response.headers
+                    return read(response)
             except Transient as failure:
                 backoff.wait(failure)
 
@@ -199,6 +205,22 @@ class Transport:
         with suppress(ConnectionError, ssl.SSLEOFError):  # A rejection may arrive before the body is sent.
             connection.request(request.method, f"{path}?{query}" if query else path, pieces, headers)
         return connection.getresponse()
+
+
+def bucket_path(bucket: str) -> str:
+    if not bucket or "/" in bucket:
+        raise ValueError(f"invalid bucket {bucket!r}: expected a name, not a URL or a path")
+    return "/" + bucket
+
+
+def object_path(bucket: str, key: str) -> str:
+    return f"{bucket_path(bucket)}/{valid_key(key)}"
+
+
+def valid_key(key: str) -> str:
+    if not key or "\0" in key:
+        raise ValueError(f"invalid key {key!r}: it must not be empty or contain NUL")
+    return key
 
 
 def _read_all(response: HTTPResponse) -> bytes:

@@ -1,0 +1,292 @@
+"""The samples of tar shards, as the WebDataset library groups them.
+
+A process holds four bytes per sample: the block at which it starts. A sample is read with its tar
+headers, which supply the names and sizes of its members.
+"""
+
+import operator
+import re
+import struct
+import warnings
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from http.client import HTTPResponse
+from itertools import accumulate
+from typing import Any, NamedTuple, overload
+
+from . import _tar
+from ._batch_reads import Item, LocatedItem, PinnedRange, replaced
+from ._client import Client
+from ._errors import SandstoreError, error_for
+from ._transport import Request, object_path
+
+Sample = dict[str, str | Item]
+_Pair = tuple[Sample, dict[str, bytes]]
+
+_OPENING_THREADS = 4
+_RANGE_BYTES_MAX = 32 << 20  # Of merged samples. A gateway's failure repeats one range.
+
+# The formats are in docs/reference/batches.md.
+_NUMBER = struct.Struct("<I")
+_RANGE = struct.Struct("<II")
+_ENTRY = struct.Struct("<BQQHH")
+
+# WebDataset's rules, which the gateway's SampleTable applies too.
+_META = re.compile(r"__[^/]*__($|/)")
+_KEY_AND_EXTENSION = re.compile(r"((?:.*/|)[^.]+)[.]([^/]*)$")
+_RESERVED = frozenset(("__key__", "__url__", "__bad__", "__local_path__"))
+
+
+class _Shard(NamedTuple):
+    key: str
+    etag: str
+    table: bytes  # The number of skipped links, each sample's first block, and the last one's end.
+
+    def samples(self) -> int:
+        return len(self.table) // _NUMBER.size - 2
+
+
+class _Grouper:
+    """Collects consecutive files with the same key into samples."""
+
+    def __init__(self, shard: str, etag: str) -> None:
+        self._shard = shard
+        self._etag = etag
+        self._key: str | None = None
+        self.samples: list[Sample] = []
+
+    def add(self, raw_name: bytes, offset: int, size: int) -> str | None:
+        """Returns the file's extension, or None if it belongs to no sample."""
+        name = raw_name.decode("utf-8", "surrogateescape")
+        parts = _split(name)
+        if parts is None:
+            return None
+        if parts[1] != self._key:
+            self._key = parts[1]
+            self.samples.append({})
+        sample, extension = self.samples[-1], parts[2].lower()
+        if extension in sample or extension in _RESERVED:
+            raise _invalid(self._shard, f"the extension of {name!r} is reserved or repeated in its sample")
+        item = sample[extension] = LocatedItem(self._shard, name.removeprefix("./"))
+        item.location = self._etag, offset, size
+        return extension
+
+
+class ShardSamples(Sequence[Sample]):
+    """The descriptions of the samples of shards, in storage order. They are fetched on demand."""
+
+    def __init__(self, client: Client, bucket: str, keys: Iterable[str]) -> None:
+        self._client = client
+        self._bucket = bucket
+        with ThreadPoolExecutor(_OPENING_THREADS) as threads:
+            self._shards = list(threads.map(partial(_open, client, bucket), keys))
+        self._starts = [0, *accumulate(shard.samples() for shard in self._shards)]
+        linked = [shard.key for shard in self._shards if _NUMBER.unpack_from(shard.table)[0]]
+        if linked:
+            warnings.warn(
+                f"the links in {len(linked)} shards, such as {linked[0]!r}, are skipped as in WebDataset: "
+                "create shards with tar --dereference --hard-dereference",
+                stacklevel=3,
+            )
+
+    # Each is replaced as a whole, so threads can share them.
+    _recent: tuple[int, Sample] = (-2, {})
+    _listed: tuple[int, Sequence[Sample]] = (-1, ())
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {name: value for name, value in vars(self).items() if name not in ("_recent", "_listed")}
+
+    def __len__(self) -> int:
+        return self._starts[-1]
+
+    @overload
+    def __getitem__(self, index: int) -> Sample: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[Sample]: ...
+    def __getitem__(self, index: int | slice) -> Sample | list[Sample]:
+        if isinstance(index, slice):
+            return [self._from_listing(each) for each in range(len(self))[index]]
+        index = position(index, len(self))
+        recent, sample = self._recent
+        if index == recent:
+            return dict(sample)
+        # A loop gets the names of a whole shard. For random access, reading one sample costs less.
+        if index == recent + 1 or self._shard_of(index) == self._listed[0]:
+            sample = self._from_listing(index)
+        else:
+            ((_, pinned),) = self.ranges([index])
+            (result,) = self._client._read(self._bucket, [pinned])
+            if isinstance(result, SandstoreError):
+                raise result
+            sample = result[0][0]
+        self.remember(index, sample)
+        return dict(sample)
+
+    def __iter__(self) -> Iterator[Sample]:
+        for shard in self._shards:
+            yield from _list(self._client, self._bucket, shard)
+
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, list | ShardSamples):
+            return NotImplemented
+        return len(self) == len(other) and all(map(operator.eq, self, other))
+
+    def __add__(self, other: Iterable[Any]) -> list[Any]:
+        return [*self, *other]
+
+    def __radd__(self, other: Iterable[Any]) -> list[Any]:
+        return [*other, *self]
+
+    def remember(self, index: int, sample: Sample) -> None:
+        """Makes the next lookup of this index free."""
+        self._recent = index, sample
+
+    def _shard_of(self, index: int) -> int:
+        return bisect_right(self._starts, index) - 1
+
+    def _from_listing(self, index: int) -> Sample:
+        number, listed = self._shard_of(index), self._listed
+        if listed[0] != number:
+            listed = self._listed = number, _list(self._client, self._bucket, self._shards[number])
+        return dict(listed[1][index - self._starts[number]])
+
+    def ranges(self, indices: Sequence[int]) -> Iterator[tuple[list[int], PinnedRange]]:
+        """Merges adjacent samples into ranges, and yields each with its samples' positions in `indices`.
+
+        The result of reading a range is a list of pairs of a sample and its data.
+        """
+        positions: list[int] = []
+        bounds: list[int] = []
+        current = -1
+        for at in sorted(range(len(indices)), key=indices.__getitem__):
+            number = self._shard_of(indices[at])
+            entry = 1 + indices[at] - self._starts[number]
+            first, last = _RANGE.unpack_from(self._shards[number].table, entry * _NUMBER.size)
+            start, end = first * _tar.BLOCK, last * _tar.BLOCK
+            if number != current or start != bounds[-1] or end - bounds[0] > _RANGE_BYTES_MAX:
+                if positions:
+                    yield positions, _range(self._shards[current], bounds)
+                positions, bounds, current = [], [start], number
+            positions.append(at)
+            bounds.append(end)
+        if positions:
+            yield positions, _range(self._shards[current], bounds)
+
+
+def position(index: int, length: int) -> int:
+    """Returns an index as a list interprets it."""
+    index = operator.index(index)
+    if not -length <= index < length:
+        raise IndexError(f"index {index} is out of range for {length} samples")
+    return index % length
+
+
+def _split(name: str) -> re.Match[str] | None:
+    if name.startswith("__") and _META.match(name):
+        return None
+    return _KEY_AND_EXTENSION.match(name)
+
+
+def _invalid(shard: str, reason: object) -> SandstoreError:
+    return error_for("InvalidArgument", f"cannot read {shard}: {reason}")
+
+
+def _range(shard: _Shard, bounds: list[int]) -> PinnedRange:
+    parse = partial(_parse, shard, bounds)
+    return PinnedRange(None, shard.key, shard.etag, bounds[0], bounds[-1] - bounds[0], parse)
+
+
+def _parse(shard: _Shard, bounds: list[int], read: Callable[[int], bytes]) -> list[_Pair]:
+    """Reads the samples between consecutive bounds, and verifies that the index agrees with them."""
+    tar = _tar.Reader(read, bounds[0])
+    grouper = _Grouper(shard.key, shard.etag)
+    contents: list[dict[str, bytes]] = []
+    for end in bounds[1:]:
+        data = {}
+        while tar.end < end:
+            try:
+                entry = tar.next()
+            except _tar.InvalidArchive as e:
+                raise _invalid(shard.key, e) from e
+            if entry is None or tar.end > end:
+                raise _invalid(shard.key, f"its index has no entry that ends at offset {end}")
+            name, kind, size = entry
+            if kind in _tar.FILE_TYPES and (extension := grouper.add(name, tar.position, size)) is not None:
+                data[extension] = tar.read(size)
+        contents.append(data)
+        if len(grouper.samples) != len(contents) or len(grouper.samples[-1]) != len(data):
+            raise _invalid(shard.key, f"its index has no sample that ends at offset {end}")
+    tar.skip()
+    return list(zip(grouper.samples, contents, strict=True))
+
+
+def _open(client: Client, bucket: str, key: str) -> _Shard:
+    try:
+        table, etag = client._transport.call(Request("GET", "/v1/ml/samples" + object_path(bucket, key)))
+    except SandstoreError as e:
+        if e.code != "NotImplemented":  # A gateway of release 0.3.0.
+            raise
+        return _scan(client, bucket, key)[0]
+    return _Shard(key, etag.strip('"'), table)
+
+
+def _list(client: Client, bucket: str, shard: _Shard) -> list[Sample]:
+    """Returns the descriptions of a shard's samples."""
+    request = Request("GET", "/v1/ml/entries" + object_path(bucket, shard.key))
+    try:
+        table, etag = client._transport.call(request)
+    except SandstoreError as e:
+        if e.code not in ("NotImplemented", "InvalidArgument"):  # An old gateway, or too many names.
+            raise
+        scanned, samples = _scan(client, bucket, shard.key)
+        etag = scanned.etag
+    else:
+        grouper = _Grouper(shard.key, shard.etag)
+        at = 0
+        while at < len(table):
+            kind, offset, size, name_bytes, link_bytes = _ENTRY.unpack_from(table, at)
+            at += _ENTRY.size
+            if kind in _tar.FILE_TYPES:
+                grouper.add(table[at : at + name_bytes], offset, size)
+            at += name_bytes + link_bytes
+        samples = grouper.samples
+    if etag.strip('"') != shard.etag:
+        raise replaced(shard.key)
+    if len(samples) != shard.samples():
+        raise _invalid(shard.key, f"it has {len(samples)} samples, but its index {shard.samples()}")
+    return samples
+
+
+def _scan(client: Client, bucket: str, key: str) -> tuple[_Shard, list[Sample]]:
+    """Reads a whole shard to compute what the gateway cannot supply."""
+
+    def scan(response: HTTPResponse) -> tuple[_Shard, list[Sample]]:
+        etag = response.headers.get("etag", "").strip('"')
+        length = int(response.headers.get("content-length", 0))
+
+        def read(size: int) -> bytes:
+            if tar.position + size > length:
+                raise _tar.InvalidArchive("the archive must be complete and uncompressed")
+            return response.read(size)
+
+        tar = _tar.Reader(read, verify=True)
+        grouper = _Grouper(key, etag)
+        starts: list[int] = []
+        links = start = end = 0
+        while entry := tar.next():
+            name, kind, size = entry
+            if kind in _tar.FILE_TYPES and grouper.add(name, tar.position, size) is not None:
+                if len(grouper.samples) > len(starts):
+                    starts.append(start // _tar.BLOCK)
+                end = tar.end // _tar.BLOCK
+            elif kind in _tar.LINK_TYPES and _split(name.decode("utf-8", "surrogateescape")):
+                links += 1
+            start = tar.end
+        return _Shard(key, etag, struct.pack(f"<{len(starts) + 2}I", links, *starts, end)), grouper.samples
+
+    try:
+        return client._transport.consume(Request("GET", object_path(bucket, key)), scan)
+    except _tar.InvalidArchive as e:
+        raise _invalid(key, e) from e
