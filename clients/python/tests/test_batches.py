@@ -187,13 +187,15 @@ def test_members_of_a_shard_from_tar(client, bucket, tmp_path, options):
         (tmp_path / name).write_bytes(data)
     os.link(tmp_path / "0.cls", tmp_path / "1.cls")
     os.symlink("/etc/passwd", tmp_path / "2.cls")
-    shard = subprocess.check_output(["tar", *options, "-cf", "-", "-C", tmp_path, "."])
+    names = sorted("./" + file.name for file in tmp_path.iterdir())
+    shard = subprocess.check_output(["tar", *options, "-cf", "-", "-C", tmp_path, *names])
     client.put_batch(bucket, {"s.tar": shard, "s.tgz": gzip.compress(shard)})
-    assert list(BatchDataset.from_shards(client, bucket, ["s.tar"])) == [
-        {"cls": b"7", "seg.png": files["0.seg.png"]},
-        {"cls": b"7"},
-        {"cls": b""},
-    ]
+    with pytest.warns(UserWarning, match="--hard-dereference"):
+        dataset = BatchDataset.from_shards(client, bucket, ["s.tar"])
+    assert list(dataset) == [{"cls": b"7", "seg.png": files["0.seg.png"]}, {"cls": b""}]
+    members = client.members(bucket, "s.tar")
+    assert [member.name for member in members] == sorted([*files, "1.cls"])
+    assert client.get_batch(bucket, [Item("s.tar", "1.cls")]) == [b"7"]
     items = [Item("s.tar", "./0.seg.png", 690), Item("s.tar", "2.cls"), Item("s.tgz", "0.cls")]
     assert outcomes(client, bucket, items) == [files["0.seg.png"][690:], "NoSuchKey", "InvalidArgument"]
 

@@ -10,7 +10,7 @@ import pytest
 
 import origins
 from cluster import free_port
-from sandstore import AccessDenied, Client, Item, NotFound, SandstoreError
+from sandstore import AccessDenied, BatchDataset, Client, Item, NotFound, SandstoreError
 from sandstore._tar import pack
 from sandstore._transport import Request, Transient
 
@@ -115,6 +115,20 @@ def list_by_marker(client, bucket):
         if page.findtext("{*}IsTruncated") == "false":
             break
     return names[1:]
+
+
+def test_dataset_of_an_attached_bucket_outlives_the_copy_of_its_shard(
+    cluster, client, bucket, endpoint, origin
+):
+    origin.put(bucket, "set/0.tar", pack([("0.bin", bytes(300_000))]))
+    with gateway(cluster, endpoint, "--attach", f"{bucket}=s3://{bucket}/set") as cache:
+        dataset = BatchDataset.from_shards(cache, bucket, ["0.tar"])
+        client.delete(bucket, "0.tar")
+        assert list(dataset) == [{"bin": bytes(300_000)}]
+        client.delete(bucket, "0.tar")
+        origin.put(bucket, "set/0.tar", pack([("1.bin", bytes(300_000))]))
+        with pytest.raises(SandstoreError, match="PreconditionFailed"):
+            dataset[0]
 
 
 def test_attached_bucket(cluster, client, bucket, endpoint, origin, tmp_path):

@@ -15,28 +15,35 @@ public final class BatchEntry {
   }
 
   private final BatchItem item;
+  private final Optional<FileVersion> version;
   private final long size;
   private final Optional<PosixException> error;
   private final Source source;
   private long position;
 
-  private BatchEntry(BatchItem item, long size, Optional<PosixException> error, Source source) {
+  private BatchEntry(BatchItem item, Optional<FileVersion> version, long size, Optional<PosixException> error, Source source) {
     this.item = item;
+    this.version = version;
     this.size = size;
     this.error = error;
     this.source = source;
   }
 
-  static BatchEntry of(BatchItem item, long size, Source source) {
-    return new BatchEntry(item, size, Optional.empty(), source);
+  static BatchEntry of(BatchItem item, FileVersion version, long size, Source source) {
+    return new BatchEntry(item, Optional.of(version), size, Optional.empty(), source);
   }
 
   static BatchEntry failed(BatchItem item, PosixException error) {
-    return new BatchEntry(item, 0, Optional.of(error), (_, _) -> {});
+    return new BatchEntry(item, Optional.empty(), 0, Optional.of(error), (_, _) -> {});
   }
 
   public BatchItem item() {
     return item;
+  }
+
+  /** Returns the version of the file that the bytes come from, or empty if the item failed. */
+  public Optional<FileVersion> version() {
+    return version;
   }
 
   /** Returns the item's length in bytes, or 0 if it failed. */

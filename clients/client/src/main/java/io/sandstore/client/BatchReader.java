@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import io.sandstore.client.BatchLookup.Failed;
 import io.sandstore.client.BatchLookup.Plan;
+import io.sandstore.client.BatchLookup.Shared;
 import io.sandstore.client.BatchWindow.Slot;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Failures;
@@ -116,10 +117,10 @@ public final class BatchReader implements Closeable {
     if (slot.plan instanceof Failed failed) {
       return BatchEntry.failed(item, failed.error());
     }
-    if (slot.data.isPresent()) {
+    if (slot.plan instanceof Shared shared && slot.data.isPresent()) {
       byte[] data = slot.data.get();
       return BatchEntry.of(
-          item, data.length, (into, at) -> into.put(data, (int) at, into.remaining()));
+          item, shared.version(), data.length, (into, at) -> into.put(data, (int) at, into.remaining()));
     }
     try {
       return stream(item);
@@ -134,9 +135,9 @@ public final class BatchReader implements Closeable {
     BatchItem range =
         item.member().isEmpty()
             ? item.within(0, file.version().size())
-            : ShardIndex.of(client, file).locate(item);
+            : client.shardIndexes.get(file).locate(item);
     file.file().willRead(range.offset(), range.offset() + range.length());
-    return BatchEntry.of(item, range.length(), (into, at) -> file.read(into, range.offset() + at));
+    return BatchEntry.of(item, file.version(), range.length(), (into, at) -> file.read(into, range.offset() + at));
   }
 
   private void closeStreamed() throws IOException {

@@ -1,14 +1,16 @@
 package io.sandstore.client;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import io.sandstore.client.internal.shard.EntryTable;
+import io.sandstore.client.internal.shard.ShardScanner;
+import io.sandstore.client.internal.shard.ShardTables;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.util.Collection;
-import java.util.Collections;
-import java.util.Comparator;
+import java.nio.ByteBuffer;
+import java.util.AbstractList;
 import java.util.List;
+import java.util.RandomAccess;
+import org.jspecify.annotations.Nullable;
 
 /** The regular files in one version of an uncompressed tar file. Immutable. */
 public final class ShardIndex {
@@ -16,28 +18,42 @@ public final class ShardIndex {
   /** A member and the position of its data. Its name has no leading {@code ./}. */
   public record Member(String name, long offset, long size) {}
 
-  /** The heap that a member takes, without the characters of its name. */
-  private static final long MEMBER_BYTES = 72;
+  private static final class Members extends AbstractList<Member> implements RandomAccess {
+    private final EntryTable table;
 
-  private final List<Member> members;
-  private final long heapBytes;
+    Members(EntryTable table) {
+      this.table = table;
+    }
 
-  /**
-   * @param members sorted by name, without duplicates
-   */
-  ShardIndex(Collection<Member> members) {
-    this.members = List.copyOf(members);
-    this.heapBytes = 4 * MEMBER_BYTES + members.stream().mapToLong(ShardIndex::heapBytes).sum();
+    @Override
+    public Member get(int index) {
+      return new Member(table.name(index), table.offset(index), table.size(index));
+    }
+
+    @Override
+    public int size() {
+      return table.members();
+    }
+  }
+
+  final ShardTables tables;
+
+  /** Built on first use, because readers of samples need no order by name. */
+  private @Nullable EntryTable byName;
+
+  ShardIndex(ShardTables tables) {
+    this.tables = tables;
   }
 
   /**
-   * Returns the index of a tar file. The client scans each version once and caches the result.
+   * Returns the index of a tar file. The client scans each version once and caches the result. With
+   * a {@link ShardIndexStore}, it also shares the result with other processes.
    *
    * @throws PosixException EINVAL if the file is compressed, corrupt or has too many members
    */
   public static ShardIndex of(SandstoreClient client, String path) throws IOException {
     try (PinnedFile shard = PinnedFile.open(client, path)) {
-      return of(client, shard);
+      return client.shardIndexes.get(shard).withMembers();
     }
   }
 
@@ -49,17 +65,23 @@ public final class ShardIndex {
   public static ShardIndex of(
       SandstoreClient client, String version, TarReader.Source shard, long size)
       throws IOException {
-    return client.shardIndexes.get(version, () -> ShardScanner.scan(shard, size));
+    ShardIndexes.Scan scan = () -> new ShardIndex(ShardScanner.scan(shard::read, size));
+    return client.shardIndexes.get(version, scan).withMembers();
   }
 
-  static ShardIndex of(SandstoreClient client, PinnedFile shard) throws IOException {
-    return client.shardIndexes.get(
-        shard.version(), () -> ShardScanner.scan(shard::read, shard.version().size()));
+  static ShardIndex scan(PinnedFile shard) throws IOException {
+    return new ShardIndex(ShardScanner.scan(shard::read, shard.version().size()));
+  }
+
+  /** Returns this index, or fails with EINVAL if the shard has too many members to list. */
+  ShardIndex withMembers() throws PosixException {
+    var _ = entryTable();
+    return this;
   }
 
   /** Returns the members sorted by name. Of several with one name, the last one counts. */
   public List<Member> members() {
-    return members;
+    return new Members(byName());
   }
 
   /**
@@ -68,26 +90,36 @@ public final class ShardIndex {
    * @throws PosixException ENOENT for a missing member, or ERANGE for a range beyond its end
    */
   public BatchItem locate(BatchItem item) throws PosixException {
-    int index =
-        Collections.binarySearch(
-            members,
-            new Member(normalize(item.member()), 0, 0),
-            Comparator.comparing(Member::name));
-    if (index < 0) {
+    EntryTable table = withMembers().byName();
+    int member = table.find(item.member());
+    if (member < 0) {
       throw new PosixException(Errno.ENOENT, "no such member: " + item.member());
     }
-    return item.within(members.get(index).offset, members.get(index).size);
+    return item.within(table.offset(member), table.size(member));
   }
 
-  static String normalize(String name) {
-    return name.startsWith("./") ? name.substring(2) : name;
+  /**
+   * Returns where the shard's WebDataset samples start, in the format of docs/reference/batches.md.
+   *
+   * @throws PosixException EINVAL if its members do not form valid samples
+   */
+  public ByteBuffer sampleTable() throws PosixException {
+    return tables.samples().contents();
+  }
+
+  /** Returns all entries in archive order, in the format of docs/reference/batches.md. */
+  public ByteBuffer entryTable() throws PosixException {
+    return tables.entries().contents();
+  }
+
+  private synchronized EntryTable byName() {
+    if (byName == null) {
+      byName = new EntryTable(tables.entries());
+    }
+    return byName;
   }
 
   long heapBytes() {
-    return heapBytes;
-  }
-
-  static long heapBytes(Member member) {
-    return MEMBER_BYTES + member.name.getBytes(UTF_8).length;
+    return tables.heapBytes();
   }
 }

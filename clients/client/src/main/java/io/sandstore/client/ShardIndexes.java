@@ -26,6 +26,13 @@ final class ShardIndexes {
     ShardIndex run() throws IOException;
   }
 
+  /** Supplies the index of a file that is not cached. */
+  interface Loader {
+    ShardIndex load(PinnedFile shard) throws IOException;
+  }
+
+  private volatile Loader loader = ShardIndex::scan;
+
   private final long bytesMax;
   private final LinkedHashMap<Object, ShardIndex> indexes = new LinkedHashMap<>(16, 0.75f, true);
   private long bytes;
@@ -43,6 +50,14 @@ final class ShardIndexes {
 
   synchronized Optional<ShardIndex> find(Object version) {
     return Optional.ofNullable(indexes.get(version));
+  }
+
+  void loadWith(Loader newLoader) {
+    loader = newLoader;
+  }
+
+  ShardIndex get(PinnedFile shard) throws IOException {
+    return get(shard.version(), () -> loader.load(shard));
   }
 
   ShardIndex get(Object version, Scan scan) throws IOException {

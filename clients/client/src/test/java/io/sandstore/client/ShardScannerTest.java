@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.ShardIndex.Member;
+import io.sandstore.client.internal.shard.ShardScanner;
+import io.sandstore.client.internal.shard.TarParser;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;
@@ -42,9 +44,9 @@ class ShardScannerTest {
   }
 
   private static ShardIndex scan(byte[] tar) throws IOException {
-    return ShardScanner.scan(
+    return new ShardIndex(ShardScanner.scan(
         (into, at) -> into.put(tar, (int) at, Math.min(into.remaining(), tar.length - (int) at)),
-        tar.length);
+        tar.length));
   }
 
   @Test
@@ -71,14 +73,11 @@ class ShardScannerTest {
   }
 
   @Test
-  void headersAndIndexAreBounded() throws IOException {
-    String longest = "x".repeat(TarReader.HEADER_BYTES_MAX - 2 * 512 - "64512 path=\n".length());
+  void headersAreBounded() throws IOException {
+    String longest = "x".repeat(TarParser.HEADER_BYTES_MAX - 2 * 512 - "64512 path=\n".length());
     assertThat(scan(tar(List.of(longest))).members()).hasSize(1);
     assertThatThrownBy(() -> scan(tar(List.of(longest + "x"))))
         .hasMessageContaining("invalid tar entry");
-    List<String> names = IntStream.range(0, 260).mapToObj(i -> i + longest.substring(3)).toList();
-    assertThat(scan(tar(names.subList(0, 259))).members()).hasSize(259);
-    assertThatThrownBy(() -> scan(tar(names))).hasMessageContaining("use smaller shards");
   }
 
   @Test
@@ -97,7 +96,7 @@ class ShardScannerTest {
   @Test
   void invalidShardIsScannedOnce() {
     ShardIndexes cache = new ShardIndexes(1 << 20);
-    PinnedFile.Version version = new PinnedFile.Version(1, 0, 0);
+    FileVersion version = new FileVersion(1, 0, 0);
     assertThatThrownBy(() -> cache.get(version, () -> scan(new byte[1])))
         .hasMessageContaining("invalid tar");
     assertThatThrownBy(() -> cache.get(version, () -> scan(tar(List.of()))))
@@ -109,11 +108,11 @@ class ShardScannerTest {
     ShardIndex index = scan(tar(List.of("a")));
     ShardIndexes cache = new ShardIndexes(2 * index.heapBytes());
     for (int inode : new int[] {1, 2, 1, 3}) {
-      cache.get(new PinnedFile.Version(inode, 0, 0), () -> index);
+      cache.get(new FileVersion(inode, 0, 0), () -> index);
     }
     assertThat(
             IntStream.of(1, 2, 3)
-                .filter(inode -> cache.find(new PinnedFile.Version(inode, 0, 0)).isPresent()))
+                .filter(inode -> cache.find(new FileVersion(inode, 0, 0)).isPresent()))
         .containsExactly(1, 3);
   }
 }

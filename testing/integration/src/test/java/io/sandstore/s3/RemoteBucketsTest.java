@@ -244,6 +244,17 @@ class RemoteBucketsTest {
     assertThat(members)
         .containsExactly(LARGE, failed, "amp".getBytes(UTF_8), failed, SMALL, LARGE, failed);
     assertThat(get("/v1/ml/members/full/shard").body()).asString(UTF_8).contains("first", "second");
+
+    var samples = get("/v1/ml/samples/full/shard");
+    assertThat(samples.body()).as("no member has an extension").isEqualTo(new byte[8]);
+    String pinned =
+        """
+        {"strm": true, "in": [{"objname": "shard", "length": 5, "etag": %s}]}
+        """
+            .formatted(samples.headers().firstValue("ETag").orElseThrow());
+    assertThat(send("POST", "/v1/ml/moss/full", pinned).statusCode()).isEqualTo(200);
+    origin.put("shard", LARGE, Map.of());
+    assertThat(send("POST", "/v1/ml/moss/full", pinned).statusCode()).isEqualTo(412);
   }
 
   private static byte[] shard() throws IOException {

@@ -3,7 +3,6 @@ package io.sandstore.s3.internal.extension;
 import io.sandstore.client.BatchEntry;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
-import io.sandstore.client.ShardIndex;
 import io.sandstore.host.BufferPool;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.extension.BatchRequest.Item;
@@ -34,16 +33,18 @@ final class BatchDownload {
   private static final int LOADS_AHEAD = 32;
 
   /** After this, a batch gives its memory back and gets SlowDown, while the fetch continues. */
-  private static final Duration FETCH_WAIT = Duration.ofSeconds(18);
+  static final Duration FETCH_WAIT = Duration.ofSeconds(18);
 
   private final ObjectStore store;
   private final ObjectBuffers buffers;
   private final AttachedBuckets attached;
+  private final PinnedItems pinned;
 
   /** The index of the first item that has not been requested from its origin. */
   private int loadedUpTo;
 
-  BatchDownload(ObjectStore store, ObjectBuffers buffers, AttachedBuckets attached) {
+  BatchDownload(ObjectStore store, ObjectBuffers buffers, AttachedBuckets attached, PinnedItems pinned) {
+    this.pinned = pinned;
     this.attached = attached;
     this.store = store;
     this.buffers = buffers;
@@ -133,7 +134,11 @@ final class BatchDownload {
       return;
     }
     try (open) {
-      tar.add(request.name(item), open.size(), open::read);
+      if (item.etag().isEmpty() || item.etag().equals(open.etag())) {
+        tar.add(request.name(item), open.size(), open::read);
+      } else {
+        addError(tar, request, item, changed(item));
+      }
     }
   }
 
@@ -152,14 +157,21 @@ final class BatchDownload {
     return entry.error().filter(Errnos.NO_FILE::has).isPresent();
   }
 
-  private static void add(TarResponse tar, BatchRequest request, Item item, BatchEntry entry)
+  private void add(TarResponse tar, BatchRequest request, Item item, BatchEntry entry)
       throws IOException {
     String name = request.name(item);
-    if (entry.error().isEmpty()) {
+    if (pinned.hasChanged(store, item, entry)) {
+      addError(tar, request, item, changed(item));
+    } else if (entry.error().isPresent()) {
+      addError(tar, request, item, error(name, entry.error().get()));
+    } else {
       tar.add(name, entry.size(), (into, _) -> entry.read(into));
-      return;
     }
-    addError(tar, request, item, error(name, entry.error().get()));
+  }
+
+  private static S3Exception changed(Item item) {
+    return S3Error.PRECONDITION_FAILED.with(
+        "%s has changed: its ETag is no longer %s".formatted(item.key(), item.etag()));
   }
 
   private static void addError(TarResponse tar, BatchRequest request, Item item, S3Exception error)
@@ -170,7 +182,7 @@ final class BatchDownload {
     tar.addEmpty(FAILED_PREFIX + request.name(item), error.error().code + ": " + error.message());
   }
 
-  private static S3Exception error(String name, PosixException e) {
+  static S3Exception error(String name, PosixException e) {
     if (Errnos.NO_FILE.has(e)) {
       return S3Error.NO_SUCH_KEY.with(name + " does not exist");
     }
@@ -181,36 +193,5 @@ final class BatchDownload {
           default -> S3Exception.of(e).error();
         };
     return error.with("cannot read " + name + ": " + e.getMessage());
-  }
-
-  private ShardIndex index(String bucket, String key) throws IOException {
-    if (!attached.contains(bucket)) {
-      return ShardIndex.of(store.client(), store.require(bucket, key).path());
-    }
-    OriginCache cache = attached.open(store, bucket);
-    try {
-      StoredObject copy =
-          cache
-              .load(key, FETCH_WAIT)
-              .orElseThrow(() -> S3Error.NO_SUCH_KEY.with(key + " does not exist"));
-      return ShardIndex.of(store.client(), copy.path());
-    } catch (PosixException e) {
-      if (!OriginCache.isFull(e) && !Errnos.NO_FILE.has(e)) {
-        throw e;
-      }
-      return cache.relay().index(key);
-    }
-  }
-
-  /** Sends the name, offset and size of each member of a shard. */
-  void listMembers(Exchange exchange) throws IOException {
-    exchange.body().discard();
-    ShardIndex index;
-    try {
-      index = index(exchange.bucket(), exchange.key());
-    } catch (PosixException e) {
-      throw error(exchange.key(), e);
-    }
-    exchange.answer(200, "application/json", BatchRequest.JSON.writeValueAsBytes(index.members()));
   }
 }

@@ -37,7 +37,7 @@ record BatchRequest(List<Item> items, boolean continueOnError, boolean omitBucke
 
   private static final Set<String> FIELDS = Set.of("in", "strm", "coer", "onob", "mime", "coloc");
   private static final Set<String> ITEM_FIELDS =
-      Set.of("objname", "bucket", "archpath", "start", "length", "opaque", "provider");
+      Set.of("objname", "bucket", "archpath", "start", "length", "etag", "opaque", "provider");
 
   /** The limit on tokens bounds the size of the parsed tree. */
   static final JsonMapper JSON =
@@ -52,8 +52,9 @@ record BatchRequest(List<Item> items, boolean continueOnError, boolean omitBucke
 
   /**
    * @param length as in {@link BatchItem}
+   * @param etag that the object must have, without quotes; empty for any
    */
-  record Item(String bucket, String key, String member, long offset, long length) {
+  record Item(String bucket, String key, String member, long offset, long length, String etag) {
     BatchItem at(String path) {
       return new BatchItem(path, member, offset, length);
     }
@@ -114,8 +115,9 @@ record BatchRequest(List<Item> items, boolean continueOnError, boolean omitBucke
           "invalid range: start %d, length %d; length -1 reads to the end"
               .formatted(start, length));
     }
+    String etag = text(item, "etag").replace("\"", "");
     return new Item(
-        bucket, key, text(item, "archpath"), start, length == 0 ? BatchItem.TO_END : length);
+        bucket, key, text(item, "archpath"), start, length == 0 ? BatchItem.TO_END : length, etag);
   }
 
   /** A misspelled field would otherwise return other bytes than the caller wants. */

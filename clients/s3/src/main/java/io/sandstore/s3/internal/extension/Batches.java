@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.extension;
 
+import io.sandstore.client.ShardIndexStore;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.object.ObjectBuffers;
 import io.sandstore.s3.internal.origin.AttachedBuckets;
@@ -23,7 +24,9 @@ public final class Batches {
   public enum Action {
     GET("GetBatch", 6 << 20),
     PUT("PutBatch", 16 << 20),
-    MEMBERS("ListMembers", 16 << 20);
+    MEMBERS("ListMembers", 16 << 20),
+    SAMPLES("ListSamples", 1 << 20),
+    ENTRIES("ListEntries", 16 << 20);
 
     public final String title;
     private final int memoryBytes;
@@ -46,9 +49,11 @@ public final class Batches {
             case "GET moss", "POST moss" -> Action.GET;
             case "PUT batch" -> Action.PUT;
             case "GET members key" -> Action.MEMBERS;
+            case "GET samples key" -> Action.SAMPLES;
+            case "GET entries key" -> Action.ENTRIES;
             default ->
                 throw S3Error.NOT_IMPLEMENTED.with(
-                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET or GET /v1/ml/members/BUCKET/KEY");
+                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET or GET /v1/ml/{members,samples,entries}/BUCKET/KEY");
           };
       boolean needsBucket = action != Action.GET || !target.bucket().isEmpty();
       if (needsBucket && !Target.isBucketName(target.bucket())) {
@@ -59,10 +64,13 @@ public final class Batches {
   }
 
   private final AttachedBuckets attached;
+  private final ShardIndexStore indexes;
+  private final PinnedItems pinned = new PinnedItems();
   private final ObjectBuffers buffers = new ObjectBuffers();
   private final Documents memory = new Documents(MEMORY_BYTES, Duration.ofSeconds(10));
 
-  public Batches(AttachedBuckets attached) {
+  public Batches(AttachedBuckets attached, ShardIndexStore indexes) {
+    this.indexes = indexes;
     this.attached = attached;
   }
 
@@ -70,12 +78,14 @@ public final class Batches {
     UnsupportedFeatures.reject(exchange);
     try (var _ = memory.reserve(action.memoryBytes)) {
       switch (action) {
-        case GET -> new BatchDownload(view, buffers, attached).send(exchange);
+        case GET -> new BatchDownload(view, buffers, attached, pinned).send(exchange);
         case PUT -> {
           attached.requireWritable(exchange.bucket());
           new BatchUpload(view, exchange.bucket()).receive(exchange);
         }
-        case MEMBERS -> new BatchDownload(view, buffers, attached).listMembers(exchange);
+        case MEMBERS -> new ShardRequests(view, attached, indexes).members(exchange);
+        case SAMPLES -> new ShardRequests(view, attached, indexes).samples(exchange);
+        case ENTRIES -> new ShardRequests(view, attached, indexes).entries(exchange);
       }
     } catch (PosixException e) {
       if (e.errno() != Errno.EPROTO) {

@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.lifecycle;
 
+import io.sandstore.client.ShardIndexStore;
 import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.s3.internal.bucket.BucketSettings;
@@ -28,6 +29,7 @@ public final class Sweeper implements AutoCloseable {
   private static final Duration FIRST_EXPIRY_AFTER = Duration.ofMinutes(5);
 
   private static final Duration NEW_RULES_EVERY = Duration.ofSeconds(10);
+  private static final Duration INDEXES_EVERY = Duration.ofSeconds(10);
   private static final int BUCKETS_PER_PAGE = 1000;
 
   private final ScheduledExecutorService executor =
@@ -48,7 +50,8 @@ public final class Sweeper implements AutoCloseable {
     this.uploadsKept = uploadsKept;
   }
 
-  public void start() {
+  public void start(ShardIndexStore indexes) {
+    schedule("remove unused shard indexes", indexes::sweepIfDue, INDEXES_EVERY, INDEXES_EVERY);
     schedule("remove abandoned uploads", this::sweepUploads, SWEEP_EVERY, SWEEP_EVERY);
     schedule("apply lifecycle rules", this::expireAll, FIRST_EXPIRY_AFTER, SWEEP_EVERY);
     Attempts.Task expireChanged = () -> lifecycles.takeChanged().forEach(this::expire);

@@ -67,6 +67,10 @@ public record OriginRelay(OriginBucket origin, ObjectStore store, String bucket)
 
   /** The bytes of one item of a batch. */
   public record OpenItem(OriginReader reader, long offset, long size) implements AutoCloseable {
+    public String etag() {
+      return reader.version().etag();
+    }
+
     public void read(ByteBuffer into, long position) throws IOException {
       reader.read(into, offset + position, offset + size);
     }
@@ -105,9 +109,12 @@ public record OriginRelay(OriginBucket origin, ObjectStore store, String bucket)
         : FIRST_BYTE;
   }
 
-  public ShardIndex index(String key) throws IOException {
+  /** The index of a shard, and the ETag of that version or an empty string. */
+  public record Indexed(ShardIndex index, String etag) {}
+
+  public Indexed index(String key) throws IOException {
     try (OriginReader reader = new OriginReader(origin, key, FIRST_BYTE)) {
-      return index(key, reader);
+      return new Indexed(index(key, reader), reader.version().etag());
     }
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.server;
 
+import io.sandstore.client.ShardIndexStore;
 import io.sandstore.s3.internal.auth.KeyRing;
 import io.sandstore.s3.internal.auth.Signatures;
 import io.sandstore.s3.internal.bucket.BucketSettings;
@@ -24,6 +25,9 @@ public record Backend(
     WorkspaceRoutes workspaces,
     Sweeper sweeper) {
 
+  /** The directory of shard indexes. No bucket can have this name. */
+  private static final String INDEXES = ".s3-indexes";
+
   /** Builds the request handlers, and starts the periodic cleanup. */
   public static Backend start(
       ObjectStore store,
@@ -35,14 +39,15 @@ public record Backend(
     BucketSettings settings = new BucketSettings(store);
     Dispatcher dispatcher = new Dispatcher(store, settings, bucketMode, attached);
     Sweeper sweeper = new Sweeper(store, dispatcher.lifecycles(), uploadsKept);
-    sweeper.start();
+    ShardIndexStore indexes = ShardIndexStore.attach(store.client(), store.path(INDEXES));
+    sweeper.start(indexes);
     return new Backend(
         store,
         signatures,
         new Cors(settings),
         dispatcher,
         new FormUploads(signatures, dispatcher),
-        new Batches(attached),
+        new Batches(attached, indexes),
         new WorkspaceRoutes(settings, bucketMode, attached),
         sweeper);
   }

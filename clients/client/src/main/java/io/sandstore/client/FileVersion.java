@@ -1,0 +1,15 @@
+package io.sandstore.client;
+
+import io.sandstore.wire.Attributes;
+
+/**
+ * Identifies a file's contents within one cluster, from feature level 10 on.
+ *
+ * @param overwrites see {@link WholeFiles#overwrites}
+ */
+public record FileVersion(long inode, long size, long overwrites) {
+
+  static FileVersion of(Attributes file) {
+    return new FileVersion(file.getInode(), file.getSize(), file.getOverwrites());
+  }
+}

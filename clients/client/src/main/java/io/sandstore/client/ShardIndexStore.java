@@ -1,0 +1,331 @@
+package io.sandstore.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.shard.ShardScanner;
+import io.sandstore.client.internal.shard.ShardTables;
+import io.sandstore.client.internal.shard.Table;
+import io.sandstore.client.internal.shard.TarParser;
+import io.sandstore.host.Deadline;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Extent;
+import io.sandstore.wire.Layout;
+import io.sandstore.wire.Lookup;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.ReadDirectory;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.HexFormat;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores shard indexes as files in a private directory, so that each version of a shard is scanned
+ * once for all processes. A failure to read or write an index only causes a scan. Thread-safe.
+ *
+ * <p>An index has a hard link for each file version, and one for the blocks of the contents, which
+ * copies, clones and snapshots share. The store acts with its client's permissions. A caller
+ * reaches an index only through a shard that it has opened with its own.
+ */
+public final class ShardIndexStore {
+
+  private static final Logger log = LoggerFactory.getLogger(ShardIndexStore.class);
+
+  private static final Pattern FILE_NAME =
+      Pattern.compile("[0-9a-f]{16}-file-([0-9]{1,18})-[0-9]+-[0-9]+");
+  private static final Pattern BLOCKS_NAME = Pattern.compile("[0-9a-f]{16}-blocks-[0-9a-f]{64}");
+
+  /** A larger table of samples is shared through the cache, which bounds its memory. */
+  private static final int UNCACHED_BYTES_MAX = 1 << 20;
+
+  private static final Duration PAUSE_AFTER_FAILURE = Duration.ofSeconds(10);
+  private static final Duration SWEEP_EVERY = Duration.ofMinutes(10);
+
+  /** Users' quotas do not count indexes, so those of deleted shards must not pile up. */
+  private static final long SWEEP_AFTER_BYTES = 256 << 20;
+
+  private static final int ENTRIES_PER_PAGE = 1000;
+
+  private interface Decoder<T> {
+    Optional<T> decode(TarParser.Source file, long size) throws IOException;
+  }
+
+  private interface Liveness {
+    boolean isNeeded(DirectoryEntry entry) throws IOException;
+  }
+
+  private final SandstoreClient client;
+  private final String path;
+  private final AtomicLong bytesSinceSweep = new AtomicLong();
+  private volatile @Nullable SandDirectory verified;
+  private volatile Deadline nextWrite;
+  private volatile Deadline nextSweep;
+
+  private ShardIndexStore(SandstoreClient client, String path) {
+    this.client = client;
+    this.path = path;
+    nextWrite = client.host.clock().deadline(Duration.ZERO);
+    nextSweep = client.host.clock().deadline(SWEEP_EVERY);
+  }
+
+  /**
+   * Makes a client and all its views use a store. Sends no request.
+   *
+   * @param directory is created with the first index. An existing one is used only if it has mode
+   *     700 and belongs to root, or to the user if the client is one
+   */
+  public static ShardIndexStore attach(SandstoreClient client, String directory) {
+    ShardIndexStore store = new ShardIndexStore(client, directory);
+    client.shardIndexes.loadWith(store::loadOrScan);
+    return store;
+  }
+
+  /**
+   * Returns {@link ShardIndex#sampleTable}, usually without loading the rest of the index.
+   *
+   * @param shard just opened by {@link WholeFiles#open}
+   * @param overwrites the count which that call returned
+   */
+  public ByteBuffer sampleTable(SandFile shard, long overwrites) throws IOException {
+    PinnedFile pinned = PinnedFile.of(shard, overwrites);
+    if (isWorthStoring(pinned)) {
+      Optional<Table> stored =
+          read(
+              name(pinned.version()),
+              (file, size) -> ShardTables.decodeSamples(file, size, UNCACHED_BYTES_MAX));
+      if (stored.isPresent()) {
+        return stored.get().contents();
+      }
+      Optional<ShardIndex> cached = client.shardIndexes.find(pinned.version());
+      if (cached.isPresent() && cached.get().sampleTable().remaining() <= UNCACHED_BYTES_MAX) {
+        write(pinned.version(), blocksName(pinned.version()), cached.get()); // It failed earlier.
+      }
+    }
+    return client.shardIndexes.get(pinned).sampleTable();
+  }
+
+  /** As {@link ShardIndex#of(SandstoreClient, String)}, with the arguments of the method above. */
+  public ShardIndex index(SandFile shard, long overwrites) throws IOException {
+    return client.shardIndexes.get(PinnedFile.of(shard, overwrites)).withMembers();
+  }
+
+  /** A small shard takes one read. Below feature level 10, a version does not identify contents. */
+  private boolean isWorthStoring(PinnedFile shard) throws IOException {
+    return shard.version().size() > ShardScanner.BUFFER_BYTES && client.supportsBatches();
+  }
+
+  private ShardIndex loadOrScan(PinnedFile shard) throws IOException {
+    if (!isWorthStoring(shard)) {
+      return ShardIndex.scan(shard);
+    }
+    String name = name(shard.version());
+    Decoder<ShardIndex> whole =
+        (file, size) -> Optional.of(new ShardIndex(ShardTables.decode(file, size)));
+    Optional<ShardIndex> stored = read(name, whole);
+    if (stored.isPresent()) {
+      return stored.get();
+    }
+    Optional<String> blocks = blocksName(shard.version());
+    Optional<ShardIndex> shared = blocks.flatMap(other -> read(other, whole));
+    if (shared.isPresent()) {
+      change(() -> replaceLink(blocks.orElseThrow(), name));
+      return shared.get();
+    }
+    ShardIndex scanned = ShardIndex.scan(shard);
+    write(shard.version(), blocks, scanned);
+    return scanned;
+  }
+
+  private <T> Optional<T> read(String name, Decoder<T> decoder) {
+    var flags = EnumSet.of(OpenFlag.O_RDONLY, OpenFlag.O_NOFOLLOW);
+    try (SandFile file = directory().open(name, flags, 0)) {
+      PinnedFile index = PinnedFile.of(file, 0);
+      return decoder.decode(index::read, index.version().size());
+    } catch (IOException e) {
+      forgetIfRemoved(e);
+      log.debug("cannot read the shard index {}/{}: {}", path, name, e.getMessage());
+      return Optional.empty();
+    }
+  }
+
+  private void write(FileVersion version, Optional<String> blocks, ShardIndex index) {
+    change(
+        () -> {
+          if (verified == null) {
+            Attempts.run(() -> client.mkdir(path, 0700), Errno.EEXIST);
+          }
+          try (SandFile file = directory().createUnnamed(0600)) {
+            for (ByteBuffer part : index.tables.encode()) {
+              while (part.hasRemaining()) {
+                file.write(part);
+              }
+            }
+            directory().publish(name(version), file, WholeFiles.ANYTHING);
+          }
+          bytesSinceSweep.addAndGet(index.tables.storedBytes());
+          if (blocks.isPresent()) {
+            replaceLink(name(version), blocks.get());
+          }
+        });
+  }
+
+  /** The name may have a corrupt index, or get the same one from another process. */
+  private void replaceLink(String existing, String name) throws IOException {
+    SandDirectory directory = directory();
+    Attempts.Task link = () -> directory.link(existing, directory, name);
+    if (!Attempts.run(link, Errno.EEXIST)) {
+      Attempts.run(() -> directory.unlink(name), Errno.ENOENT);
+      Attempts.run(link, Errno.EEXIST, Errno.ENOENT);
+    }
+  }
+
+  private void change(Attempts.Task task) {
+    try {
+      if (nextWrite.passed()) {
+        task.run();
+      }
+    } catch (IOException e) {
+      forgetIfRemoved(e);
+      nextWrite = client.host.clock().deadline(PAUSE_AFTER_FAILURE);
+      log.warn("cannot store shard indexes in {}; shards are scanned: {}", path, e.getMessage());
+    }
+  }
+
+  private void forgetIfRemoved(IOException e) {
+    if (e instanceof PosixException posix && posix.errno() == Errno.ESTALE) {
+      verified = null;
+    }
+  }
+
+  /** Later calls address the directory by its inode, so nothing can take its place. */
+  private SandDirectory directory() throws IOException {
+    SandDirectory known = verified;
+    if (known != null) {
+      return known;
+    }
+    FileStat found = client.lstat(path);
+    // A user can enter a directory of this mode only if it is its own.
+    if (!found.isDirectory()
+        || (found.mode() & 077) != 0
+        || (found.uid() != 0 && client.mayActForOthers())) {
+      throw new PosixException(Errno.EPERM, "it must be a directory of root with mode 700");
+    }
+    SandDirectory directory = client.directory(found.inode());
+    verified = directory;
+    return directory;
+  }
+
+  private String name(FileVersion file) {
+    return prefix() + "file-" + file.inode() + "-" + file.size() + "-" + file.overwrites();
+  }
+
+  /** A backup can bring the directory into a cluster where the numbers mean other files. */
+  private String prefix() {
+    return HexFormat.of().formatHex(sha256().digest(client.clusterId().getBytes(UTF_8)), 0, 8)
+        + "-";
+  }
+
+  /** Returns a name from a version's extents, or empty if the version is gone. */
+  private Optional<String> blocksName(FileVersion version) throws IOException {
+    MessageDigest digest = sha256();
+    ByteBuffer numbers = ByteBuffer.allocate(3 * Long.BYTES);
+    digest.update(numbers.putLong(version.size()).flip());
+    for (long offset = 0; ; ) {
+      Layout op =
+          Layout.newBuilder()
+              .setInode(version.inode())
+              .setOffset(offset)
+              .setLength(version.size() - offset)
+              .build();
+      Optional<Answer> page = query(Query.newBuilder().setLayout(op));
+      if (page.isEmpty() || !FileVersion.of(page.get().getAttributes()).equals(version)) {
+        return Optional.empty();
+      }
+      for (Extent extent : page.get().getExtentsList()) {
+        numbers.clear().putLong(extent.getOffset()).putLong(extent.getBlock());
+        digest.update(numbers.putInt(extent.getBlockOffset()).putInt(extent.getLength()).flip());
+        offset = extent.getOffset() + extent.getLength();
+      }
+      if (!page.get().getMore()) {
+        return Optional.of(prefix() + "blocks-" + HexFormat.of().formatHex(digest.digest()));
+      }
+    }
+  }
+
+  /** Returns empty if the file is gone. */
+  private Optional<Answer> query(Query.Builder query) throws IOException {
+    return Attempts.get(() -> client.metadata().query(query), Errno.ENOENT, Errno.ESTALE);
+  }
+
+  private static MessageDigest sha256() {
+    try {
+      return MessageDigest.getInstance("SHA-256");
+    } catch (NoSuchAlgorithmException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /**
+   * Removes the indexes of shards that were changed or deleted, if 10 minutes have passed or 256
+   * MiB were stored since the last time. Call it periodically.
+   */
+  public void sweepIfDue() throws IOException {
+    if (!nextSweep.passed() && bytesSinceSweep.get() < SWEEP_AFTER_BYTES) {
+      return;
+    }
+    nextSweep = client.host.clock().deadline(SWEEP_EVERY);
+    bytesSinceSweep.set(0);
+    verified = null;
+    Attempts.run(
+        () -> {
+          sweep(FILE_NAME, this::isCurrent);
+          sweep(BLOCKS_NAME, entry -> entry.getAttributes().getLinks() > 1);
+        },
+        Errno.ENOENT,
+        Errno.EPERM,
+        Errno.EACCES);
+  }
+
+  private boolean isCurrent(DirectoryEntry entry) throws IOException {
+    Matcher name = FILE_NAME.matcher(entry.getName());
+    Lookup.Builder op = Lookup.newBuilder();
+    return name.matches()
+        && query(Query.newBuilder().setLookup(op.setInode(Long.parseLong(name.group(1)))))
+            .filter(file -> name(FileVersion.of(file.getAttributes())).equals(entry.getName()))
+            .isPresent();
+  }
+
+  private void sweep(Pattern names, Liveness liveness) throws IOException {
+    SandDirectory directory = directory();
+    ReadDirectory.Builder op =
+        ReadDirectory.newBuilder()
+            .setLocation(MetadataClient.location(directory.inode(), ""))
+            .setLimit(ENTRIES_PER_PAGE);
+    Answer page;
+    do {
+      page = client.metadata().query(Query.newBuilder().setReadDirectory(op));
+      for (DirectoryEntry entry : page.getEntriesList()) {
+        // A user's client is denied the shards that it may no longer read.
+        if (names.matcher(entry.getName()).matches()
+            && !Attempts.get(() -> liveness.isNeeded(entry), Errno.EACCES).orElse(false)) {
+          Attempts.run(() -> directory.unlink(entry.getName()), Errno.ENOENT);
+        }
+        op.setAfter(entry.getName());
+      }
+    } while (page.getMore());
+  }
+}

@@ -1,0 +1,244 @@
+import gzip
+import os
+import pickle
+import tarfile
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from sandstore import (
+    AccessDenied,
+    BatchDataset,
+    ConcatDataset,
+    Item,
+    NotFound,
+    PreconditionFailed,
+    SandstoreError,
+)
+from shards import items_of, record_requests, reject_as_release_0_3, tar
+
+MEMBERS = [
+    ("__meta__/0.json", b"skipped"),
+    ("0.JPEG", b"cat"),
+    ("README", bytes(3000)),
+    ("0.seg.txt", b""),
+    ("dir.d", (tarfile.DIRTYPE, "")),
+    ("./.hidden", b"skipped"),
+    ("dir/" + "n" * 200 + ".jpg", b"long"),
+    ("0.jpeg", b"dog"),
+    ("b\udce4r.jpg", b"1"),
+    ("b\udcf6r.jpg", b"2"),
+    ("LICENSE", b"skipped"),
+]
+SAMPLES = [
+    {"jpeg": b"cat", "seg.txt": b""},
+    {"jpg": b"long"},
+    {"jpeg": b"dog"},
+    {"jpg": b"1"},
+    {"jpg": b"2"},
+]
+
+
+@pytest.fixture(params=["current gateway", "0.3.0 gateway"])
+def any_client(request, client, monkeypatch):
+    if request.param.startswith("0.3.0"):
+        reject_as_release_0_3(client, monkeypatch)
+    return client
+
+
+def numbered(client, bucket, shards=2, samples=10, padding=0):
+    """Returns a dataset whose samples have their index as the field `i`."""
+    for shard in range(shards):
+        numbers = range(shard * samples, (shard + 1) * samples)
+        members = [m for i in numbers for m in ((f"{i}.i", b"%d" % i), (f"{i}.bin", bytes(padding)))]
+        client.put(bucket, f"{shard}.tar", tar(members))
+    return BatchDataset.from_shards(client, bucket, [f"{shard}.tar" for shard in range(shards)])
+
+
+def numbers(batch):
+    return [int(data["i"]) for data in batch]
+
+
+@pytest.mark.parametrize("format", [tarfile.GNU_FORMAT, tarfile.PAX_FORMAT])
+def test_samples_are_consecutive_members_in_archive_order(any_client, bucket, format):
+    any_client.put_batch(bucket, {"a.tar": tar(MEMBERS, format), "empty.tar": tar([])})
+    dataset = BatchDataset.from_shards(any_client, bucket, ["a.tar", "empty.tar", "a.tar"])
+    assert list(dataset) == dataset.__getitems__(range(10)) == SAMPLES * 2
+    assert dataset.__getitems__([7, -1, 7, 0]) == [SAMPLES[2], SAMPLES[4], SAMPLES[2], SAMPLES[0]]
+    described = list(dataset.samples)
+    assert described[0] == {"jpeg": Item("a.tar", "0.JPEG"), "seg.txt": Item("a.tar", "0.seg.txt")}
+    assert described[3] == {"jpg": Item("a.tar", "b\udce4r.jpg")}
+    assert [dataset.samples[i] for i in (8, 2, 3, 4, -10)] == [described[i] for i in (8, 2, 3, 4, 0)]
+    assert dataset.samples == described == [sample for sample, _ in dataset.fetch(range(10))]
+
+
+def test_descriptions_of_repeated_names_lead_to_their_own_data(any_client, bucket):
+    any_client.put(bucket, "a.tar", tar([("0.x", b"cat"), ("1.x", b""), ("0.x", b"dog")]))
+    samples = BatchDataset.from_shards(any_client, bucket, ["a.tar"]).samples
+    copied = pickle.loads(pickle.dumps(samples[::-1]))
+    assert BatchDataset(any_client, bucket, copied).__getitems__(range(3)) == [
+        {"x": b"dog"},
+        {"x": b""},
+        {"x": b"cat"},
+    ]
+    assert any_client.get_batch(bucket, [samples[0]["x"]._replace(start=1)]) == [b"at"]
+
+
+@pytest.mark.parametrize(
+    ("shard", "message"),
+    [
+        (tar([("0.jpg", b""), ("0.JPG", b"")]), "0.JPG"),
+        (tar([("0.ä", b""), ("0.Ä", b"")]), "0.Ä"),
+        (tar([("0.__key__", b"")]), "reserved"),
+        (tar([("0.jpg", bytes(2000))])[:1500], "complete"),
+        (gzip.compress(tar([("0.jpg", os.urandom(2000))])), "invalid tar entry"),
+        (tar([("0.jpg", b"")], tarfile.PAX_FORMAT, pax_headers={"path": "1.jpg"}), "invalid tar entry"),
+    ],
+    ids=["repeated", "repeated in Unicode", "reserved", "truncated", "compressed", "global path"],
+)
+def test_invalid_shard_is_named_in_an_error(any_client, bucket, shard, message):
+    any_client.put(bucket, "bad.tar", shard)
+    with pytest.raises(SandstoreError, match=f"InvalidArgument: cannot read bad.tar: .*{message}"):
+        list(BatchDataset.from_shards(any_client, bucket, ["bad.tar"]))
+
+
+@pytest.mark.parametrize("samples", [1, 10])
+def test_replaced_shard_is_an_error(any_client, bucket, samples):
+    dataset = numbered(any_client, bucket)
+    described = dataset.samples[19:]
+    assert numbers([dataset[19]]) == [19]
+    members = [(f"{i}.{field}", b"99") for i in range(10, 10 + samples) for field in ("i", "bin")]
+    any_client.put(bucket, "1.tar", tar(members))
+    for read in (
+        lambda: dataset[10],
+        lambda: dataset[19],
+        lambda: list(dataset.samples),
+        lambda: BatchDataset(any_client, bucket, described)[0],
+    ):
+        with pytest.raises(PreconditionFailed, match=r"1\.tar has changed"):
+            read()
+    any_client.delete(bucket, "1.tar")
+    with pytest.raises(NotFound):
+        dataset[10]
+    numbered(any_client, bucket)
+    assert numbers([dataset[19]]) == [19]
+
+
+def test_folders_are_skipped_and_empty_ranges_are_read(client, bucket):
+    client.put_batch(bucket, {"d/": b"", "d/0.tar": tar([("0.txt", b"")])})
+    keys = list(client.keys(bucket))
+    assert BatchDataset(client, bucket, keys).samples == ["d/0.tar"]
+    assert list(BatchDataset.from_shards(client, bucket, keys)) == [{"txt": b""}]
+    empty = Item("d/0.tar", start=512, length=0)
+    assert client.get_batch(bucket, [empty, Item("d/0.tar", length=1), empty]) == [b"", b"0", b""]
+
+
+def test_consecutive_samples_are_one_range_per_shard_up_to_a_size(client, bucket, monkeypatch):
+    dataset = numbered(client, bucket, padding=200_000)
+    requests = record_requests(client, monkeypatch)
+    assert numbers(dataset.__getitems__(range(2, 18))) == list(range(2, 18))
+    monkeypatch.setattr("sandstore._shards._RANGE_BYTES_MAX", 1 << 20)
+    assert numbers(dataset.__getitems__(range(10))) == list(range(10))
+    assert [len(items_of(request)) for request in requests] == [2, 2]
+    with ThreadPoolExecutor(4) as threads:
+        blocks = threads.map(dataset.__getitems__, [range(i, i + 5) for i in range(0, 20, 5)])
+        assert numbers(data for block in blocks for data in block) == list(range(20))
+
+
+def test_dataset_takes_four_bytes_per_sample_and_its_index_is_private(cluster, client, bucket, agent_keys):
+    dataset = numbered(client, bucket, shards=1, samples=2000)
+    assert len(dataset.samples[:]) == 2000
+    assert len(pickle.dumps(dataset)) < 4 * 2000 + 1000
+    assert numbers([pickle.loads(pickle.dumps(dataset))[1999]]) == [1999]
+    assert list(client.keys(bucket)) == ["0.tar"]
+    assert "-file-" in cluster.run("ls", "/.s3-indexes")
+    with pytest.raises(AccessDenied):
+        BatchDataset.from_shards(cluster.client(**agent_keys), bucket, ["0.tar"])
+
+
+def test_reader_opens_shards_in_a_snapshot(cluster, client, bucket, agent_keys):
+    client.put("library", f"{bucket}/0.tar", tar([("0.bin", bytes(300_000))]))
+    client.snapshots.create(f"library/{bucket}", "s")
+    client.delete("library", f"{bucket}/0.tar")
+    reader = cluster.client(**agent_keys)
+    dataset = BatchDataset.from_shards(reader, "library", [f"{bucket}/.snapshots/s/0.tar"])
+    assert list(dataset) == [{"bin": bytes(300_000)}]
+
+
+class Labelled(BatchDataset):
+    def __getitem__(self, index):
+        return super().__getitem__(index)["i"], self.samples[index]["i"].member
+
+    def decode(self):
+        raise AssertionError("a subclass may use this name")
+
+
+def test_override_of_getitem_is_applied_to_one_request(client, bucket, monkeypatch):
+    dataset = Labelled(client, bucket, numbered(client, bucket).samples)
+    requests = record_requests(client, monkeypatch)
+    assert dataset.__getitems__([12, 3, 4]) == [(b"12", "12.i"), (b"3", "3.i"), (b"4", "4.i")]
+    assert len(requests) == 1
+    assert dataset[7] == (b"7", "7.i")
+
+
+def test_override_can_handle_errors_and_change_indices(client, bucket):
+    class Tolerant(BatchDataset):
+        def __getitem__(self, index):
+            try:
+                return super().__getitem__(index)
+            except NotFound:
+                return self[index + 1]
+
+    class Twice(BatchDataset):
+        def __len__(self):
+            return 2 * len(self.samples)
+
+        def __getitem__(self, index):
+            return super().__getitem__(index // 2)
+
+    client.put_batch(bucket, {"a": b"a", "b": b"b"})
+    assert Tolerant(client, bucket, ["a", "none", "b"]).__getitems__([0, 1]) == [b"a", b"b"]
+    assert Twice(client, bucket, ["a", "b"]).__getitems__([1, 3]) == [b"a", b"b"]
+
+
+def test_overrides_of_getitems_are_applied_once(client, bucket):
+    class Batches(BatchDataset):
+        def __getitems__(self, indices):
+            return [data + b"!" for data in super().__getitems__(indices)]
+
+    class Both(Batches):
+        def __getitem__(self, index):
+            return super().__getitem__(index) + b"!"
+
+    class Circular(BatchDataset):
+        def __getitem__(self, index):
+            return self.__getitems__([index])[0] + b"!"
+
+    client.put(bucket, "a", b"a")
+    for dataset in (Batches(client, bucket, ["a"]), Both(client, bucket, ["a"])):
+        assert [dataset[0], *dataset.__getitems__([0]), (dataset + dataset)[1]] == [b"a!"] * 3
+    with pytest.raises(TypeError, match="must call super"):
+        Circular(client, bucket, ["a"])[0]
+
+
+def test_concatenation_takes_one_request_and_decodes_separately(client, bucket, monkeypatch):
+    other = bucket + "-2"
+    client.create_bucket(other)
+    client.put(bucket, "a", b"a")
+    shards = numbered(client, other, shards=1, samples=3)
+    dataset = (
+        BatchDataset(client, bucket, ["a"], lambda key, data: (key, data))
+        + BatchDataset(client, bucket, [])
+        + Labelled(client, other, shards.samples)
+        + BatchDataset(client, other, shards.samples[:1])
+        + ["foreign"]
+    )
+    expected = [("a", b"a"), (b"0", "0.i"), (b"1", "1.i"), (b"2", "2.i"), {"i": b"0", "bin": b""}, "foreign"]
+    requests = record_requests(client, monkeypatch)
+    assert dataset.__getitems__(range(5, -1, -1)) == expected[::-1]
+    fetched = dataset.fetch(range(6))
+    assert fetched[0] == ("a", b"a")
+    assert [dataset.decode(i, *pair) for i, pair in enumerate(fetched)] == expected
+    assert len(requests) == 2
+    assert list(dataset) == expected
+    assert len(ConcatDataset([])) == 0

@@ -1,0 +1,203 @@
+package io.sandstore.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.Identity;
+import io.sandstore.client.Quotas;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.ShardIndex;
+import io.sandstore.client.ShardIndexStore;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.WholeFiles;
+import io.sandstore.client.Workspaces;
+import io.sandstore.wire.Header;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
+import org.junit.jupiter.api.Test;
+
+class ShardIndexStoreTest {
+
+  private static final String STORE = "/indexes";
+  private static final String SHARD = "/d/s.tar";
+  private static final int MEMBER_BYTES = 100_000;
+
+  private final BatchCluster cluster = new BatchCluster(new CalmCluster(Map.of()));
+  private int processes;
+  private long bytesRead;
+  private SandstoreClient process;
+  private ShardIndexStore store;
+
+  /** Returns a shard of eight members, whose size does not depend on the number of samples. */
+  private static byte[] shard(int samples) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes)) {
+      for (int i = 0; i < 8; i++) {
+        TarArchiveEntry entry = new TarArchiveEntry(i * samples / 8 + "." + i);
+        entry.setSize(MEMBER_BYTES);
+        tar.putArchiveEntry(entry);
+        tar.write(new byte[MEMBER_BYTES]);
+        tar.closeArchiveEntry();
+      }
+    }
+    return bytes.toByteArray();
+  }
+
+  private void run(BatchCluster.Action action) throws Exception {
+    cluster.run(
+        () -> {
+          cluster.write(SHARD, 0, shard(4));
+          cluster.client.setattr(SHARD, AttributeChange.NONE.withMode(0644));
+          cluster.nodes.observe(
+              sent -> {
+                Header header = sent.header();
+                if (sent.from().name.startsWith("gateway")) {
+                  bytesRead += header.getReadBlock().getLength();
+                  header.getReadRanges().getRangesList().forEach(r -> bytesRead += r.getLength());
+                }
+              });
+          action.run();
+        });
+  }
+
+  /** Starts a client with an empty cache. */
+  private void restart() throws IOException {
+    if (process != null) {
+      process.close();
+    }
+    process = CalmCluster.client(cluster.nodes.begin("gateway" + processes++));
+    store = ShardIndexStore.attach(process, STORE);
+  }
+
+  /** Returns the number of samples that a user who can write nothing gets, and how. */
+  private String open(String path) throws IOException {
+    bytesRead = 0;
+    WholeFiles files = new WholeFiles(process.as(Identity.of(7, 7)));
+    WholeFiles.Opened opened = files.open(path, WholeFiles.OVERWRITES);
+    try (SandFile file = opened.file()) {
+      int bytes = store.sampleTable(file, WholeFiles.overwrites(opened.xattrs())).remaining();
+      return (bytes / 4 - 2) + (bytesRead > MEMBER_BYTES ? " scanned" : " loaded");
+    }
+  }
+
+  private String restartAndOpen(String path) throws IOException {
+    restart();
+    return open(path);
+  }
+
+  private List<String> stored() throws IOException {
+    return cluster.client.readdir(STORE).stream().map(DirectoryPage.Entry::name).toList();
+  }
+
+  @Test
+  void eachVersionIsScannedOnceForAllProcesses() throws Exception {
+    run(
+        () -> {
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 scanned");
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 loaded");
+          assertThat(ShardIndex.of(process, SHARD).members()).hasSize(8);
+          assertThat(bytesRead).isLessThan(MEMBER_BYTES);
+
+          new Snapshots(cluster.client).create("/d", "first");
+          cluster.write(SHARD, 0, shard(2));
+          assertThat(open(SHARD)).isEqualTo("2 scanned");
+          assertThat(restartAndOpen(SHARD)).isEqualTo("2 loaded");
+          new Snapshots(cluster.client).restore("/d", "first");
+          assertThat(open(SHARD)).isEqualTo("4 loaded");
+          cluster.write(SHARD, 0, shard(8));
+          assertThat(open(SHARD)).isEqualTo("8 scanned");
+        });
+  }
+
+  @Test
+  void snapshotsAndClonesShareTheIndexOfTheirSource() throws Exception {
+    run(
+        () -> {
+          new Snapshots(cluster.client).create("/d", "s");
+          new Workspaces(cluster.client).clone("/d", "/clone");
+          assertThat(restartAndOpen("/d/.snapshots/s/s.tar")).isEqualTo("4 scanned");
+          assertThat(restartAndOpen("/clone/s.tar")).isEqualTo("4 loaded");
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 loaded");
+          assertThat(cluster.client.readdir(STORE))
+              .hasSize(4)
+              .allMatch(entry -> entry.stat().links() == 4 && entry.stat().mode() == 0600);
+        });
+  }
+
+  @Test
+  void sweepRemovesOnlyTheIndexesOfVersionsThatAreGone() throws Exception {
+    run(
+        () -> {
+          new Snapshots(cluster.client).create("/d", "s");
+          restartAndOpen(SHARD);
+          open("/d/.snapshots/s/s.tar");
+          cluster.write(SHARD, 0, shard(2));
+          open(SHARD);
+          cluster.write(STORE + "/other", 0, new byte[1]);
+          store.sweepIfDue();
+          assertThat(stored()).hasSize(6);
+          sweep();
+          assertThat(stored()).hasSize(5);
+          new Snapshots(cluster.client).delete("/d", "s");
+          cluster.client.unlink(SHARD);
+          sweep();
+          assertThat(stored()).containsExactly("other");
+        });
+  }
+
+  private void sweep() throws Exception {
+    cluster.host.clock().sleep(Duration.ofSeconds(601));
+    store.sweepIfDue();
+  }
+
+  @Test
+  void corruptOrRemovedIndexIsReplaced() throws Exception {
+    run(
+        () -> {
+          restartAndOpen(SHARD);
+          cluster.write(STORE + "/" + stored().getFirst(), 44, new byte[] {9});
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 scanned");
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 loaded");
+          for (String name : stored()) {
+            cluster.client.unlink(STORE + "/" + name);
+          }
+          cluster.client.rmdir(STORE);
+          assertThat(open(SHARD)).isEqualTo("4 scanned");
+          assertThat(stored()).hasSize(2);
+        });
+  }
+
+  @Test
+  void directoryThatAUserCouldWriteIsNotUsed() throws Exception {
+    run(
+        () -> {
+          restartAndOpen(SHARD);
+          cluster.client.setattr(STORE, AttributeChange.NONE.withOwner(7, 7));
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 scanned");
+          cluster.client.setattr(STORE, AttributeChange.NONE.withOwner(0, 0).withMode(0770));
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 scanned");
+        });
+  }
+
+  @Test
+  void indexThatDoesNotFitIsStoredLater() throws Exception {
+    run(
+        () -> {
+          cluster.client.mkdir(STORE, 0700);
+          new Quotas(cluster.client).setForDirectory(STORE, 10, Quotas.UNLIMITED);
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 scanned");
+          assertThat(stored()).isEmpty();
+          new Quotas(cluster.client).setForDirectory(STORE, 1 << 20, Quotas.UNLIMITED);
+          cluster.host.clock().sleep(Duration.ofSeconds(11));
+          assertThat(open(SHARD)).isEqualTo("4 loaded");
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 loaded");
+        });
+  }
+}
