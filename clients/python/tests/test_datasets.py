@@ -14,6 +14,7 @@ from sandstore import (
     NotFound,
     PreconditionFailed,
     SandstoreError,
+    Unavailable,
 )
 from shards import items_of, record_requests, reject_as_release_0_3, tar
 
@@ -127,10 +128,34 @@ def test_replaced_shard_is_an_error(any_client, bucket, samples):
 def test_folders_are_skipped_and_empty_ranges_are_read(client, bucket):
     client.put_batch(bucket, {"d/": b"", "d/0.tar": tar([("0.txt", b"")])})
     keys = list(client.keys(bucket))
-    assert BatchDataset(client, bucket, keys).samples == ["d/0.tar"]
+    assert BatchDataset(client, bucket, client.keys(bucket)).samples == ["d/0.tar"]
+    with pytest.warns(UserWarning, match="'d/' is a folder"):
+        assert BatchDataset(client, bucket, keys).samples == keys
     assert list(BatchDataset.from_shards(client, bucket, keys)) == [{"txt": b""}]
     empty = Item("d/0.tar", start=512, length=0)
     assert client.get_batch(bucket, [empty, Item("d/0.tar", length=1), empty]) == [b"", b"0", b""]
+
+
+def test_unsorted_shard_gets_a_warning_and_repeated_keys_do_not(client, bucket, recwarn):
+    names = {"repeated": ["0.jpg", "0.txt", "1.jpg", "0.txt"], "unsorted": ["0.jpg", "1.jpg", "0.txt"]}
+    client.put_batch(bucket, {key: tar((name, b"") for name in each) for key, each in names.items()})
+    assert len(BatchDataset.from_shards(client, bucket, names)) == 6
+    (warning,) = recwarn
+    assert "in 1 shards, such as 'unsorted', files with one key" in str(warning.message)
+
+
+def test_shards_are_opened_one_at_a_time_after_a_timeout(client, bucket, monkeypatch):
+    numbered(client, bucket, shards=6, samples=1)
+    call, failures = client._transport.call, [Unavailable("Unavailable: no progress")]
+
+    def slow(request):
+        if request.path.endswith("/3.tar") and failures:
+            raise failures.pop()
+        return call(request)
+
+    monkeypatch.setattr(client._transport, "call", slow)
+    assert numbers(BatchDataset.from_shards(client, bucket, client.keys(bucket))) == list(range(6))
+    assert not failures
 
 
 def test_consecutive_samples_are_one_range_per_shard_up_to_a_size(client, bucket, monkeypatch):

@@ -124,6 +124,8 @@ def test_dataset_of_an_attached_bucket_outlives_the_copy_of_its_shard(
     with gateway(cluster, endpoint, "--attach", f"{bucket}=s3://{bucket}/set") as cache:
         dataset = BatchDataset.from_shards(cache, bucket, ["0.tar"])
         client.delete(bucket, "0.tar")
+        assert len(BatchDataset.from_shards(cache, bucket, ["0.tar"])) == 1
+        assert list(client.keys(bucket)) == [], "opening must not fetch the shard again"
         assert list(dataset) == [{"bin": bytes(300_000)}]
         client.delete(bucket, "0.tar")
         origin.put(bucket, "set/0.tar", pack([("1.bin", bytes(300_000))]))

@@ -1,7 +1,8 @@
 """Datasets for PyTorch's DataLoader. They do not need to import PyTorch."""
 
+import warnings
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextvars import ContextVar
 from functools import partial
 from itertools import accumulate
@@ -160,7 +161,8 @@ class BatchDataset(_Dataset):
 
     Args:
         samples: Each is a key, an `Item`, or a dict of them, such as an image and its label.
-            Every rank must pass them in the same order. Keys that end in "/" are folders, and are skipped.
+            Every rank must pass them in the same order. Keys that end in "/" are folders. They are skipped
+            in an iterator such as `Client.keys`, but a sequence keeps its positions.
         transform: Called with a sample's description and its bytes, or its dict of bytes.
     """
 
@@ -174,9 +176,7 @@ class BatchDataset(_Dataset):
         _require_order("samples", samples)
         self.client = client
         self.bucket = bucket
-        self.samples: Sequence[str | Item | dict[str, str | Item]] = (
-            samples if isinstance(samples, ShardSamples) else [s for s in samples if not _is_folder(s)]
-        )
+        self.samples: Sequence[str | Item | dict[str, str | Item]] = _collect(samples)
         self.transform = transform
 
     @classmethod
@@ -224,6 +224,17 @@ class BatchDataset(_Dataset):
 def _require_order(name: str, values: object) -> None:
     if isinstance(values, str | set | frozenset):
         raise TypeError(f"{name} must be an ordered collection, such as client.keys(bucket, prefix)")
+
+
+def _collect(samples: Iterable[Any]) -> Sequence[Any]:
+    if isinstance(samples, ShardSamples):
+        return samples
+    if isinstance(samples, Iterator):
+        return [sample for sample in samples if not _is_folder(sample)]
+    collected = list(samples)  # The caller may have a list of labels with the same positions.
+    if folder := next(filter(_is_folder, collected), None):
+        warnings.warn(f"the sample {folder!r} is a folder: remove the keys that end in '/'", stacklevel=3)
+    return collected
 
 
 def _is_folder(sample: object) -> bool:

@@ -11,6 +11,7 @@ import warnings
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from http.client import HTTPResponse
 from itertools import accumulate
@@ -19,7 +20,7 @@ from typing import Any, NamedTuple, overload
 from . import _tar
 from ._batch_reads import Item, LocatedItem, PinnedRange, replaced
 from ._client import Client
-from ._errors import SandstoreError, error_for
+from ._errors import SandstoreError, Unavailable, error_for
 from ._transport import Request, object_path
 
 Sample = dict[str, str | Item]
@@ -30,6 +31,7 @@ _RANGE_BYTES_MAX = 32 << 20  # Of merged samples. A gateway's failure repeats on
 
 # The formats are in docs/reference/batches.md.
 _NUMBER = struct.Struct("<I")
+_COUNTS = struct.Struct("<II")  # Skipped links, and samples that look scattered.
 _RANGE = struct.Struct("<II")
 _ENTRY = struct.Struct("<BQQHH")
 
@@ -38,14 +40,19 @@ _META = re.compile(r"__[^/]*__($|/)")
 _KEY_AND_EXTENSION = re.compile(r"((?:.*/|)[^.]+)[.]([^/]*)$")
 _RESERVED = frozenset(("__key__", "__url__", "__bad__", "__local_path__"))
 
+_WARNINGS = (
+    "links are skipped as in WebDataset: create shards with tar --dereference --hard-dereference",
+    "files with one key are not adjacent and form separate samples: create shards with tar --sort=name",
+)
+
 
 class _Shard(NamedTuple):
     key: str
     etag: str
-    table: bytes  # The number of skipped links, each sample's first block, and the last one's end.
+    table: bytes  # The counts, each sample's first block, and the last one's end.
 
     def samples(self) -> int:
-        return len(self.table) // _NUMBER.size - 2
+        return len(self.table) // _NUMBER.size - 3
 
 
 class _Grouper:
@@ -80,16 +87,11 @@ class ShardSamples(Sequence[Sample]):
     def __init__(self, client: Client, bucket: str, keys: Iterable[str]) -> None:
         self._client = client
         self._bucket = bucket
-        with ThreadPoolExecutor(_OPENING_THREADS) as threads:
-            self._shards = list(threads.map(partial(_open, client, bucket), keys))
+        self._shards = _open_all(client, bucket, list(keys))
         self._starts = [0, *accumulate(shard.samples() for shard in self._shards)]
-        linked = [shard.key for shard in self._shards if _NUMBER.unpack_from(shard.table)[0]]
-        if linked:
-            warnings.warn(
-                f"the links in {len(linked)} shards, such as {linked[0]!r}, are skipped as in WebDataset: "
-                "create shards with tar --dereference --hard-dereference",
-                stacklevel=3,
-            )
+        for count, warning in enumerate(_WARNINGS):
+            if affected := [shard.key for shard in self._shards if _COUNTS.unpack_from(shard.table)[count]]:
+                warnings.warn(f"in {len(affected)} shards, such as {affected[0]!r}, {warning}", stacklevel=3)
 
     # Each is replaced as a whole, so threads can share them.
     _recent: tuple[int, Sample] = (-2, {})
@@ -162,7 +164,7 @@ class ShardSamples(Sequence[Sample]):
         current = -1
         for at in sorted(range(len(indices)), key=indices.__getitem__):
             number = self._shard_of(indices[at])
-            entry = 1 + indices[at] - self._starts[number]
+            entry = 2 + indices[at] - self._starts[number]
             first, last = _RANGE.unpack_from(self._shards[number].table, entry * _NUMBER.size)
             start, end = first * _tar.BLOCK, last * _tar.BLOCK
             if number != current or start != bounds[-1] or end - bounds[0] > _RANGE_BYTES_MAX:
@@ -220,6 +222,15 @@ def _parse(shard: _Shard, bounds: list[int], read: Callable[[int], bytes]) -> li
             raise _invalid(shard.key, f"its index has no sample that ends at offset {end}")
     tar.skip()
     return list(zip(grouper.samples, contents, strict=True))
+
+
+def _open_all(client: Client, bucket: str, keys: list[str]) -> list[_Shard]:
+    shards: list[_Shard] = []
+    # Concurrent scans of large shards may exceed the timeout, which one at a time does not.
+    with suppress(Unavailable), ThreadPoolExecutor(_OPENING_THREADS) as threads:
+        for shard in threads.map(partial(_open, client, bucket), keys):
+            shards.append(shard)
+    return shards + [_open(client, bucket, key) for key in keys[len(shards) :]]
 
 
 def _open(client: Client, bucket: str, key: str) -> _Shard:
@@ -284,7 +295,7 @@ def _scan(client: Client, bucket: str, key: str) -> tuple[_Shard, list[Sample]]:
             elif kind in _tar.LINK_TYPES and _split(name.decode("utf-8", "surrogateescape")):
                 links += 1
             start = tar.end
-        return _Shard(key, etag, struct.pack(f"<{len(starts) + 2}I", links, *starts, end)), grouper.samples
+        return _Shard(key, etag, struct.pack(f"<{len(starts) + 3}I", links, 0, *starts, end)), grouper.samples
 
     try:
         return client._transport.consume(Request("GET", object_path(bucket, key)), scan)

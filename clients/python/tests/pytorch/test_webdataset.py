@@ -49,7 +49,7 @@ def of_sandstore(client, bucket, key):
     return fetched
 
 
-@pytest.mark.filterwarnings("ignore:the links in")
+@pytest.mark.filterwarnings("ignore:in 1 shards")
 @pytest.mark.parametrize("old_gateway", [False, True])
 def test_generated_shards_give_the_same_samples_or_both_fail(client, bucket, monkeypatch, old_gateway):
     if old_gateway:

@@ -49,6 +49,11 @@ public final class ShardIndexStore {
       Pattern.compile("[0-9a-f]{16}-file-([0-9]{1,18})-[0-9]+-[0-9]+");
   private static final Pattern BLOCKS_NAME = Pattern.compile("[0-9a-f]{16}-blocks-[0-9a-f]{64}");
 
+  private static final Pattern EXTERNAL_NAME = Pattern.compile("external-[0-9a-f]{64}");
+
+  /** The store cannot tell when a file outside the cluster is deleted. */
+  private static final Duration EXTERNAL_KEPT = Duration.ofDays(30);
+
   /** A larger table of samples is shared through the cache, which bounds its memory. */
   private static final int UNCACHED_BYTES_MAX = 1 << 20;
 
@@ -103,10 +108,7 @@ public final class ShardIndexStore {
   public ByteBuffer sampleTable(SandFile shard, long overwrites) throws IOException {
     PinnedFile pinned = PinnedFile.of(shard, overwrites);
     if (isWorthStoring(pinned)) {
-      Optional<Table> stored =
-          read(
-              name(pinned.version()),
-              (file, size) -> ShardTables.decodeSamples(file, size, UNCACHED_BYTES_MAX));
+      Optional<Table> stored = readSamples(name(pinned.version()));
       if (stored.isPresent()) {
         return stored.get().contents();
       }
@@ -121,6 +123,26 @@ public final class ShardIndexStore {
   /** As {@link ShardIndex#of(SandstoreClient, String)}, with the arguments of the method above. */
   public ShardIndex index(SandFile shard, long overwrites) throws IOException {
     return client.shardIndexes.get(PinnedFile.of(shard, overwrites)).withMembers();
+  }
+
+  /**
+   * Keeps the stored index of a copy for 30 days from its scan, also after the copy is deleted.
+   *
+   * @param original identifies a file outside the cluster and its contents, such as a URL with an
+   *     ETag
+   */
+  public void keepFor(String original, FileVersion copy) {
+    change(() -> Attempts.run(() -> replaceLink(name(copy), name(original)), Errno.ENOENT));
+  }
+
+  /** Returns the samples of an index from {@link #keepFor}. The caller checks permissions. */
+  public Optional<ByteBuffer> sampleTableOf(String original) throws IOException {
+    Optional<Table> stored = readSamples(name(original));
+    return stored.isPresent() ? Optional.of(stored.get().contents()) : Optional.empty();
+  }
+
+  private Optional<Table> readSamples(String name) {
+    return read(name, (file, size) -> ShardTables.decodeSamples(file, size, UNCACHED_BYTES_MAX));
   }
 
   /** A small shard takes one read. Below feature level 10, a version does not identify contents. */
@@ -233,6 +255,10 @@ public final class ShardIndexStore {
     return prefix() + "file-" + file.inode() + "-" + file.size() + "-" + file.overwrites();
   }
 
+  private static String name(String original) {
+    return "external-" + HexFormat.of().formatHex(sha256().digest(original.getBytes(UTF_8)));
+  }
+
   /** A backup can bring the directory into a cluster where the numbers mean other files. */
   private String prefix() {
     return HexFormat.of().formatHex(sha256().digest(client.clusterId().getBytes(UTF_8)), 0, 8)
@@ -293,6 +319,8 @@ public final class ShardIndexStore {
     Attempts.run(
         () -> {
           sweep(FILE_NAME, this::isCurrent);
+          long oldestMs = client.host.clock().millis() - EXTERNAL_KEPT.toMillis();
+          sweep(EXTERNAL_NAME, entry -> entry.getAttributes().getMtimeMs() > oldestMs);
           sweep(BLOCKS_NAME, entry -> entry.getAttributes().getLinks() > 1);
         },
         Errno.ENOENT,

@@ -30,7 +30,7 @@ public final class TarReader {
   private final TarParser parser;
 
   public TarReader(Source source, long size) {
-    parser = new TarParser(source::read, size);
+    parser = new TarParser(source::read, size, false);
   }
 
   /**

@@ -246,7 +246,7 @@ class RemoteBucketsTest {
     assertThat(get("/v1/ml/members/full/shard").body()).asString(UTF_8).contains("first", "second");
 
     var samples = get("/v1/ml/samples/full/shard");
-    assertThat(samples.body()).as("no member has an extension").isEqualTo(new byte[8]);
+    assertThat(samples.body()).as("no member has an extension").isEqualTo(new byte[12]);
     String pinned =
         """
         {"strm": true, "in": [{"objname": "shard", "length": 5, "etag": %s}]}

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.FileVersion;
 import io.sandstore.client.Identity;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
@@ -17,6 +19,7 @@ import io.sandstore.wire.Header;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
@@ -83,7 +86,7 @@ class ShardIndexStoreTest {
     WholeFiles.Opened opened = files.open(path, WholeFiles.OVERWRITES);
     try (SandFile file = opened.file()) {
       int bytes = store.sampleTable(file, WholeFiles.overwrites(opened.xattrs())).remaining();
-      return (bytes / 4 - 2) + (bytesRead > MEMBER_BYTES ? " scanned" : " loaded");
+      return (bytes / 4 - 3) + (bytesRead > MEMBER_BYTES ? " scanned" : " loaded");
     }
   }
 
@@ -149,6 +152,25 @@ class ShardIndexStoreTest {
           cluster.client.unlink(SHARD);
           sweep();
           assertThat(stored()).containsExactly("other");
+        });
+  }
+
+  @Test
+  void indexOfAnExternalFileOutlivesItsCopyUntilItIsOld() throws Exception {
+    run(
+        () -> {
+          restartAndOpen(SHARD);
+          FileStat copy = cluster.client.stat(SHARD);
+          store.keepFor("url", new FileVersion(copy.inode(), copy.size(), 0));
+          cluster.client.unlink(SHARD);
+          sweep();
+          assertThat(store.sampleTableOf("url")).isPresent();
+          assertThat(store.sampleTableOf("other")).isEmpty();
+          Instant old = copy.mtime().minus(Duration.ofDays(30));
+          cluster.client.setattr(
+              STORE + "/" + stored().getFirst(), AttributeChange.NONE.withMtime(old));
+          sweep();
+          assertThat(stored()).isEmpty();
         });
   }
 

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.internal.shard.TarParser.Entry;
-import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
@@ -32,21 +31,21 @@ public final class EntryTable {
 
   /** Collects entries until the table is too large. */
   static final class Builder {
-    private ByteArrayOutputStream table = new ByteArrayOutputStream();
+    private final ChunkedBytes table = new ChunkedBytes();
     private boolean tooLarge;
 
     void add(Entry entry) {
       byte[] texts = (entry.name() + entry.link()).getBytes(ISO_8859_1);
       if (!tooLarge && table.size() + NAME + texts.length > BYTES_MAX) {
         tooLarge = true;
-        table = new ByteArrayOutputStream();
+        table.clear();
       }
       if (!tooLarge) {
         ByteBuffer fixed = ByteBuffer.allocate(NAME).order(ByteOrder.LITTLE_ENDIAN);
         fixed.put(entry.type()).putLong(entry.offset()).putLong(entry.size());
         fixed.putShort((short) entry.name().length()).putShort((short) entry.link().length());
-        table.writeBytes(fixed.array());
-        table.writeBytes(texts);
+        table.append(fixed.array());
+        table.append(texts);
       }
     }
 
@@ -57,7 +56,7 @@ public final class EntryTable {
     Table finish() {
       return tooLarge
           ? Table.error("the list of members exceeds " + BYTES_MAX + " bytes: use smaller shards")
-          : new Table(table.toByteArray(), false);
+          : new Table(table.take(), false);
     }
   }
 

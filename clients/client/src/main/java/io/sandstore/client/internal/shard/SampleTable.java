@@ -1,7 +1,6 @@
 package io.sandstore.client.internal.shard;
 
 import io.sandstore.client.internal.shard.TarParser.Entry;
-import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.HashSet;
@@ -13,7 +12,7 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 
 /**
  * Finds where the samples of a shard start, by the rules of the WebDataset library. The table has
- * unsigned 32-bit numbers: the links that were skipped, the block of each sample's first header,
+ * unsigned 32-bit numbers: the links that were skipped, the samples that look scattered, the block of each sample's first header,
  * and the block after the last sample.
  */
 final class SampleTable {
@@ -23,6 +22,7 @@ final class SampleTable {
   /** Bounds the memory for the extensions of one sample. */
   static final int EXTENSION_BYTES_MAX = 256 << 10;
 
+  private static final int SEEN_BYTES_MAX = 64 << 10;
   private static final long SHARD_BYTES_MAX = 0xFFFF_FFFFL * TarParser.BLOCK_BYTES;
   private static final Pattern META = Pattern.compile("__[^/]*__($|/)", Pattern.UNIX_LINES);
 
@@ -30,11 +30,17 @@ final class SampleTable {
   private static final Set<String> RESERVED =
       Set.of("__key__", "__url__", "__bad__", "__local_path__");
 
-  private final ByteArrayOutputStream table = new ByteArrayOutputStream();
+  private final ChunkedBytes table = new ChunkedBytes();
   private Optional<String> error = Optional.empty();
   private int samples;
   private int links;
+  private int scattered;
   private long end;
+
+  /** The first keys, each followed by a dot, and again with each of its extensions. */
+  private final Set<String> seen = new HashSet<>();
+
+  private int seenBytes;
 
   // The current sample. No key is empty.
   private String key = "";
@@ -42,7 +48,7 @@ final class SampleTable {
   private int extensionBytes;
 
   SampleTable() {
-    append(0); // The place of the links.
+    table.append(new byte[2 * Integer.BYTES]); // The place of the two counts.
   }
 
   void add(Entry entry) {
@@ -59,18 +65,26 @@ final class SampleTable {
 
   private Optional<String> addFile(Entry file, int dot) {
     String name = file.name();
+    String extension = lowerCase(name.substring(dot + 1));
     end = file.end();
     if (dot != key.length() || !name.startsWith(key)) {
       key = name.substring(0, dot);
       extensions = new HashSet<>();
       extensionBytes = 0;
       samples++;
+      // A key that returns with another extension suggests an archive that is not sorted.
+      scattered += seen.contains(key + ".") && !seen.contains(key + "./" + extension) ? 1 : 0;
       append(file.start() / TarParser.BLOCK_BYTES);
+    }
+    // The last key to be remembered needs all its extensions.
+    if (seenBytes < SEEN_BYTES_MAX || (seenBytes < 2 * SEEN_BYTES_MAX && seen.contains(key + "."))) {
+      seen.add(key + ".");
+      seen.add(key + "./" + extension);
+      seenBytes += name.length();
     }
     if (samples > SAMPLES_MAX || end > SHARD_BYTES_MAX) {
       return Optional.of("the shard exceeds " + SAMPLES_MAX + " samples or 2 TiB: split it");
     }
-    String extension = lowerCase(name.substring(dot + 1));
     extensionBytes += extension.length() + 1;
     if (extensionBytes > EXTENSION_BYTES_MAX) {
       return Optional.of(
@@ -107,9 +121,8 @@ final class SampleTable {
   }
 
   private void append(long number) {
-    for (int shift = 0; shift < Integer.SIZE; shift += Byte.SIZE) {
-      table.write((int) (number >> shift));
-    }
+    ByteBuffer bytes = ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    table.append(bytes.putInt((int) number).array());
   }
 
   boolean hasFailed() {
@@ -121,8 +134,8 @@ final class SampleTable {
       return Table.error(error.get());
     }
     append(end / TarParser.BLOCK_BYTES);
-    byte[] bytes = table.toByteArray();
-    ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).putInt(links);
+    byte[] bytes = table.take();
+    ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).putInt(links).putInt(scattered);
     return new Table(bytes, false);
   }
 }

@@ -22,7 +22,7 @@ public final class ShardScanner {
    * @throws io.sandstore.rpc.PosixException EINVAL if the shard is no valid archive
    */
   public static ShardTables scan(TarParser.Source shard, long size) throws IOException {
-    TarParser tar = new TarParser(new ShardScanner(shard)::read, size);
+    TarParser tar = new TarParser(new ShardScanner(shard)::read, size, true);
     SampleTable samples = new SampleTable();
     EntryTable.Builder entries = new EntryTable.Builder();
     for (Optional<TarParser.Entry> next;

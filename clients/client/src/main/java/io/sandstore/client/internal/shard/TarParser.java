@@ -53,9 +53,14 @@ public final class TarParser {
 
   private final Source source;
   private final long size;
+  private final boolean trimsPaxPaths;
   private long position;
 
-  public TarParser(Source source, long size) {
+  /**
+   * @param trimsPaxPaths whether to remove the slashes at the end of a pax path, as tarfile does
+   */
+  public TarParser(Source source, long size, boolean trimsPaxPaths) {
+    this.trimsPaxPaths = trimsPaxPaths;
     this.source = source;
     this.size = size;
   }
@@ -140,7 +145,7 @@ public final class TarParser {
   }
 
   /** Returns the records that change an entry. Each is "LENGTH NAME=VALUE\n". */
-  private static Map<String, String> pax(byte[] data, int length) {
+  private Map<String, String> pax(byte[] data, int length) {
     String records = new String(data, 0, length, ISO_8859_1);
     Map<String, String> values = new HashMap<>();
     for (int at = 0; at < length && data[at] != 0; ) {
@@ -152,7 +157,7 @@ public final class TarParser {
       String name = records.substring(space + 1, equals);
       require(!name.startsWith("GNU.sparse."));
       int valueEnd = (int) end - 1;
-      while (name.equals(PATH) && data[valueEnd - 1] == '/') {
+      while (trimsPaxPaths && name.equals(PATH) && data[valueEnd - 1] == '/') {
         valueEnd--;
       }
       if (USED_RECORDS.contains(name)) {

@@ -81,7 +81,7 @@ class ShardTablesTest {
     }
     byte[] stored = Files.readAllBytes(FIXTURE);
     assertThat(encode(example())).isEqualTo(stored);
-    assertThat(numbers(decode(stored).samples())).containsExactly(1, 0, 7, 9, 11);
+    assertThat(numbers(decode(stored).samples())).containsExactly(1, 0, 0, 7, 9, 11);
     assertThat(members(decode(stored)))
         .containsExactly("0.jpg@10", "0.txt@3", "1.jpg@1", "README@5", "\ufffd.jpg@8");
   }
@@ -148,7 +148,7 @@ class ShardTablesTest {
 
   @Test
   void offsetsAndExtensionsAreBounded() throws IOException {
-    assertThat(numbers(tables(file("a.x", 0xFFFF_FFFDL)).samples())).containsExactly(0, -3, -1);
+    assertThat(numbers(tables(file("a.x", 0xFFFF_FFFDL)).samples())).containsExactly(0, 0, -3, -1);
     assertThatThrownBy(tables(file("a.x", 0xFFFF_FFFEL)).samples()::contents)
         .hasMessageContaining("2 TiB");
     SampleTable samples = new SampleTable();
@@ -171,6 +171,6 @@ class ShardTablesTest {
         .isEqualTo(EntryTable.BYTES_MAX);
     ShardTables tables = tables(files);
     assertThatThrownBy(tables.entries()::contents).hasMessageContaining("use smaller shards");
-    assertThat(numbers(tables.samples())).hasSize(files.length + 2);
+    assertThat(numbers(tables.samples())).hasSize(files.length + 3);
   }
 }

@@ -50,7 +50,7 @@ final class PinnedItems {
     return false;
   }
 
-  private static FileVersion version(StoredObject object) {
+  static FileVersion version(StoredObject object) {
     return new FileVersion(
         object.file().inode(), object.file().size(), object.attributes().overwrites());
   }

@@ -1,12 +1,12 @@
 package io.sandstore.s3.internal.extension;
 
-import io.sandstore.client.SandFile;
 import io.sandstore.client.ShardIndex;
 import io.sandstore.client.ShardIndexStore;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.origin.AttachedBuckets;
 import io.sandstore.s3.internal.origin.OriginCache;
 import io.sandstore.s3.internal.origin.OriginRelay;
+import io.sandstore.s3.internal.origin.OriginVersion;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.Pace;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -29,7 +29,7 @@ record ShardRequests(ObjectStore store, AttachedBuckets attached, ShardIndexStor
 
   /** Returns a part of the index of a shard in the cluster. */
   private interface OfFile<T> {
-    T get(SandFile shard, long overwrites) throws IOException;
+    T get(ObjectStore.OpenObject shard) throws IOException;
   }
 
   /** Returns the same part for a shard at its origin. */
@@ -39,20 +39,66 @@ record ShardRequests(ObjectStore store, AttachedBuckets attached, ShardIndexStor
 
   /** Sends the name, offset and size of each member as JSON. */
   void members(Exchange exchange) throws IOException {
-    ShardIndex index = find(exchange, indexes::index, whole -> whole);
+    exchange.body().discard();
+    ShardIndex index = find(exchange, this::index, whole -> whole);
     exchange.set("Content-Type", "application/json");
     var body = Content.Sink.asOutputStream(exchange.response());
     BatchRequest.JSON.writeValue(new BufferedOutputStream(body, WRITE_BYTES), index.members());
   }
 
   void samples(Exchange exchange) throws IOException {
-    send(exchange, find(exchange, indexes::sampleTable, ShardIndex::sampleTable));
+    exchange.body().discard();
+    Optional<OriginRelay.Current> original = uncopied(exchange);
+    if (original.isPresent()) {
+      Optional<ByteBuffer> kept = kept(exchange, original.get());
+      if (kept.isPresent()) {
+        send(exchange, tagged(exchange, original.get().etag(), kept.get()));
+        return;
+      }
+    }
+    OfFile<ByteBuffer> samples =
+        shard -> {
+          ByteBuffer table = indexes.sampleTable(shard.file(), overwrites(shard));
+          original
+              .filter(version -> OriginVersion.isCopy(shard.object(), version.etag()))
+              .ifPresent(version -> indexes.keepFor(version.id(), PinnedItems.version(shard.object())));
+          return table;
+        };
+    send(exchange, find(exchange, samples, ShardIndex::sampleTable));
+  }
+
+  /** Returns the origin's version of an attached object that has no copy. */
+  private Optional<OriginRelay.Current> uncopied(Exchange exchange) throws IOException {
+    if (!attached.contains(exchange.bucket())) {
+      return Optional.empty();
+    }
+    OriginRelay relay = attached.open(store, exchange.bucket()).relay();
+    return store.find(exchange.bucket(), exchange.key()).isPresent()
+        ? Optional.empty()
+        : relay.current(exchange.key());
+  }
+
+  /** Opening a dataset that exceeds the cache must not fetch every evicted shard. */
+  private Optional<ByteBuffer> kept(Exchange exchange, OriginRelay.Current original)
+      throws IOException {
+    try {
+      return indexes.sampleTableOf(original.id());
+    } catch (PosixException e) {
+      throw BatchDownload.error(exchange.key(), e);
+    }
+  }
+
+  private ShardIndex index(ObjectStore.OpenObject shard) throws IOException {
+    return indexes.index(shard.file(), overwrites(shard));
+  }
+
+  private static long overwrites(ObjectStore.OpenObject shard) {
+    return shard.object().attributes().overwrites();
   }
 
   void entries(Exchange exchange) throws IOException {
-    OfFile<ByteBuffer> entries =
-        (shard, overwrites) -> indexes.index(shard, overwrites).entryTable();
-    send(exchange, find(exchange, entries, ShardIndex::entryTable));
+    exchange.body().discard();
+    send(exchange, find(exchange, shard -> index(shard).entryTable(), ShardIndex::entryTable));
   }
 
   private static void send(Exchange exchange, ByteBuffer table) throws IOException {
@@ -73,7 +119,6 @@ record ShardRequests(ObjectStore store, AttachedBuckets attached, ShardIndexStor
 
   /** Also sets the ETag of the version that the result describes. */
   private <T> T find(Exchange exchange, OfFile<T> ofFile, OfIndex<T> ofIndex) throws IOException {
-    exchange.body().discard();
     try {
       if (!attached.contains(exchange.bucket())) {
         return fromCluster(exchange, ofFile);
@@ -108,8 +153,7 @@ record ShardRequests(ObjectStore store, AttachedBuckets attached, ShardIndexStor
 
   private <T> T fromCluster(Exchange exchange, OfFile<T> ofFile) throws IOException {
     try (ObjectStore.OpenObject shard = store.open(exchange.bucket(), exchange.key())) {
-      T found = ofFile.get(shard.file(), shard.object().attributes().overwrites());
-      return tagged(exchange, shard.object().etag(), found);
+      return tagged(exchange, shard.object().etag(), ofFile.get(shard));
     }
   }
 

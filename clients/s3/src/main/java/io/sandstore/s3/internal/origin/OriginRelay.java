@@ -13,6 +13,7 @@ import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.UUID;
 import org.eclipse.jetty.io.Content;
 
@@ -107,6 +108,18 @@ public record OriginRelay(OriginBucket origin, ObjectStore store, String bucket)
     return item.member().isEmpty() && last >= item.offset()
         ? "bytes=" + item.offset() + "-" + last
         : FIRST_BYTE;
+  }
+
+  /**
+   * @param id identifies the object and its contents
+   */
+  public record Current(String id, String etag) {}
+
+  /** Returns the version that the origin has, or empty if it has no ETag. */
+  public Optional<Current> current(String key) throws IOException {
+    OriginVersion version = origin.head(key);
+    String id = origin.url() + key + "\n" + version.length() + "\n" + version.etag();
+    return Optional.of(new Current(id, version.etag())).filter(found -> !found.etag.isEmpty());
   }
 
   /** The index of a shard, and the ETag of that version or an empty string. */
