@@ -21,7 +21,12 @@ public final class BatchEntry {
   private final Source source;
   private long position;
 
-  private BatchEntry(BatchItem item, Optional<FileVersion> version, long size, Optional<PosixException> error, Source source) {
+  private BatchEntry(
+      BatchItem item,
+      Optional<FileVersion> version,
+      long size,
+      Optional<PosixException> error,
+      Source source) {
     this.item = item;
     this.version = version;
     this.size = size;

@@ -52,7 +52,8 @@ final class BatchLookup {
   }
 
   /** Fetch this range of the file together with other items. */
-  record Shared(BatchItem item, FileVersion version, long offset, int length, List<Extent> extents) implements Plan {}
+  record Shared(BatchItem item, FileVersion version, long offset, int length, List<Extent> extents)
+      implements Plan {}
 
   /** Open the file: the item is large or fragmented, or its shard has just changed. */
   record Alone(BatchItem item) implements Plan {}
@@ -113,7 +114,8 @@ final class BatchLookup {
     BatchItem exact = range.within(0, file.getAttributes().getSize());
     return file.getMore() || exact.length() > BatchWindow.BYTES_MAX
         ? new Alone(item)
-        : new Shared(item, version(file), exact.offset(), (int) exact.length(), file.getExtentsList());
+        : new Shared(
+            item, version(file), exact.offset(), (int) exact.length(), file.getExtentsList());
   }
 
   /** Returns a member's range in this version of its shard, or empty if that version is gone. */

@@ -120,7 +120,10 @@ public final class BatchReader implements Closeable {
     if (slot.plan instanceof Shared shared && slot.data.isPresent()) {
       byte[] data = slot.data.get();
       return BatchEntry.of(
-          item, shared.version(), data.length, (into, at) -> into.put(data, (int) at, into.remaining()));
+          item,
+          shared.version(),
+          data.length,
+          (into, at) -> into.put(data, (int) at, into.remaining()));
     }
     try {
       return stream(item);
@@ -137,7 +140,8 @@ public final class BatchReader implements Closeable {
             ? item.within(0, file.version().size())
             : client.shardIndexes.get(file).locate(item);
     file.file().willRead(range.offset(), range.offset() + range.length());
-    return BatchEntry.of(item, file.version(), range.length(), (into, at) -> file.read(into, range.offset() + at));
+    return BatchEntry.of(
+        item, file.version(), range.length(), (into, at) -> file.read(into, range.offset() + at));
   }
 
   private void closeStreamed() throws IOException {

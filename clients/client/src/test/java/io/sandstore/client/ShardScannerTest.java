@@ -44,9 +44,11 @@ class ShardScannerTest {
   }
 
   private static ShardIndex scan(byte[] tar) throws IOException {
-    return new ShardIndex(ShardScanner.scan(
-        (into, at) -> into.put(tar, (int) at, Math.min(into.remaining(), tar.length - (int) at)),
-        tar.length));
+    return new ShardIndex(
+        ShardScanner.scan(
+            (into, at) ->
+                into.put(tar, (int) at, Math.min(into.remaining(), tar.length - (int) at)),
+            tar.length));
   }
 
   @Test

@@ -4,7 +4,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A growing sequence of bytes. Unlike an array that doubles, it takes little more than its size. */
+/**
+ * A growing sequence of bytes. Unlike an array that doubles, it takes little more than its size.
+ */
 final class ChunkedBytes {
 
   private static final int CHUNK_BYTES = 16 << 10;

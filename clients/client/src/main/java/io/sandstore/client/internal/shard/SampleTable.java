@@ -12,8 +12,8 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 
 /**
  * Finds where the samples of a shard start, by the rules of the WebDataset library. The table has
- * unsigned 32-bit numbers: the links that were skipped, the samples that look scattered, the block of each sample's first header,
- * and the block after the last sample.
+ * unsigned 32-bit numbers: the links that were skipped, the samples that look scattered, the block
+ * of each sample's first header, and the block after the last sample.
  */
 final class SampleTable {
 
@@ -77,7 +77,8 @@ final class SampleTable {
       append(file.start() / TarParser.BLOCK_BYTES);
     }
     // The last key to be remembered needs all its extensions.
-    if (seenBytes < SEEN_BYTES_MAX || (seenBytes < 2 * SEEN_BYTES_MAX && seen.contains(key + "."))) {
+    if (seenBytes < SEEN_BYTES_MAX
+        || (seenBytes < 2 * SEEN_BYTES_MAX && seen.contains(key + "."))) {
       seen.add(key + ".");
       seen.add(key + "./" + extension);
       seenBytes += name.length();

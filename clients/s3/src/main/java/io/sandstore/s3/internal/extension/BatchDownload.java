@@ -43,7 +43,8 @@ final class BatchDownload {
   /** The index of the first item that has not been requested from its origin. */
   private int loadedUpTo;
 
-  BatchDownload(ObjectStore store, ObjectBuffers buffers, AttachedBuckets attached, PinnedItems pinned) {
+  BatchDownload(
+      ObjectStore store, ObjectBuffers buffers, AttachedBuckets attached, PinnedItems pinned) {
     this.pinned = pinned;
     this.attached = attached;
     this.store = store;

@@ -61,7 +61,8 @@ record ShardRequests(ObjectStore store, AttachedBuckets attached, ShardIndexStor
           ByteBuffer table = indexes.sampleTable(shard.file(), overwrites(shard));
           original
               .filter(version -> OriginVersion.isCopy(shard.object(), version.etag()))
-              .ifPresent(version -> indexes.keepFor(version.id(), PinnedItems.version(shard.object())));
+              .ifPresent(
+                  version -> indexes.keepFor(version.id(), PinnedItems.version(shard.object())));
           return table;
         };
     send(exchange, find(exchange, samples, ShardIndex::sampleTable));
