@@ -2,13 +2,14 @@ package io.sandstore.client.internal.shard;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.sandstore.host.Crc32c;
+import io.sandstore.host.Telemetry;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
-import java.util.zip.CRC32C;
 
 /**
  * The index of a shard, and the format in which it is stored. The samples can be read without the
@@ -99,9 +100,7 @@ public record ShardTables(Table samples, Table entries) {
   }
 
   private static int crc(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, length);
-    return (int) crc.getValue();
+    return Crc32c.of(ByteBuffer.wrap(bytes, 0, length), Telemetry.NONE);
   }
 
   private static void require(boolean valid) throws PosixException {
