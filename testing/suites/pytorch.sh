@@ -6,5 +6,5 @@
 python=$(.ci/python-env pytorch)
 make --no-print-directory build
 PATH=$(dirname "$python"):$PATH PYTHONPATH=$PWD/clients/python/src \
-  .ci/documented-commands docs/guides/{python,training,checkpoints,remote-buckets,models,kv-cache}.md
+  .ci/documented-commands docs/guides/{python,training,checkpoints,remote-buckets,disk-cache,models,kv-cache}.md
 "$python" -m pytest -rP clients/python/tests/pytorch

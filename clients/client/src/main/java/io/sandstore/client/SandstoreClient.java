@@ -219,6 +219,19 @@ public final class SandstoreClient implements Closeable {
         .getOtherIdentity();
   }
 
+  /**
+   * Makes this client and all its identities read file data through a disk cache. Call this before
+   * the first read. The caller closes the cache after the client.
+   */
+  public void useDiskCache(DiskCache diskCache) {
+    cluster.useCache(diskCache.blocks);
+  }
+
+  /** Returns the statistics of the disk cache, if this client uses one. */
+  public Optional<DiskCache.Stats> diskCacheStats() {
+    return cluster.cachedReads().map(reads -> DiskCache.Stats.of(reads.cache()));
+  }
+
   // --- Files ---
 
   /**
@@ -643,6 +656,7 @@ public final class SandstoreClient implements Closeable {
     } else {
       next = new SandstoreClient(host, config, handover.reset(this::discard));
     }
+    cluster.cachedReads().ifPresent(reads -> next.cluster.useCache(reads.cache()));
     doors.forEach(door -> next.showAsDoor(door.kind(), door.name(), door.users()));
     return new SandstoreClient(next, next.metadata.as(metadata));
   }

@@ -245,7 +245,7 @@ public final class TreeReader {
         range(extent, offset, length)
             .setUnchecked(length >= HandleReader.CLIENT_VERIFIED_BYTES)
             .build();
-    try (Frame answer = cluster.fetch(range, extent.getHoldersList(), deadline)) {
+    try (Frame answer = cluster.fetchFromCluster(range, extent.getHoldersList(), deadline)) {
       byte[] bytes = new byte[length];
       ClusterClient.asked(answer, range).get(bytes);
       return bytes;

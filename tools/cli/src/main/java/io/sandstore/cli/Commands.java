@@ -147,7 +147,8 @@ final class Commands {
                   "s3",
                   "Run an S3 gateway that serves directories as buckets.",
                   "sandstore s3 --keys ~/.s3-keys",
-                  "sandstore s3 --keys keys --listen 0.0.0.0:9000 --root /buckets"),
+                  "sandstore s3 --keys keys --listen 0.0.0.0:9000 --root /buckets",
+                  "sandstore s3 --cache-dir /nvme/cache -- python train.py"),
               new Entry(
                   "mcp",
                   "Run a Model Context Protocol server for an AI agent.",

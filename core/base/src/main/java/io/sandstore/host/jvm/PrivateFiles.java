@@ -30,7 +30,7 @@ public final class PrivateFiles {
       PosixFilePermissions.fromString("rwx------");
   private static final Set<StandardOpenOption> CREATE =
       EnumSet.of(StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE);
-  private static final FileAttribute<?>[] FILE = mode("rw-------");
+  static final FileAttribute<?>[] FILE = mode("rw-------");
   private static final FileAttribute<?>[] DIRECTORY = mode("rwx------");
 
   private PrivateFiles() {}

@@ -67,6 +67,9 @@ final class Deployment implements AutoCloseable {
   /** The names of the current members. */
   final List<String> nodes = new CopyOnWriteArrayList<>();
 
+  /** For the mounts and the gateway. */
+  final List<String> serverOptions = new ArrayList<>();
+
   private final Path checkout;
   private final List<Process> processes = new ArrayList<>();
   private final List<Path> mountPoints = new ArrayList<>();
@@ -80,6 +83,7 @@ final class Deployment implements AutoCloseable {
     Map<String, String> environment = new TreeMap<>(Profile.environment(plan.profile(), SETTINGS));
     for (Feature feature : plan.features()) {
       environment.putAll(feature.nodeEnvironment(directory));
+      serverOptions.addAll(feature.serverOptions(directory));
     }
     cluster =
         new LocalCluster(directory, 9070, environment)

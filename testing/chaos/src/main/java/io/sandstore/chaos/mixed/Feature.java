@@ -4,6 +4,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
@@ -39,6 +40,11 @@ interface Feature {
   /** Returns variables for the nodes, before they start in the seed's directory. */
   default Map<String, String> nodeEnvironment(Path directory) throws IOException {
     return Map.of();
+  }
+
+  /** Returns further options for the mounts and the gateway. */
+  default List<String> serverOptions(Path directory) {
+    return List.of();
   }
 
   /** Adds the attributes that this feature attaches to inodes to a tree read from the cluster. */

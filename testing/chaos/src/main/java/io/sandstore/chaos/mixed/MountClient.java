@@ -62,6 +62,7 @@ final class MountClient implements Client.InPlace {
     ProcessBuilder command =
         deployment.command(
             actor, "mount", point.toString(), "--foreground", Deployment.TIMEOUT_OPTION);
+    command.command().addAll(deployment.serverOptions);
     if (writeBack) {
       command.command().add("--writeback");
     }

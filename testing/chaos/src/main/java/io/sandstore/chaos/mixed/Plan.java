@@ -20,6 +20,7 @@ record Plan(long seed, String profile, List<Feature> features) {
         new ClonesFeature(),
         new LargeTreesFeature(),
         new CachesFeature(),
+        new DiskCacheFeature(),
         new EvictionFeature(),
         new LifecycleFeature(),
         new RevalidationFeature(),

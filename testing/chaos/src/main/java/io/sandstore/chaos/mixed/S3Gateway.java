@@ -64,6 +64,7 @@ final class S3Gateway {
             ADDRESS,
             "--tls-cert",
             LocalCluster.httpsCertificate(deployment.directory).toString());
+    command.command().addAll(deployment.serverOptions);
     command.environment().put("SANDSTORE_S3_KEYS", ownKey);
     return deployment.start(command.redirectErrorStream(true).redirectOutput(deployment.log("s3")));
   }

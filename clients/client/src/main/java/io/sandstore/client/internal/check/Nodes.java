@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.check;
 
+import io.sandstore.client.internal.io.RangeReader;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
@@ -15,8 +16,8 @@ import io.sandstore.wire.Header;
 import io.sandstore.wire.Inspect;
 import io.sandstore.wire.Inspected;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
@@ -66,8 +67,11 @@ final class Nodes {
 
   /** Reads an extent as a program would, and throws if that fails. */
   void read(Extent extent) throws IOException {
-    ByteBuffer bytes = ByteBuffer.allocate(extent.getLength());
-    cluster.read(bytes, extent, extent.getBlockOffset(), extent.getLength(), false);
+    ReadBlock range =
+        RangeReader.range(extent, extent.getOffset(), extent.getOffset() + extent.getLength());
+    Waits.interruptibly(
+            () -> cluster.fetchFromCluster(range, extent.getHoldersList(), cluster.deadline()))
+        .close();
   }
 
   CheckNodeReply callAny(CheckNode.Builder request) throws IOException {

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.client.internal.transport.CachedReads;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.Readers;
 import io.sandstore.client.internal.transport.ReplicaSelector.Route;
@@ -12,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -38,7 +40,8 @@ public final class RangeReader {
       List<String> holders,
       List<String> preferred,
       Consumer<ByteBuffer> target,
-      Runnable missing) {}
+      Runnable missing)
+      implements CachedReads.Wanted {}
 
   private RangeReader() {}
 
@@ -54,7 +57,9 @@ public final class RangeReader {
 
   /** Fetches at most 2,048 ranges with {@link #BYTES_MAX} in total. */
   public static void fetch(ClusterClient cluster, List<Part> parts) throws IOException {
-    List<Part> remaining = new ArrayList<>(parts);
+    Optional<CachedReads> cache = cluster.cachedReads().filter(_ -> !parts.isEmpty());
+    List<Part> remaining =
+        cache.isEmpty() ? new ArrayList<>(parts) : Waits.interruptibly(() -> cache.get().serve(parts));
     while (!remaining.isEmpty()) {
       List<String> preferred = remaining.getFirst().preferred;
       Route route = cluster.route(preferred);
@@ -79,7 +84,11 @@ public final class RangeReader {
         if (missing.contains(i)) {
           part.missing.run();
         } else {
-          part.target.accept(reply.payload().slice(offset, part.range.getLength()));
+          ByteBuffer bytes = reply.payload().slice(offset, part.range.getLength());
+          if (cluster.cachedReads().isPresent()) {
+            cluster.cachedReads().get().fill(part.range, bytes);
+          }
+          part.target.accept(bytes);
           offset += part.range.getLength();
         }
       }

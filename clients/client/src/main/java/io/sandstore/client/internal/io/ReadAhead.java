@@ -2,7 +2,7 @@ package io.sandstore.client.internal.io;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.client.internal.transport.HedgedRead;
+import io.sandstore.client.internal.transport.PendingRead;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Frame;
@@ -315,7 +315,7 @@ public final class ReadAhead {
   /** A chunk that was asked for ahead, and its bytes when somebody has waited for them. */
   private final class Part {
     private final Chunk chunk;
-    private @Nullable HedgedRead call;
+    private @Nullable PendingRead call;
     private @Nullable Frame answer;
     private @Nullable ByteBuffer bytes;
     private boolean hasCopyPermit;
@@ -323,7 +323,7 @@ public final class ReadAhead {
     /**
      * @param call under way, for which an "ahead" was taken; null: none
      */
-    Part(Chunk chunk, @Nullable HedgedRead call) {
+    Part(Chunk chunk, @Nullable PendingRead call) {
       this.chunk = chunk;
       this.call = call;
     }
@@ -351,7 +351,7 @@ public final class ReadAhead {
     /** What was asked for ahead; null if that did not work. */
     private @Nullable ByteBuffer awaited(List<String> holders)
         throws IOException, InterruptedException {
-      HedgedRead begun = call;
+      PendingRead begun = call;
       if (begun == null) {
         return null;
       }
@@ -383,7 +383,7 @@ public final class ReadAhead {
     }
 
     void close() {
-      HedgedRead begun = call;
+      PendingRead begun = call;
       Frame came = answer;
       call = null;
       answer = null;

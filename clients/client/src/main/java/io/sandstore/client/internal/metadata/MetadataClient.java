@@ -26,6 +26,7 @@ import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Extent;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Layout;
 import io.sandstore.wire.Link;
@@ -38,6 +39,7 @@ import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.ReadLink;
 import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -138,6 +140,43 @@ public final class MetadataClient implements Requester {
    */
   public Frame lookupWithContents(
       Location location, boolean noFollow, List<String> xattrs, boolean lease) throws IOException {
+    if (cluster.cachedReads().isPresent()) {
+      // The node then returns the first extent, but no contents.
+      Frame response = lookupWithContents(location, noFollow, xattrs, lease, 1);
+      try {
+        return withCachedContents(response);
+      } catch (PosixException e) {
+        // The file has changed meanwhile, or is corrupt. Neither prevents opening it.
+        if (e.errno() != Errno.ENOENT && e.errno() != Errno.EIO) {
+          throw e;
+        }
+      }
+    }
+    return lookupWithContents(location, noFollow, xattrs, lease, CONTENTS_BYTES_MAX);
+  }
+
+  /** Adds the contents that a node would have sent, by way of the disk cache. */
+  private Frame withCachedContents(Frame response) throws IOException {
+    Answer found = response.header().getAnswer();
+    long size = found.getAttributes().getSize();
+    Extent extent = found.getExtentsCount() == 1 ? found.getExtents(0) : null;
+    if (found.getWhole()
+        || size > CONTENTS_BYTES_MAX
+        || extent == null
+        || extent.getOffset() != 0
+        || extent.getLength() != size) {
+      return response;
+    }
+    response.close();
+    ByteBuffer contents = ByteBuffer.allocate(extent.getLength());
+    cluster.read(contents, extent, extent.getBlockOffset(), extent.getLength(), false);
+    Header.Builder header = response.header().toBuilder();
+    return Frame.of(header.setAnswer(found.toBuilder().setWhole(true)).build(), contents.flip());
+  }
+
+  private Frame lookupWithContents(
+      Location location, boolean noFollow, List<String> xattrs, boolean lease, int bytesMax)
+      throws IOException {
     Lookup.Builder op =
         Lookup.newBuilder()
             .setLocation(location)
@@ -147,7 +186,7 @@ public final class MetadataClient implements Requester {
     Ask.Builder ask =
         Ask.newBuilder()
             .setQuery(Query.newBuilder().setLookup(op))
-            .setFirstBytes(CONTENTS_BYTES_MAX);
+            .setFirstBytes(bytesMax);
     WriteBackCache writeBack = enabledWriteBack.get();
     if (writeBack != null) {
       writeBack.drain();

@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.transport;
 
 import io.sandstore.client.ClientConfig;
+import io.sandstore.client.internal.disk.BlockCache;
 import io.sandstore.client.internal.transport.ReplicaSelector.Route;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
@@ -40,8 +41,10 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -76,6 +79,7 @@ public final class ClusterClient implements Closeable {
   private volatile String clusterId = "";
   private volatile boolean replaced;
   private volatile @Nullable PosixException abandoned;
+  private volatile Optional<CachedReads> cachedReads = Optional.empty();
 
   public ClusterClient(Host host, ClientConfig config) {
     this(host, config, ClusterRecord.none());
@@ -317,6 +321,28 @@ public final class ClusterClient implements Closeable {
     return peers.get((int) Math.floorMod(turn.getAndIncrement(), (long) peers.size()));
   }
 
+  /** Makes {@link #fetch}, {@link #read} and {@link #begin} use a disk cache for single ranges. */
+  public void useCache(BlockCache cache) {
+    cachedReads = Optional.of(new CachedReads(host, this, cache));
+  }
+
+  public Optional<CachedReads> cachedReads() {
+    return cachedReads;
+  }
+
+  /** Connects to the remaining nodes in the background. */
+  void seekNodes() {
+    routes.seek();
+  }
+
+  /** Like {@link #fetchFromCluster}, but uses the disk cache if there is one. */
+  public Frame fetch(ReadBlock part, List<String> holders, Deadline deadline)
+      throws IOException, InterruptedException {
+    return cachedReads.isEmpty()
+        ? fetchFromCluster(part, holders, deadline)
+        : cachedReads.get().fetch(part, holders, () -> fetchFromCluster(part, holders, deadline));
+  }
+
   /**
    * A part of a block: from a holder if one is known, and from another one if the first takes long.
    * Bytes that are damaged are asked for again, to be checked by the node, which mends its block or
@@ -324,7 +350,7 @@ public final class ClusterClient implements Closeable {
    *
    * @return whose {@link #asked} bytes are what was asked for; the caller releases it
    */
-  public Frame fetch(ReadBlock part, List<String> holders, Deadline deadline)
+  public Frame fetchFromCluster(ReadBlock part, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
     Frame answer = fetched(request(part), route(holders), holders, deadline);
     if (asked(answer, part).remaining() != part.getLength()) {
@@ -455,8 +481,11 @@ public final class ClusterClient implements Closeable {
   }
 
   /** Asks for a part of a block, to be waited for later; if it fails: {@link #fetch}. */
-  public HedgedRead begin(ReadBlock part, List<String> holders, Deadline deadline) {
-    return begin(request(part), replicas.inTurn(holders), deadline);
+  public PendingRead begin(ReadBlock part, List<String> holders, Deadline deadline) {
+    Supplier<HedgedRead> send = () -> begin(request(part), replicas.inTurn(holders), deadline);
+    return cachedReads.isEmpty()
+        ? send.get()
+        : cachedReads.get().begin(part, holders, () -> await(send.get(), holders));
   }
 
   private HedgedRead begin(Header read, Route first, Deadline deadline) {
@@ -465,9 +494,11 @@ public final class ClusterClient implements Closeable {
   }
 
   /** Waits for a part that was asked for; if it is late, asks another holder, too. */
-  public Frame await(HedgedRead begun, List<String> holders)
+  public Frame await(PendingRead begun, List<String> holders)
       throws IOException, InterruptedException {
-    return begun.await(first -> replicas.other(holders, first));
+    return begun instanceof HedgedRead hedged
+        ? hedged.await(first -> replicas.other(holders, first))
+        : cachedReads.orElseThrow().await((CachedReads.Background) begun);
   }
 
   /** The bytes of an answer that were asked for: it may hold whole chunks around them. */

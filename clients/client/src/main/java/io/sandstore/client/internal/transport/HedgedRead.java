@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * second one is asked as well, and whoever answers first wins; a holder that was overtaken is
  * suspect from then on. One caller waits for it, once, or gives it up.
  */
-public final class HedgedRead {
+public final class HedgedRead implements PendingRead {
 
   private final Host host;
   private final HedgeDelay hedges;
@@ -98,7 +98,7 @@ public final class HedgedRead {
     }
   }
 
-  /** Nobody waits for it. */
+  @Override
   public void giveUp() {
     first.giveUp();
   }

@@ -52,6 +52,7 @@ public final class S3Handler extends Handler.Abstract {
     this.cluster = cluster;
     this.domain = domain;
     this.requestsMax = requestsMax;
+    metrics.addDiskCache(() -> cluster.latest().store().client().diskCacheStats());
   }
 
   @Override

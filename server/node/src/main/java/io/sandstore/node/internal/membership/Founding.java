@@ -5,6 +5,7 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.host.internal.Digests;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Discovery;
 import io.sandstore.node.internal.peer.Peers;
@@ -24,6 +25,7 @@ import io.sandstore.wire.Probe;
 import io.sandstore.wire.ProbeReply;
 import java.io.IOException;
 import java.io.SyncFailedException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -111,6 +113,11 @@ public final class Founding {
     this.attempt = HexFormat.of().formatHex(random);
     this.notTakenIn = new LogLimit(SAY_EVERY, clock::nanos);
     this.wrongNames = new LogLimit(SAY_EVERY, clock::nanos);
+  }
+
+  /** Returns a random number that changes when this node restarts or loses its log. */
+  public long incarnation() {
+    return ByteBuffer.wrap(Digests.sha256(attempt + " " + identity.getMemberId())).getLong();
   }
 
   /** Returns this node's address, zone, host and weight. */

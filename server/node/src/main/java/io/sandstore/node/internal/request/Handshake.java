@@ -57,7 +57,7 @@ public record Handshake(
             .setStateBytesMax(host.memory().stateBytesMax())
             .setMetadataOnHeap(!ProfileRules.hasMetadataOnDisk(config.profile()))
             .build()
-        : withNodes(reply).build();
+        : withNodes(reply).setIncarnation(founding.incarnation()).build();
   }
 
   /** Returns the cluster's current nodes, for a client whose handshake may be outdated. */

@@ -85,6 +85,8 @@ public final class MountCommand implements Callable<Integer> {
               + "needs this before Linux 6.6")
   boolean cache;
 
+  @Mixin final CacheOptions diskCache = new CacheOptions();
+
   @Option(
       names = "--writeback",
       description =
@@ -107,6 +109,9 @@ public final class MountCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     MountPoint point = mountPoint();
+    if (!kept) { // A restarted mount does not respond yet, so no path may be resolved.
+      diskCache.requireOutside(point.directory());
+    }
     if (foreground || kept) {
       serve(point);
     } else {
@@ -132,13 +137,15 @@ public final class MountCommand implements Callable<Integer> {
     FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
-    try (SandstoreClient client =
-        keeps.isPresent()
-            ? SandstoreClient.continued(host, config, keeps.get().handover())
-            : new SandstoreClient(host, config)) {
+    try (CacheOptions.Opened disk = diskCache.open(host);
+        SandstoreClient client =
+            keeps.isPresent()
+                ? SandstoreClient.continued(host, config, keeps.get().handover())
+                : new SandstoreClient(host, config)) {
+      disk.cache().ifPresent(client::useDiskCache);
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<FuseMount> mounted = new CompletableFuture<>();
-      Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted), "end"));
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted, disk), "end"));
       FuseMount mount;
       try {
         mount =
@@ -155,8 +162,8 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   /** Told to stop: whoever serves has a little time to write what it has. */
-  private static void end(Future<FuseMount> mounted) {
-    try {
+  private static void end(Future<FuseMount> mounted, CacheOptions.Opened disk) {
+    try (disk) {
       FuseMount mount = mounted.get(ENDS_WITHIN.toSeconds(), TimeUnit.SECONDS);
       mount.close();
       mount.awaitEnd(ENDS_WITHIN);
@@ -231,6 +238,7 @@ public final class MountCommand implements Callable<Integer> {
     if (writeBack) {
       command.add("--writeback");
     }
+    command.addAll(diskCache.arguments());
     return command;
   }
 }
