@@ -354,9 +354,9 @@ class DiskCacheTest {
         });
   }
 
-  private boolean stall() {
+  private boolean stall(Duration time) {
     try {
-      process.clock().sleep(Duration.ofMinutes(10));
+      process.clock().sleep(time);
       return false;
     } catch (InterruptedException e) {
       throw new AssertionError(e);
@@ -368,7 +368,7 @@ class DiskCacheTest {
     run(
         () -> {
           cost(this::batchEpoch);
-          disk.failsToRead = this::stall;
+          disk.failsToRead = () -> stall(Duration.ofMinutes(10));
           Deadline limit = host.clock().deadline(Duration.ofSeconds(4));
           assertThat(cost(this::batchEpoch)).isEqualTo(BYTES);
           assertThat(limit.passed()).isFalse();
@@ -379,17 +379,41 @@ class DiskCacheTest {
         });
   }
 
+  private byte[] writeLarge(String path) throws IOException {
+    byte[] large = new byte[40 * MIB];
+    try (SandFile file = writer.open(path, WRITE, 0600)) {
+      file.write(ByteBuffer.wrap(large), 0);
+    }
+    return large;
+  }
+
+  @Test
+  void slowDiskCachesEverythingThatIsReadAfterAStall() throws Exception {
+    capacity = 128 * MIB;
+    run(
+        () -> {
+          writeLarge("/during");
+          writeLarge("/after");
+          disk.observer = (_, _) -> stall(Duration.ofSeconds(2));
+          reader.readAll("/during");
+          disk.observer = (_, _) -> stall(Duration.ofMillis(5));
+          host.clock().sleep(Duration.ofMillis(1200));
+          reader.readAll("/after");
+          host.clock().sleep(Duration.ofSeconds(10));
+          assertThat(cost(() -> reader.readAll("/after"))).isZero();
+        });
+  }
+
   @Test
   void stalledWritesFillTheQueueAndAreThenDropped() throws Exception {
     run(
         () -> {
-          byte[] large = new byte[40 * MIB];
-          try (SandFile file = writer.open("/large", WRITE, 0600)) {
-            file.write(ByteBuffer.wrap(large), 0);
-          }
-          disk.observer = (_, _) -> stall();
+          byte[] large = writeLarge("/large");
+          disk.observer = (_, _) -> stall(Duration.ofMinutes(10));
           Deadline limit = host.clock().deadline(Duration.ofSeconds(4));
-          assertThat(Arrays.mismatch(reader.readAll("/large"), large)).isNegative();
+          for (int pass = 0; pass < 3; pass++) {
+            assertThat(Arrays.mismatch(reader.readAll("/large"), large)).isNegative();
+          }
           assertThat(limit.passed()).isFalse();
           disk.observer = (_, _) -> {};
           host.clock().sleep(Duration.ofMinutes(11));

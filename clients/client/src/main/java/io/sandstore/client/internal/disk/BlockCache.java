@@ -231,9 +231,19 @@ public final class BlockCache implements AutoCloseable {
    */
   public void put(BlockRange range, ByteBuffer bytes, long witness, LongPredicate running)
       throws InterruptedException {
-    assert bytes.remaining() == range.length() : "the bytes are those of the range";
+    add(new Fill(range, bytes.slice(), witness, running, true));
+  }
+
+  /** Like {@link #put}, for an unconfirmed range that the cluster has confirmed. Evicts nothing. */
+  public void confirm(BlockRange range, ByteBuffer bytes, long witness, LongPredicate running)
+      throws InterruptedException {
+    add(new Fill(range, bytes.slice(), witness, running, false));
+  }
+
+  private void add(Fill fill) throws InterruptedException {
+    assert fill.bytes().remaining() == fill.range().length() : "the bytes are those of the range";
     if (writer.files().isPresent()) {
-      queue.add(new Fill(range, bytes.slice(), witness, running));
+      queue.add(fill);
     }
   }
 

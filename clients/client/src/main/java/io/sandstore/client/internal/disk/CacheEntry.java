@@ -34,9 +34,12 @@ record CacheEntry(
 
   private static final int CHECK_AT = BYTES - Long.BYTES;
 
-  /** Returns the block of an encoded entry, without validating it. */
-  static long blockAt(ByteBuffer page, int at) {
-    return page.getLong(at);
+  /** Tests an encoded entry without validating it, which is cheaper than {@link #decode}. */
+  static boolean overlapsAt(ByteBuffer page, int at, BlockRange range) {
+    return page.getLong(at) == range.block()
+        && page.getLong(at + 8) == range.cluster()
+        && page.getInt(at + 16) < range.end()
+        && page.getInt(at + 16) + page.getInt(at + 20) > range.offset();
   }
 
   /** Returns the segment of an encoded entry, without validating it. It is 0 in an empty slot. */
@@ -54,7 +57,7 @@ record CacheEntry(
     }
     return Optional.of(
         new CacheEntry(
-            new BlockRange(page.getLong(at + 8), blockAt(page, at), page.getInt(at + 16), length),
+            new BlockRange(page.getLong(at + 8), page.getLong(at), page.getInt(at + 16), length),
             segmentAt(page, at),
             page.getInt(at + 28),
             page.getLong(at + 32),

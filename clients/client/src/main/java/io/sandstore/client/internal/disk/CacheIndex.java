@@ -75,9 +75,9 @@ record CacheIndex(DiskFile file) {
     int number = ROOT;
     for (int depth = 0; depth < DEPTH_MAX && read(number, page); depth++) {
       for (int at = FIRST_SLOT; at < PAGE_BYTES; at += CacheEntry.BYTES) {
-        if (CacheEntry.blockAt(page, at) == range.block()) {
+        if (CacheEntry.overlapsAt(page, at, range)) {
           Optional<CacheEntry> entry = CacheEntry.decode(page, at);
-          if (entry.isPresent() && entry.get().range().overlaps(range)) {
+          if (entry.isPresent()) {
             found.add(new Slot(position(number) + at, entry.get()));
           }
         }

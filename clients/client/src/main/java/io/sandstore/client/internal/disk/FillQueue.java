@@ -8,13 +8,14 @@ import io.sandstore.rpc.internal.Waits;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
  * Copies of ranges that wait to be written. When the queue is full, readers wait for the disk, so
- * that everything they read gets cached. If the disk stalls, ranges are dropped instead until the
- * queue has drained. Thread-safe, with one consumer.
+ * that everything they read gets cached. If the disk stalls, ranges are dropped instead until it
+ * makes progress. Thread-safe, with one consumer.
  */
 final class FillQueue {
 
@@ -24,10 +25,13 @@ final class FillQueue {
   /** A small range counts as this long, which bounds the number of ranges. */
   private static final int WEIGHT_MIN = 16 << 10;
 
-  /** The most ranges under one hold of the directory's lock. */
-  private static final int BATCH_MAX = 32;
+  /** Bounds one hold of the directory's lock, and the time until space is freed. */
+  private static final int BATCH_BYTES = 1 << 20;
 
-  private record Queued(Fill fill, CompletableFuture<Boolean> done) {}
+  /**
+   * @param overdue lookups do not wait for this fill any longer
+   */
+  private record Queued(Fill fill, CompletableFuture<Boolean> done, Deadline overdue) {}
 
   private final Clock clock;
   private final ArrayDeque<Queued> queue = new ArrayDeque<>();
@@ -51,9 +55,9 @@ final class FillQueue {
     }
     int length = borrowed.range().length();
     ByteBuffer copy = ByteBuffer.allocate(length).put(0, borrowed.bytes(), 0, length);
-    Fill fill = new Fill(borrowed.range(), copy, borrowed.witness(), borrowed.running());
+    Fill fill = new Fill(borrowed.range(), copy, borrowed.witness(), borrowed.running(), borrowed.evicts());
     synchronized (this) {
-      queue.add(new Queued(fill, new CompletableFuture<>()));
+      queue.add(new Queued(fill, new CompletableFuture<>(), clock.deadline(WAIT_MAX)));
     }
     wake();
   }
@@ -91,14 +95,20 @@ final class FillQueue {
         }
       }
     }
-    if (last != null) {
-      Waits.succeeds(clock, last.done, WAIT_MAX);
+    if (last != null && !last.overdue.passed()) {
+      Waits.succeeds(clock, last.done, last.overdue.left());
     }
   }
 
   /** Returns the oldest fills, which stay queued until {@link #remove}. */
   synchronized List<Fill> peek() {
-    return queue.stream().limit(BATCH_MAX).map(Queued::fill).toList();
+    List<Fill> batch = new ArrayList<>();
+    int weight = 0;
+    for (var rest = queue.iterator(); rest.hasNext() && weight < BATCH_BYTES; ) {
+      batch.add(rest.next().fill);
+      weight += weight(batch.getLast());
+    }
+    return batch;
   }
 
   void remove(int count) {
@@ -107,7 +117,7 @@ final class FillQueue {
       synchronized (this) {
         oldest = queue.removeFirst();
         bytes -= weight(oldest.fill);
-        dropping &= bytes > 0;
+        dropping = false;
       }
       oldest.done.complete(true);
     }

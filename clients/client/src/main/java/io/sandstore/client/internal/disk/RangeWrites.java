@@ -27,8 +27,10 @@ final class RangeWrites {
    *
    * @param bytes has the range at index 0
    * @param running tests whether the witness of an entry is still running
+   * @param evicts false if the bytes may use only free space, because the cache already has them
    */
-  record Fill(BlockRange range, ByteBuffer bytes, long witness, LongPredicate running) {}
+  record Fill(
+      BlockRange range, ByteBuffer bytes, long witness, LongPredicate running, boolean evicts) {}
 
   private static final int SEGMENTS = Segments.COUNT_MAX / 2;
   private static final int SEGMENT_BYTES_MIN = 256 << 10;
@@ -77,6 +79,7 @@ final class RangeWrites {
       try {
         files.segments.exchangeUsage(files.now() + CLOCK_SKEW_MICROS);
       } finally {
+        files.segments.assumeUsed(files.now());
         makeRoom(0, Long.MAX_VALUE); // A full disk needs this most.
       }
     }
@@ -113,7 +116,7 @@ final class RangeWrites {
     }
     long wantedSince =
         ghosts.stream().mapToLong(ghost -> ghost.entry().readBefore()).min().orElse(Long.MAX_VALUE);
-    if (!makeRoom(gaps.stream().mapToInt(BlockRange::length).sum(), wantedSince)) {
+    if (!makeRoom(gaps.stream().mapToInt(BlockRange::length).sum(), fill.evicts ? wantedSince : 0)) {
       for (Slot ghost : ghosts) {
         // A scan in small steps counts as one miss: the step that reaches the ghost's end.
         if (ghost.entry().range().end() <= part.end()) {
@@ -169,10 +172,13 @@ final class RangeWrites {
     while (files.bytes() + bytes + SLACK_BYTES > limit
         || files.segments.count() >= Segments.COUNT_MAX) {
       long threshold = Math.max(usedBefore, files.now() - IDLE_MICROS);
+      files.segments.assumeUsed(files.now());
+      // The segment that is being filled stays, unless it was sized for a much larger limit.
+      int newest = files.nextSegment() - 1;
       Optional<Segment> victim =
           files
               .segments
-              .leastRecentlyUsed(files.nextSegment() - 1)
+              .leastRecentlyUsed(s -> s.number != newest || s.bytes > 2 * segmentBytes())
               .filter(segment -> segment.usedAt < threshold);
       if (victim.isEmpty()) {
         return false;

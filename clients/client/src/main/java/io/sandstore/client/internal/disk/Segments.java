@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -115,9 +116,14 @@ final class Segments implements Closeable {
     }
   }
 
-  Optional<Segment> leastRecentlyUsed(int except) {
+  /** Dates the segments whose writer has not stored their time of use: they are the newest. */
+  void assumeUsed(long now) {
+    open.values().stream().filter(s -> s.usedAt == 0).forEach(s -> s.usedAt = now);
+  }
+
+  Optional<Segment> leastRecentlyUsed(Predicate<Segment> eligible) {
     return open.values().stream()
-        .filter(segment -> segment.number != except)
+        .filter(eligible)
         .min(Comparator.<Segment>comparingLong(s -> s.usedAt).thenComparingInt(s -> s.number));
   }
 

@@ -37,6 +37,9 @@ public final class CachedReads {
   /** For all checksum requests of one call. A range that is not confirmed by then is a miss. */
   private static final Duration CONFIRM_LIMIT = Duration.ofSeconds(3);
 
+  /** The most checksum requests that one call has in flight. */
+  private static final int CONFIRM_WINDOW = 16;
+
   /** One range of several. */
   public interface Wanted {
     ReadBlock range();
@@ -83,7 +86,8 @@ public final class CachedReads {
     Found found = read(List.of(range));
     Optional<ByteBuffer> hit = Optional.empty();
     try {
-      hit = confirmed(found, 0, range, holders, host.clock().deadline(CONFIRM_LIMIT));
+      Deadline deadline = host.clock().deadline(CONFIRM_LIMIT);
+      hit = hit(found, 0, range, requestChecksum(found, 0, range, holders, deadline), deadline);
     } finally {
       if (hit.isEmpty()) {
         found.close();
@@ -138,9 +142,14 @@ public final class CachedReads {
     List<T> missed = new ArrayList<>();
     try (Found found = read(parts.stream().map(Wanted::range).toList())) {
       Deadline deadline = host.clock().deadline(CONFIRM_LIMIT);
+      List<Optional<CompletableFuture<Integer>>> checksums = new ArrayList<>();
       for (int i = 0; i < parts.size(); i++) {
+        for (int j = checksums.size(); j < Math.min(parts.size(), i + CONFIRM_WINDOW); j++) {
+          T ahead = parts.get(j);
+          checksums.add(requestChecksum(found, j, ahead.range(), ahead.holders(), deadline));
+        }
         T part = parts.get(i);
-        confirmed(found, i, part.range(), part.holders(), deadline)
+        hit(found, i, part.range(), checksums.get(i), deadline)
             .ifPresentOrElse(part.target(), () -> missed.add(part));
       }
     }
@@ -161,34 +170,40 @@ public final class CachedReads {
     return cache.read(ranges.stream().map(this::key).toList(), this::isRunning);
   }
 
-  private Optional<ByteBuffer> confirmed(
-      Found found, int index, ReadBlock range, List<String> holders, Deadline deadline)
+  /** Starts to fetch the cluster's checksum of a range, if it was found but is unconfirmed. */
+  private Optional<CompletableFuture<Integer>> requestChecksum(
+      Found found, int index, ReadBlock range, List<String> holders, Deadline deadline) {
+    if (found.bytes(index).isEmpty() || found.isConfirmed(index) || deadline.passed()) {
+      return Optional.empty();
+    }
+    ReadBlock request = range.toBuilder().clearUnchecked().build();
+    return Optional.of(
+        Waits.start(host, "confirm cached", () -> cluster.checksum(request, holders, deadline)));
+  }
+
+  /** Returns the bytes of a range if they are valid. After any failure, the range is a miss. */
+  private Optional<ByteBuffer> hit(
+      Found found,
+      int index,
+      ReadBlock range,
+      Optional<CompletableFuture<Integer>> checksum,
+      Deadline deadline)
       throws InterruptedException {
     Optional<ByteBuffer> bytes = found.bytes(index);
     if (bytes.isEmpty()) {
       return bytes;
     }
     if (!found.isConfirmed(index)) {
-      if (!matchesCluster(bytes.get(), range, holders, deadline)) {
+      if (checksum.isEmpty()
+          || !Waits.result(host.clock(), checksum.get(), deadline.left())
+              .equals(Optional.of(Crc32c.of(bytes.get(), host.telemetry())))) {
         return Optional.empty();
       }
-      cache.put(key(range), bytes.get(), witness(), this::isRunning);
+      cache.confirm(key(range), bytes.get(), witness(), this::isRunning);
     }
     cache.counters().hits.increment();
     cache.counters().hitBytes.add(range.getLength());
     return bytes;
-  }
-
-  private boolean matchesCluster(
-      ByteBuffer bytes, ReadBlock range, List<String> holders, Deadline deadline)
-      throws InterruptedException {
-    try {
-      return !deadline.passed()
-          && cluster.checksum(range.toBuilder().clearUnchecked().build(), holders, deadline)
-              == Crc32c.of(bytes, host.telemetry());
-    } catch (IOException _) {
-      return false; // The ordinary read retries, or reports the cause.
-    }
   }
 
   private BlockRange key(ReadBlock range) {

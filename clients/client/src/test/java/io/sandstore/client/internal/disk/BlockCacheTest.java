@@ -121,6 +121,15 @@ class BlockCacheTest {
     return hits;
   }
 
+  private static void putAll(BlockCache cache, List<BlockRange> ranges) throws Exception {
+    for (int i = 0; i < ranges.size(); i++) {
+      cache.put(ranges.get(i), content(ranges.get(i)), WITNESS, RUNNING);
+      if (i % 20 == 19) {
+        has(cache, ranges.get(i)); // Keeps the queue short.
+      }
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {200, 3000, 110_000, 4 * MIB})
   void secondEpochInAnotherOrderHitsAfterARestart(int bytes) throws Exception {
@@ -186,11 +195,43 @@ class BlockCacheTest {
   }
 
   @Test
+  void segmentThatIsLargerThanANewSizeIsEvicted() throws Exception {
+    BlockCache large = open(4096L * MIB);
+    epoch(large, samples(1, 100, 110_000));
+    large.close();
+    BlockCache small = open(4 * MIB);
+    epoch(small, samples(100, 5, 110_000));
+    assertThat(epoch(small, samples(100, 5, 110_000))).isEqualTo(5);
+    assertThat(sizeOnDisk()).isLessThanOrEqualTo(4L * MIB);
+  }
+
+  @Test
+  void newDataOfAnotherProcessOutlivesOldData() throws Exception {
+    BlockCache first = open(8 * MIB);
+    BlockCache second = open(8 * MIB);
+    epoch(first, samples(1, 45, 110_000));
+    epoch(second, samples(100, 20, 110_000));
+    epoch(first, samples(200, 30, 110_000));
+    assertThat(epoch(first, samples(100, 20, 110_000))).isEqualTo(20);
+  }
+
+  @Test
+  void confirmingPartsOfEntriesEvictsNothing() throws Exception {
+    BlockCache cache = open(8 * MIB);
+    for (BlockRange block : List.of(range(1, 0, 4 * MIB), range(2, 0, 3 * MIB))) {
+      cache.put(block, content(block), 1, witness -> witness == 1);
+    }
+    for (BlockRange sample : samples(1, 60, 110_000)) {
+      assertThat(has(cache, sample)).isTrue();
+      cache.confirm(sample, content(sample), WITNESS, RUNNING);
+    }
+    assertThat(epoch(cache, samples(1, 60, 110_000))).isEqualTo(60);
+  }
+
+  @Test
   void indexOfTinyRangesStaysWithinAQuarterOfTheSize() throws Exception {
     BlockCache cache = open(4 * MIB);
-    for (int block = 1; block <= 16_000; block++) {
-      cache.put(range(block, 0, 10), content(range(block, 0, 10)), WITNESS, RUNNING);
-    }
+    putAll(cache, IntStream.rangeClosed(1, 16_000).mapToObj(i -> range(i, 0, 10)).toList());
     assertThat(epoch(cache, List.of(range(20_000, 0, 10), range(20_000, 0, 10)))).isEqualTo(1);
     assertThat(Files.size(file(CacheIndex.NAME))).isBetween(MIB - 4096L, (long) MIB);
   }
@@ -199,9 +240,7 @@ class BlockCacheTest {
   void regionWithTooManyRangesKeepsThoseThatFit() throws Exception {
     BlockCache cache = open(64 * MIB);
     List<BlockRange> bytes = samples(1, 3700, 1);
-    for (BlockRange range : bytes) {
-      cache.put(range, content(range), WITNESS, RUNNING);
-    }
+    putAll(cache, bytes);
     assertThat(has(cache, bytes.getLast())).isTrue();
     assertThat(has(cache, range(1, 0, 3000))).isTrue();
     assertThat(Files.size(file(CacheIndex.NAME)))
