@@ -244,8 +244,7 @@ public final class FileDisk implements Disk {
    * @param direct the same file, for whole blocks; what it writes is dropped from the cache that
    *     {@code channel} reads by way of
    */
-  record ChannelFile(FileChannel channel, Optional<FileChannel> direct)
-      implements DiskFile {
+  record ChannelFile(FileChannel channel, Optional<FileChannel> direct) implements DiskFile {
     @Override
     public int read(ByteBuffer into, long position) throws IOException {
       return channel.read(into, position);

@@ -219,7 +219,8 @@ public final class BlockCache implements AutoCloseable {
   private void failed(String reason) {
     failures.say(
         more ->
-            log.warn("cannot read disk cache {}, so the cluster is read: {}{}", name, reason, more));
+            log.warn(
+                "cannot read disk cache {}, so the cluster is read: {}{}", name, reason, more));
   }
 
   /**

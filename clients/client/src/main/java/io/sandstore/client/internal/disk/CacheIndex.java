@@ -18,7 +18,8 @@ import java.util.function.IntPredicate;
  * others   8 child page numbers of 4 | unused 32 | 56 entries
  * </pre>
  *
- * <p>Page 1 is the root. The caller must hold the directory's lock to insert or to write the header.
+ * <p>Page 1 is the root. The caller must hold the directory's lock to insert or to write the
+ * header.
  */
 record CacheIndex(DiskFile file) {
 

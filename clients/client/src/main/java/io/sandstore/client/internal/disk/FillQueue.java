@@ -55,7 +55,8 @@ final class FillQueue {
     }
     int length = borrowed.range().length();
     ByteBuffer copy = ByteBuffer.allocate(length).put(0, borrowed.bytes(), 0, length);
-    Fill fill = new Fill(borrowed.range(), copy, borrowed.witness(), borrowed.running(), borrowed.evicts());
+    Fill fill =
+        new Fill(borrowed.range(), copy, borrowed.witness(), borrowed.running(), borrowed.evicts());
     synchronized (this) {
       queue.add(new Queued(fill, new CompletableFuture<>(), clock.deadline(WAIT_MAX)));
     }

@@ -116,7 +116,8 @@ final class RangeWrites {
     }
     long wantedSince =
         ghosts.stream().mapToLong(ghost -> ghost.entry().readBefore()).min().orElse(Long.MAX_VALUE);
-    if (!makeRoom(gaps.stream().mapToInt(BlockRange::length).sum(), fill.evicts ? wantedSince : 0)) {
+    if (!makeRoom(
+        gaps.stream().mapToInt(BlockRange::length).sum(), fill.evicts ? wantedSince : 0)) {
       for (Slot ghost : ghosts) {
         // A scan in small steps counts as one miss: the step that reaches the ghost's end.
         if (ghost.entry().range().end() <= part.end()) {
@@ -210,7 +211,8 @@ final class RangeWrites {
       long position = start + at - range.offset();
       files.index.insert(
           new CacheEntry(piece, newest, crc(fill, piece), position, fill.witness, now, 0),
-          number -> (number >= oldestGhost && number <= newest) || files.segments.get(number) != null,
+          number ->
+              (number >= oldestGhost && number <= newest) || files.segments.get(number) != null,
           Math.min(limit / 4, INDEX_BYTES_MAX),
           page);
     }

@@ -59,7 +59,9 @@ public final class RangeReader {
   public static void fetch(ClusterClient cluster, List<Part> parts) throws IOException {
     Optional<CachedReads> cache = cluster.cachedReads().filter(_ -> !parts.isEmpty());
     List<Part> remaining =
-        cache.isEmpty() ? new ArrayList<>(parts) : Waits.interruptibly(() -> cache.get().serve(parts));
+        cache.isEmpty()
+            ? new ArrayList<>(parts)
+            : Waits.interruptibly(() -> cache.get().serve(parts));
     while (!remaining.isEmpty()) {
       List<String> preferred = remaining.getFirst().preferred;
       Route route = cluster.route(preferred);

@@ -184,9 +184,7 @@ public final class MetadataClient implements Requester {
             .setMask(CacheView.READ)
             .addAllXattrs(xattrs);
     Ask.Builder ask =
-        Ask.newBuilder()
-            .setQuery(Query.newBuilder().setLookup(op))
-            .setFirstBytes(bytesMax);
+        Ask.newBuilder().setQuery(Query.newBuilder().setLookup(op)).setFirstBytes(bytesMax);
     WriteBackCache writeBack = enabledWriteBack.get();
     if (writeBack != null) {
       writeBack.drain();

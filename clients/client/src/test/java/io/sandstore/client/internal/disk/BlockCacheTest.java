@@ -34,7 +34,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The cache on a real directory. The simulator's DiskCacheTest covers the client and disk faults. */
+/**
+ * The cache on a real directory. The simulator's DiskCacheTest covers the client and disk faults.
+ */
 class BlockCacheTest {
 
   private static final int MIB = 1 << 20;

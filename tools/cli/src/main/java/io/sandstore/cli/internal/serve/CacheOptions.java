@@ -90,7 +90,8 @@ final class CacheOptions {
   /** Rejects a cache below a mount point, where the mount would wait for itself. */
   void requireOutside(Path mountPoint) throws IOException {
     Optional<Path> path = path();
-    if (path.isPresent() && path.get().toFile().getCanonicalFile().toPath().startsWith(mountPoint)) {
+    if (path.isPresent()
+        && path.get().toFile().getCanonicalFile().toPath().startsWith(mountPoint)) {
       throw new IllegalArgumentException(
           "--cache-dir must be outside the mount point " + mountPoint);
     }
