@@ -56,6 +56,7 @@ public final class PrivateDirectory implements ScratchDirectory {
    * @throws IllegalArgumentException if either is not a directory, belongs to another user or is
    *     writable by others, or if the path contains another user's symbolic link
    */
+  @SuppressWarnings("StreamResourceLeak") // The result owns the stream.
   public static ScratchDirectory open(Path parent, String name) throws IOException {
     SystemError.load();
     int user = Native.userId();

@@ -41,7 +41,7 @@ class BlockCacheTest {
 
   private static final int MIB = 1 << 20;
   private static final long WITNESS = 7;
-  private static final LongPredicate RUNNING = witness -> witness == WITNESS;
+  private static final LongPredicate RUNNING = Long.valueOf(WITNESS)::equals;
   private static final Host HOST = JvmHost.create(4, Telemetry.NONE, Optional.empty());
   private static final Path FIXTURE = Path.of("src/test/resources/formats/disk-cache-v1");
   private static final byte[] NOISE = new byte[5 * MIB];
