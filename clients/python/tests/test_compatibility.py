@@ -15,6 +15,7 @@ from cluster import ROOT
 RELEASES = {"0.3.0": "f833d8a3"}
 PACKAGE = "clients/python/src/sandstore"
 TORCH = ["torch", "torch.distributed", "torch.distributed.checkpoint"]
+TORCH += ["torch.utils", "torch.utils.data", "transformers", "transformers.trainer_utils"]
 
 
 def export(commit, directory):

@@ -16,7 +16,9 @@ from ._errors import (
     SandstoreError,
     Unavailable,
 )
+from ._loader import ResumableLoader
 from ._sampler import ResumableSampler
+from ._streaming import StreamingDataset
 from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Workspaces
 
 __all__ = [
@@ -37,10 +39,12 @@ __all__ = [
     "Quota",
     "QuotaExceeded",
     "Quotas",
+    "ResumableLoader",
     "ResumableSampler",
     "SandstoreError",
     "Snapshot",
     "Snapshots",
+    "StreamingDataset",
     "Unavailable",
     "Workspaces",
 ]

@@ -1,0 +1,70 @@
+"""A position in training that means the same on every rank and for any number of ranks."""
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+LEGS_MAX = 1000
+
+_VERSION = 1
+
+
+class Shape(NamedTuple):
+    """How a job divides an epoch. A job without workers has one lane."""
+
+    ranks: int
+    lanes: int
+    batch_size: int
+
+    def steps(self, samples: int, drop_last: bool) -> int:
+        stride = self.ranks * self.batch_size
+        return max(0, samples // stride if drop_last else -(-samples // stride))
+
+
+class Position(NamedTuple):
+    """An epoch and its legs: the number of steps done with each shape, in order."""
+
+    epoch: int
+    legs: tuple[tuple[Shape, int], ...] = ()
+
+    @property
+    def samples(self) -> int:
+        """The number of samples of this epoch that all ranks together have used."""
+        return sum(shape.ranks * shape.batch_size * steps for shape, steps in self.legs)
+
+    def continued(self, shape: Shape, steps: int = 0) -> "Position":
+        """Returns the position after more steps. Its last leg has the given shape."""
+        if self.legs and self.legs[-1][0] == shape:
+            return Position(self.epoch, (*self.legs[:-1], (shape, self.legs[-1][1] + steps)))
+        if len(self.legs) >= LEGS_MAX:
+            raise ValueError(
+                f"the ranks, workers or batch size of epoch {self.epoch} changed {LEGS_MAX} times, which is "
+                "the limit: resume with those of the checkpoint, or start the next epoch"
+            )
+        return Position(self.epoch, (*self.legs, (shape, steps)))
+
+    def encode(self) -> dict[str, Any]:
+        return {"epoch": self.epoch, "legs": [[*shape, steps] for shape, steps in self.legs]}
+
+    @staticmethod
+    def decode(state: Mapping[str, Any]) -> "Position":
+        return Position(state["epoch"], tuple((Shape(*leg[:3]), leg[3]) for leg in state["legs"]))
+
+
+def new_state(order: dict[str, Any], **fields: Any) -> dict[str, Any]:
+    """Returns a state for a checkpoint, with the arguments that define the order of samples."""
+    return {"version": _VERSION, "order": order, **fields}
+
+
+def check_state(state: Mapping[str, Any], order: dict[str, Any]) -> None:
+    if state.get("version") != _VERSION:
+        raise ValueError(f"cannot resume: the state has version {state.get('version')}, expected {_VERSION}")
+    if state["order"] != order:
+        raise ValueError(
+            f"cannot resume: the state was saved with {state['order']}, but this run has {order}"
+        )
+
+
+def check_epoch(epoch: int) -> int:
+    if epoch < 0:
+        raise ValueError(f"epoch must be at least 0, not {epoch}")
+    return int(epoch)

@@ -1,0 +1,118 @@
+import random
+import subprocess
+import sys
+from itertools import islice
+
+import pytest
+from torch.utils.data import DataLoader
+from torchdata.stateful_dataloader import StatefulDataLoader
+
+from cluster import ROOT
+from sandstore import BatchDataset, NotFound, ResumableLoader, ResumableSampler, StreamingDataset
+from sandstore._shuffle import permutation
+
+
+@pytest.fixture
+def dataset(client, bucket):
+    client.put_batch(bucket, {f"{i:03}": str(i).encode() for i in range(101)})
+    return BatchDataset(client, bucket, client.keys(bucket))
+
+
+def new_stream(dataset):
+    return StreamingDataset(dataset, 8, block_size=4, shuffle_blocks=3)
+
+
+def indices(batches):
+    return [int(data) for batch in batches for data in batch]
+
+
+@pytest.mark.parametrize(("start_method", "persistent"), [("fork", False), ("fork", True), ("spawn", True)])
+def test_workers_follow_set_epoch_and_a_loaded_state(dataset, start_method, persistent):
+    stream = new_stream(dataset)
+    loader = DataLoader(
+        stream, 8, num_workers=2, multiprocessing_context=start_method, persistent_workers=persistent
+    )
+    epochs = []
+    for epoch in range(2):
+        stream.set_epoch(epoch)
+        epochs.append(indices(loader))
+        assert sorted(epochs[-1]) == list(range(101))
+    assert epochs[0] != epochs[1]
+    with pytest.raises(RuntimeError, match="repeat epoch 1"):
+        list(loader)
+
+    other = ResumableLoader(DataLoader(new_stream(dataset), 8))
+    seen = indices(islice(other, 3))
+    resumable = ResumableLoader(loader)
+    resumable.load_state_dict(other.state_dict())
+    assert sorted(seen + indices(resumable)) == list(range(101))
+    assert indices(resumable) == epochs[1]
+
+
+def test_read_error_of_a_streaming_worker_keeps_its_type(client, bucket):
+    with pytest.raises(NotFound, match="absent"):
+        list(DataLoader(StreamingDataset(BatchDataset(client, bucket, ["absent"]), 1), num_workers=1))
+
+
+@pytest.mark.parametrize("kind", ["stream", "sampler"])
+@pytest.mark.parametrize(("workers", "persistent"), [(0, False), (2, False), (2, True)])
+@pytest.mark.parametrize("steps", [3, 12, None], ids=["middle", "near-end", "finished"])
+def test_stateful_data_loader_restores_its_epoch(dataset, kind, workers, persistent, steps):
+    def new_loader():
+        source = new_stream(dataset) if kind == "stream" else ResumableSampler(len(dataset), 8)
+        arguments = {"dataset": dataset, "batch_sampler": source}
+        arguments = {"dataset": source, "batch_size": 8} if kind == "stream" else arguments
+        return source, StatefulDataLoader(**arguments, num_workers=workers, persistent_workers=persistent)
+
+    source, original = new_loader()
+    source.set_epoch(2)
+    batches = iter(original)
+    list(islice(batches, steps))
+    resumed_source, resumed = new_loader()
+    resumed.load_state_dict(original.state_dict())
+    if steps:
+        assert indices(resumed) == indices(batches)
+    source.set_epoch(3)
+    resumed_source.set_epoch(3)
+    assert indices(resumed) == indices(original)
+
+
+class SamplerOf03:
+    """Has no state, so StatefulDataLoader stores only its number of steps."""
+
+    def __init__(self, sampler):
+        self.sampler = sampler
+
+    def __iter__(self):
+        yield from self.sampler
+
+
+@pytest.mark.parametrize("workers", [0, 2])
+def test_stateful_data_loader_resumes_a_state_saved_with_0_3(workers):
+    old, new = ResumableSampler(50, 4), ResumableSampler(50, 4)
+    old.set_epoch(1)
+    new.set_epoch(1)
+    options = {"dataset": range(50), "num_workers": workers, "collate_fn": list}
+    original = StatefulDataLoader(batch_sampler=SamplerOf03(old), **options)
+    batches = iter(original)
+    list(islice(batches, 3))
+    resumed = StatefulDataLoader(batch_sampler=new, **options)
+    resumed.load_state_dict(original.state_dict())
+    assert list(resumed) == list(batches)
+
+
+@pytest.mark.parametrize("size", [(1 << 17) + 1, (1 << 18) - 1, 1 << 18, 600_001])
+def test_numpy_gives_the_order_of_random_shuffle(size):
+    expected = list(range(size))
+    random.Random(f"{size}/0").shuffle(expected)
+    assert permutation(size, f"{size}/0").tolist() == expected
+
+
+def test_sampler_of_ten_million_samples_stays_within_100_megabytes():
+    code = """
+import numpy, tracemalloc, sandstore
+tracemalloc.start()
+print(next(iter(sandstore.ResumableSampler(10_000_000, 3, seed=1))), tracemalloc.get_traced_memory()[1] < 1e8)
+"""
+    output = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT / "clients/python/src", text=True)
+    assert output == "[1129981, 9336089, 1315929] True\n"  # The minibatch is that of 0.3.0.
