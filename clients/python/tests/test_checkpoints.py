@@ -1,4 +1,9 @@
+import importlib
+import pickle
+from unittest import mock
+
 import pytest
+from test_compatibility import RELEASES, export, imported
 
 from sandstore import Checkpoint, Checkpoints, NotFound, PreconditionFailed, SandstoreError
 
@@ -31,12 +36,88 @@ def test_writer_that_stalls_before_its_commit_loses(cluster, client, bucket, run
     for step in earlier:
         run.commit(write(run, step))
     rival = Checkpoints(cluster.client(), bucket, "/run/")
-    stale, fresh = write(run, 1), write(rival, 1)
+    stale = write(run, 1)
     put = client.put
-    monkeypatch.setattr(client, "put", lambda *args, **options: rival.commit(fresh) or put(*args, **options))
+    monkeypatch.setattr(
+        client, "put", lambda *args, **options: rival.commit(write(rival, 1)) or put(*args, **options)
+    )
     with pytest.raises(PreconditionFailed, match="step 1 is committed"):
         run.commit(stale)
-    assert run.latest() == fresh
+    assert run.latest().step == 1
+    assert stale not in run.committed()
+
+
+def test_attempt_cannot_be_committed_after_another_writer_has_begun(client, bucket, run):
+    stale = write(run, 2)
+    rival = pickle.loads(pickle.dumps(run))
+    fresh = write(rival, 1)
+    assert set(client.keys(bucket)) == {"run/latest", fresh.prefix + "data"}
+    with pytest.raises(PreconditionFailed, match="another job"):
+        run.commit(stale)
+    assert not run.abort(stale)
+    rival.commit(fresh)
+    assert run.committed() == [fresh]
+
+
+def test_delayed_write_of_the_pointer_cannot_reopen_an_attempt(client, run):
+    run.commit(write(run, 1))
+    with mock.patch.object(client, "put", wraps=client.put) as put:
+        attempt = run.begin(2)
+    assert run.abort(attempt)
+    with pytest.raises(PreconditionFailed):
+        client.put(*put.call_args.args, **put.call_args.kwargs)
+
+
+def test_writer_has_at_most_four_open_attempts(client, bucket, run):
+    first, *others = (write(run, step) for step in range(5))
+    assert len(list(client.keys(bucket, "run/step-"))) == 4
+    with pytest.raises(PreconditionFailed):
+        run.commit(first)
+    for attempt in others:
+        run.commit(attempt)
+    assert run.committed() == others[-2:]
+
+
+def test_abort_keeps_a_committed_checkpoint(client, bucket, run):
+    checkpoint = write(run, 1)
+    run.commit(checkpoint)
+    assert not run.abort(checkpoint)
+    assert client.get(bucket, run.latest().prefix + "data") == b"x"
+
+
+def test_latest_step_is_saved_again_only_in_place_of_the_named_checkpoint(client, bucket, run):
+    for step in (1, 2):
+        run.commit(write(run, step))
+    first, second = run.committed()
+    for step, replaces in [(2, None), (2, first), (1, first), (1, second)]:
+        with pytest.raises(PreconditionFailed, match="step 2 is committed"):
+            run.begin(step, replaces=replaces)
+    again = run.begin(2, replaces=second)
+    assert client.get(bucket, second.prefix + "data") == b"x"
+    run.commit(again)
+    assert run.committed() == [first, again]
+    assert not list(client.keys(bucket, second.prefix))
+    with pytest.raises(PreconditionFailed):
+        run.begin(2, replaces=second)
+
+
+def test_writers_of_0_3_0_share_a_run(cluster, client, bucket, run, tmp_path):
+    with imported(export(RELEASES["0.3.0"], tmp_path)):
+        released = importlib.import_module("sandstore")
+    old_client = released.Client(cluster.plain, access_key=cluster.key, secret_key=cluster.secret)
+    old = released.Checkpoints(old_client, bucket, "run")
+    live, abandoned = write(old, 1), write(old, 2)
+    overtaken = write(run, 2)
+    assert old.latest() is None
+    old.commit(live)
+    assert client.get(bucket, run.latest().prefix + "data") == b"x"
+    with pytest.raises(PreconditionFailed):
+        run.commit(overtaken)
+    with pytest.raises(PreconditionFailed):
+        run.begin(1, replaces=run.latest())
+    run.commit(write(run, 2))
+    assert old.committed() == run.committed()
+    assert not list(client.keys(bucket, abandoned.prefix))
 
 
 def test_commit_whose_request_is_sent_twice_succeeds(client, run, monkeypatch):
@@ -54,8 +135,24 @@ def test_pointer_of_version_1_is_read(client, bucket, run):
     assert run.latest() == Checkpoint(7, f"run/step-7/{'a' * 32}/")
 
 
+def test_pointer_with_an_open_attempt_is_read(client, bucket, run):
+    directory = "step-7/aaaaaaaaaaaa8aaaaaaaaaaaaaaaaaaa/"
+    pointer = f'{{"version": 1, "checkpoints": [], "attempts": ["{directory}"], "sequence": 3}}'
+    client.put(bucket, "run/latest", pointer.encode())
+    assert run.latest() is None
+    run.commit(Checkpoint(7, "run/" + directory))
+    assert run.latest().step == 7
+
+
 @pytest.mark.parametrize(
-    "pointer", [b"", b"7", b'{"version":2,"checkpoints":[]}', b'{"version":1,"checkpoints":["x"]}']
+    "pointer",
+    [
+        b"",
+        b"7",
+        b'{"version":2,"checkpoints":[]}',
+        b'{"version":1,"checkpoints":["x"]}',
+        b'{"version":1,"checkpoints":[],"attempts":[7]}',
+    ],
 )
 def test_unknown_pointer_is_not_taken_for_an_empty_run(client, bucket, run, pointer):
     client.put(bucket, "run/latest", pointer)

@@ -6,6 +6,7 @@ import re
 import subprocess
 import sys
 import zipfile
+from contextlib import contextmanager
 from unittest import mock
 
 import pytest
@@ -14,8 +15,8 @@ from cluster import ROOT
 
 RELEASES = {"0.3.0": "f833d8a3"}
 PACKAGE = "clients/python/src/sandstore"
-TORCH = ["torch", "torch.distributed", "torch.distributed.checkpoint"]
-TORCH += ["torch.utils", "torch.utils.data", "transformers", "transformers.trainer_utils"]
+LIBRARIES = ["torch", "torch.distributed", "torch.distributed.checkpoint", "fsspec"]
+LIBRARIES += ["torch.utils", "torch.utils.data", "transformers", "transformers.trainer_utils"]
 
 
 def export(commit, directory):
@@ -27,15 +28,22 @@ def export(commit, directory):
     return directory / "sandstore"
 
 
-def api_of(package):
-    """Maps each public name to its signature, or to None if it only has to exist."""
-    api = {}
+@contextmanager
+def imported(package):
+    """Makes `import sandstore` import another copy of the package."""
     with (
-        mock.patch.dict(sys.modules, dict.fromkeys(TORCH, mock.MagicMock())),
+        mock.patch.dict(sys.modules, dict.fromkeys(LIBRARIES, mock.MagicMock())),
         mock.patch.object(sys, "path", [str(package.parent), *sys.path]),
     ):
         for name in [name for name in sys.modules if name.split(".")[0] == "sandstore"]:
             del sys.modules[name]
+        yield
+
+
+def api_of(package):
+    """Maps each public name to its signature, or to None if it only has to exist."""
+    api = {}
+    with imported(package):
         for name in ["sandstore", *(f"sandstore.{file.stem}" for file in package.glob("[a-z]*.py"))]:
             module = importlib.import_module(name)
             for export_name in module.__all__:

@@ -40,6 +40,11 @@ def run(options: Options) -> Result:
     result = Result(f"{options.checkpoint_mib} MiB, {options.ranks} ranks")
     for operation in ("save", "load"):
         result.add_throughput(operation, "MB/s", rates[operation][1:], rates["local " + operation][1:])
+    blocking, pauses = (
+        [options.checkpoint_mib * MIB / 1e6 / rate for rate in rates[name][1:]] for name in ("save", "async")
+    )
+    result.add("async_save pause", "s", pauses)
+    result.add_ratio("async_save pause / save", pauses, blocking)
     return result
 
 
@@ -61,15 +66,17 @@ def _rank(rank: int, options: Options, directory: Path) -> None:
     checkpoints = sandstore.Checkpoints(sandstore.Client(), BUCKET, _PREFIX, keep=1)
     rates: dict[str, list[float]] = defaultdict(list)
 
-    def timed(name: str, action: Callable[..., object], *arguments: Any, **keywords: Any) -> None:
+    def timed(name: str, action: Callable[..., object], *arguments: Any, **keywords: Any) -> Any:
         dist.barrier()
         start = time.monotonic()
-        action(*arguments, **keywords)
+        result = action(*arguments, **keywords)
         dist.barrier()
         rates[name].append(size / 1e6 / (time.monotonic() - start))
+        return result
 
     for step in range(1 + options.rounds):  # Step 0 is the warm-up.
-        timed("save", sandstore.torch.save, checkpoints, step, state)
+        timed("save", sandstore.torch.save, checkpoints, 2 * step, state)
+        timed("async", sandstore.torch.async_save, checkpoints, 2 * step + 1, state).result()
         timed("load", sandstore.torch.load, checkpoints, loaded)
         _verify_and_clear(loaded, state)
         local = directory / f"step-{step}"

@@ -1,9 +1,43 @@
-"""A bucket as the file system behind the standard reader and writer of PyTorch's distributed checkpoint."""
+"""A bucket as the storage of ``torch.save`` and of PyTorch's distributed checkpoint."""
 
 import io
 from contextlib import AbstractContextManager
+from typing import Any
+
+import torch
 
 from ._client import Client
+from ._errors import SandstoreError
+
+
+def store(client: Client, bucket: str, key: str, value: Any) -> None:
+    """Streams the output of ``torch.save`` into an object, which appears atomically."""
+    with client.writer(bucket, key) as file:
+        recorder = _ErrorRecorder(file)
+        try:
+            torch.save(value, recorder)
+        except Exception:
+            if recorder.error:
+                raise recorder.error from None
+            raise
+
+
+class _ErrorRecorder:
+    """Records the first error of a file, which PyTorch replaces by one about its archive."""
+
+    def __init__(self, file: io.RawIOBase) -> None:
+        self._file = file
+        self.error: SandstoreError | None = None
+
+    def write(self, data: Any) -> int | None:
+        try:
+            return self._file.write(data)
+        except SandstoreError as e:
+            self.error = self.error or e
+            raise
+
+    def flush(self) -> None:
+        """The object is stored when its writer is closed."""
 
 
 class BucketFiles:

@@ -1,20 +1,25 @@
 """Two ranks save and a reader loads without pause, while ranks, gateways and nodes are killed."""
 
+import itertools
 import multiprocessing
 import os
 import random
+import sys
 import time
 from collections import Counter
 
 import torch
 import torch.distributed as dist
+from test_checkpoint_leftovers import attempts, uploads
 
-from sandstore import Checkpoints
-from sandstore.torch import load, save
+from sandstore import Checkpoints, _streams
+from sandstore.torch import async_save, load, save
 
 KILLS = int(os.environ.get("KILLS", 100))
 RANKS = 2
 ELEMENTS = 200_000
+KEEP = 3
+PART = 5 << 20
 
 # A fork server imports PyTorch once, so that a job restarts in a moment.
 processes = multiprocessing.get_context("forkserver")
@@ -24,12 +29,25 @@ processes.set_forkserver_preload(["sandstore.torch"])
 def write(run, rank, job, rendezvous, saved):
     os.environ["GLOO_SOCKET_IFNAME"] = "lo0" if os.uname().sysname == "Darwin" else "lo"
     dist.init_process_group("gloo", init_method=rendezvous, rank=rank, world_size=RANKS)
-    step = load(run, {f"rank{rank}": torch.zeros(ELEMENTS, dtype=torch.int64)}) or 0
-    while True:
-        step += 1
+    _streams.PART_BYTES = PART
+    state = {f"rank{rank}": torch.zeros(ELEMENTS, dtype=torch.int64), "own": (0, rank)}
+    loaded = load(run, state) or 0
+    if state["own"] != (loaded, rank):
+        saved.value = sys.maxsize  # Makes the reader fail; a rank that exits would only be restarted.
+    if rank == 1:
+        state["multipart"] = torch.zeros(PART, dtype=torch.uint8)
+    # Every third job starts by saving the step that it has loaded.
+    for step in itertools.count(loaded if job % 3 == 0 and loaded else loaded + 1):
         # Two attempts at one step differ, so that a mixture of them shows.
-        save(run, step, {f"rank{rank}": torch.full((ELEMENTS,), step * 10_000 + job)})
-        if rank == 0:
+        state[f"rank{rank}"].fill_(step * 10_000 + job)
+        state["own"] = step, rank
+        if job % 2:
+            pending = async_save(run, step, state)
+            state[f"rank{rank}"].zero_()
+            pending.result()
+        else:
+            save(run, step, state)
+        if rank == 0 and step > saved.value:
             saved.value = step
 
 
@@ -56,10 +74,12 @@ def stop(group):
         process.join()
 
 
-def test_reader_never_sees_a_missing_partial_or_mixed_checkpoint(cluster, bucket, tmp_path, monkeypatch):
+def test_checkpoints_stay_intact_and_leftovers_bounded(cluster, s3, bucket, tmp_path, monkeypatch):
     monkeypatch.setenv("OMP_NUM_THREADS", "1")
     monkeypatch.setenv("PYTHONPATH", cluster.variables()["PYTHONPATH"])
-    run = Checkpoints(cluster.client(cluster.variables()["SANDSTORE_ENDPOINTS"]), bucket, "run")
+    run = Checkpoints(cluster.client(cluster.variables()["SANDSTORE_ENDPOINTS"]), bucket, "run", keep=KEEP)
+    # There is room for the retained checkpoints and one attempt.
+    run.client.quotas.set(bucket, max_bytes=(KEEP + 1) * (PART + RANKS * ELEMENTS * 8 + 100_000))
     saved, loads = processes.RawValue("q"), processes.RawValue("q")
     reader = start(read, run, saved, loads)
     jobs = iter(range(10_000))
@@ -85,6 +105,7 @@ def test_reader_never_sees_a_missing_partial_or_mixed_checkpoint(cluster, bucket
     try:
         for victim in victims:
             await_progress()
+            assert len(uploads(s3, bucket)) <= 2 * RANKS
             time.sleep(chance.random() / 2)
             if victim == "rank":
                 stop([chance.choice(ranks)])
@@ -98,4 +119,7 @@ def test_reader_never_sees_a_missing_partial_or_mixed_checkpoint(cluster, bucket
         await_progress()
     finally:
         stop([reader, *ranks])
+    run.abort(run.begin(run.latest().step + 1))
+    assert attempts(s3, bucket) == {each.prefix for each in run.committed()}
+    assert not uploads(s3, bucket)
     print(f"kills: {dict(Counter(victims))}, jobs: {next(jobs)}, saves: {saved.value}, loads: {loads.value}")
