@@ -6,12 +6,13 @@ that contains no weights, or else the value itself. It is restored as a whole, b
 data loader changes its structure over time.
 """
 
+import copy
 import dataclasses
 import io
 import json
 import logging
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 import torch
@@ -33,8 +34,10 @@ _log = logging.getLogger("sandstore")
 class Manifest(NamedTuple):
     ranks: int
     entries: list[Path]
+    values: list[Path]
+    """The values that differ, except for the weights."""
     weights: list[Path]
-    """The entries that are floating-point tensors, such as batch norm's statistics."""
+    """The floating-point tensors that differ, such as batch norm's statistics."""
 
 
 class _Leaf(NamedTuple):
@@ -50,7 +53,7 @@ class RankStateWriter:
         self._ranks = ranks
         self._state = state
         self._owners: dict[Path, int] = {}
-        self._manifest = Manifest(ranks.size, [], [])
+        self._manifest = Manifest(ranks.size, [], [], [])
         if ranks.size > 1:
             own = [path for path, value in leaves(state) if not is_sharded(value)]
             shared = ranks.combine(lambda: own, _repeated)
@@ -112,12 +115,13 @@ def _compare(ranks: list[dict[Path, _Leaf]]) -> tuple[dict[Path, int], Manifest]
         for path, leaf in described.items():
             versions[path][rank] = leaf
     owners = {}
-    entries: dict[Path, bool] = {}
+    manifest = Manifest(len(ranks), [], [], [])
     for path, by_rank in versions.items():
         if len({leaf.fingerprint for leaf in by_rank.values()}) > 1:
             owners[path] = min(by_rank)
-            entries.update((leaf.entry, leaf.is_weight) for leaf in by_rank.values())
-    return owners, Manifest(len(ranks), list(entries), [path for path in entries if entries[path]])
+            manifest.entries.extend({leaf.entry for leaf in by_rank.values()})
+            (manifest.weights if by_rank[owners[path]].is_weight else manifest.values).append(path)
+    return owners, manifest._replace(entries=list(dict.fromkeys(manifest.entries)))
 
 
 def read_manifest(checkpoints: Checkpoints, checkpoint: Checkpoint) -> Manifest:
@@ -128,12 +132,12 @@ def read_manifest(checkpoints: Checkpoints, checkpoint: Checkpoint) -> Manifest:
     except NotFound:
         if checkpoint not in checkpoints.committed():
             raise
-        return Manifest(0, [], [])
+        return Manifest(0, [], [], [])
     try:
         document = json.loads(body)
         if document["version"] == _VERSION:
-            entries, weights = (list(map(tuple, document[name])) for name in ("entries", "weights"))
-            return Manifest(document["ranks"], entries, weights)
+            paths = (list(map(tuple, document[name])) for name in Manifest._fields[1:])
+            return Manifest(document["ranks"], *paths)
     except (ValueError, KeyError, TypeError):
         pass
     raise error_for("InvalidManifest", f"{key} is not a list of per-rank state of version {_VERSION}")
@@ -155,35 +159,39 @@ class RankStateReader:
             self._ranks.on_all(lambda: self._read(checkpoints, checkpoint, if_resized))
 
     def _read(self, checkpoints: Checkpoints, checkpoint: Checkpoint, if_resized: str) -> None:
-        wanted = {path for path in self._manifest.entries if locate(self._state, path)}
-        if not wanted:
-            return
-        rank = self._ranks.rank
-        if self._manifest.ranks != self._ranks.size:
+        manifest, rank = self._manifest, self._ranks.rank
+        entries = self._present(manifest.entries)
+        if manifest.ranks != self._ranks.size:
             resized = (
-                f"step {checkpoint.step} was saved by {self._manifest.ranks} ranks "
+                f"step {checkpoint.step} was saved by {manifest.ranks} ranks "
                 f"and is loaded by {self._ranks.size}"
             )
-            weights = wanted.intersection(self._manifest.weights)
-            wanted -= weights
-            if wanted and if_resized == "error":
+            values, weights = self._present(manifest.values), self._present(manifest.weights)
+            if values and if_resized == "error":
                 raise ValueError(
-                    f"cannot load per-rank state ({_names(wanted)}): {resized}; "
+                    f"cannot load per-rank state ({_names(values)}): {resized}; "
                     'omit it, or pass if_resized="keep" or "first"'
                 )
             if weights and rank == 0:
                 _log.warning("%s: using the first rank's values of %s", resized, _names(weights))
-            if not wanted or if_resized == "keep":
-                self._skipped = wanted
+            if if_resized == "keep":
+                # PyTorch replaces the objects that it does not know by None before it loads anything.
+                self._own = copy.deepcopy(values)
+                self._skipped = set(manifest.values)
+            if if_resized != "first":
                 return
             rank = 0
-        body = checkpoints.client.get(checkpoints.bucket, _key(checkpoint, rank))
-        own = torch.load(io.BytesIO(body), map_location="cpu", weights_only=False)
-        self._own = {path: value for path, value in own.items() if path in wanted}
-        self._skipped = set(self._own)
+        if entries:
+            body = checkpoints.client.get(checkpoints.bucket, _key(checkpoint, rank))
+            own = torch.load(io.BytesIO(body), map_location="cpu", weights_only=False)
+            self._own = {path: value for path, value in own.items() if path in entries}
+            self._skipped = set(self._own)
+
+    def _present(self, paths: list[Path]) -> dict[Path, Any]:
+        return {path: place[0][place[1]] for path in paths if (place := locate(self._state, path))}
 
     def planner(self) -> Any:
-        return _LoadPlanner(self._skipped) if self._skipped else None
+        return _LoadPlanner(self._skipped)
 
     def apply(self) -> None:
         for path, value in self._own.items():
@@ -210,6 +218,17 @@ class _LoadPlanner(dcp.DefaultLoadPlanner):  # type: ignore[misc]
         self._skipped = skipped
 
     def create_local_plan(self) -> Any:
+        saved = (path for path in self.metadata.planner_data.values() if not _within(path, self._skipped))
+        containers = _containers(saved)
+        if empty := [
+            path
+            for path, value in leaves(self.original_state_dict)
+            if isinstance(value, Mapping) and path in containers
+        ]:
+            raise ValueError(
+                f"cannot load {_names(empty)}: the dict is empty, and only existing keys are filled; "
+                "create them first, for an optimizer with torch.distributed.checkpoint.state_dict"
+            )
         wanted = {
             name: value
             for name, value in self.state_dict.items()

@@ -91,7 +91,8 @@ class Snapshot:
             for _, value in leaves(state)
             if isinstance(value, torch.Tensor) and not hasattr(value, "local_shards")
         }
-        self._copies = {key: tensor.detach().to("cpu", copy=True) for key, tensor in tensors.items()}
+        with torch.inference_mode(False):  # Otherwise another thread could not release the copies.
+            self._copies = {key: tensor.detach().to("cpu", copy=True) for key, tensor in tensors.items()}
         self.state = copy.deepcopy(state, dict(self._copies))
 
     def release(self) -> None:

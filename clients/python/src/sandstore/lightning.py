@@ -36,6 +36,8 @@ class CheckpointIO:
     def __init__(self, client: Client | None = None) -> None:
         self.client = FileSystem.client = client or Client()
         self._cleaned: set[tuple[str, str]] = set()
+        self._directories: set[tuple[str, str]] = set()
+        self._inherited: dict[str, str] = {}
         _default_plugin()  # Imports Lightning if the program has not yet.
         _register()
 
@@ -54,6 +56,9 @@ class CheckpointIO:
         if storage_options is not None:
             raise TypeError("storage_options is not supported: pass a Client to CheckpointIO")
         bucket, key = split(path)
+        self._directories.add((bucket, key.rpartition("/")[0]))
+        directories = (str(state["dirpath"]) for state in _callback_states(checkpoint))
+        self._directories.update(map(split, filter(is_remote, directories)))
         for remaining in reversed(range(_ATTEMPTS)):
             self._abort_uploads(bucket, key)
             try:
@@ -86,16 +91,33 @@ class CheckpointIO:
         else:
             options = {} if weights_only is None else {"weights_only": weights_only}
             checkpoint = _default_plugin().load_checkpoint(path, map_location, **options)
+        for state in _callback_states(checkpoint):
+            self._inherited[state["best_model_path"]] = str(state["dirpath"])
         return checkpoint
 
     def remove_checkpoint(self, path: _Path) -> None:
-        if is_remote(path):
-            self.client.delete(*split(path))
-        else:
+        """Keeps the best checkpoint of another run from which this one has resumed.
+
+        ``ModelCheckpoint`` inherits that path, and protects it only if it is local.
+        """
+        if not is_remote(path):
             _default_plugin().remove_checkpoint(path)
+            return
+        origin = self._inherited.get(os.fspath(path))
+        if origin is None or (is_remote(origin) and split(origin) in self._directories):
+            self.client.delete(*split(path))
 
     def teardown(self) -> None:
         self.client.close()
+
+
+def _callback_states(checkpoint: Any) -> list[dict[str, Any]]:
+    """Returns the states of the ``ModelCheckpoint`` callbacks."""
+    states = checkpoint.get("callbacks") if isinstance(checkpoint, dict) else None
+    if not isinstance(states, dict):
+        return []
+    needed = {"dirpath", "best_model_path"}
+    return [state for state in states.values() if isinstance(state, dict) and needed <= state.keys()]
 
 
 def _default_plugin() -> Any:

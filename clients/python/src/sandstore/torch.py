@@ -90,7 +90,7 @@ def _save(ranks: Ranks, checkpoints: Checkpoints, step: int, state: dict[str, An
                 process_group=ranks.group,
                 no_dist=not ranks.distributed,
             )
-        except dcp.CheckpointException as e:  # PyTorch raises it on every rank.
+        except (dcp.CheckpointException, SandstoreError) as e:  # Both are raised on every rank.
             # Another attempt would abort that of the job that has taken over.
             if not ranks.on_first(partial(checkpoints.abort, attempt)):
                 raise superseded(attempt) from e

@@ -2,10 +2,12 @@
 
 import importlib
 import multiprocessing
+import os
 import random
 import sys
 import threading
 import weakref
+from collections import deque
 from contextlib import contextmanager
 from unittest import mock
 
@@ -20,6 +22,7 @@ from torch.distributed.tensor import DTensor, Shard, init_device_mesh
 from torchdata.stateful_dataloader import StatefulDataLoader
 
 from sandstore import Checkpoints, PreconditionFailed, SandstoreError, _state_dicts, _streams
+from sandstore._rank_state import RankStateWriter
 from sandstore.torch import async_save, load, save
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is disabled")
@@ -36,7 +39,6 @@ def run(client, bucket):
 @pytest.fixture
 def on_two_ranks(cluster, tmp_path_factory, monkeypatch):
     monkeypatch.setenv("OMP_NUM_THREADS", "1")
-    monkeypatch.setenv("GLOO_SOCKET_IFNAME", "lo0" if sys.platform == "darwin" else "lo")
     monkeypatch.setenv("PYTHONPATH", cluster.variables()["PYTHONPATH"])
 
     def start(function, *arguments, status=0):
@@ -56,6 +58,7 @@ def on_two_ranks(cluster, tmp_path_factory, monkeypatch):
 
 
 def as_rank(rank, rendezvous, function, arguments):
+    os.environ["GLOO_SOCKET_IFNAME"] = "lo0" if sys.platform == "darwin" else "lo"
     dist.init_process_group("gloo", init_method=rendezvous, rank=rank, world_size=2)
     function(rank, *arguments)
 
@@ -111,6 +114,28 @@ def test_failed_save_leaves_nothing_and_its_error_reaches_the_next_call(client, 
         save(run, 2, {"x": torch.ones(9)})
     assert not attempts(s3, bucket)
     save(run, 2, {"x": torch.ones(9)})
+
+
+def test_async_save_works_in_inference_mode(run):
+    with torch.inference_mode():
+        async_save(run, 1, {"x": torch.ones(2)}).result()
+    assert run.latest().step == 1
+
+
+def test_optimizer_without_state_is_not_left_empty_silently(run):
+    model = torch.nn.Linear(2, 1)
+    optimizer = torch.optim.Adam(model.parameters())
+    model(torch.ones(2)).backward()
+    optimizer.step()
+    save(run, 1, {"optimizer": optimizer})
+    with pytest.raises(dcp.CheckpointException, match=r"optimizer\.state: the dict is empty"):
+        load(run, {"optimizer": torch.optim.Adam(model.parameters())})
+
+
+def test_save_is_repeated_if_the_file_of_a_rank_is_lost(run):
+    with mock.patch.object(RankStateWriter, "write", side_effect=[SandstoreError("NoSuchUpload: "), None]):
+        save(run, 1, {"x": 1})
+    assert run.latest().step == 1
 
 
 def test_job_can_save_the_step_that_it_has_loaded(run):
@@ -193,6 +218,7 @@ def state_of(seed):
         "rng": torch.get_rng_state(),
         "app": {"scale": torch.ones(1), "step": 7, "python": random.Random(seed).getstate()},
         "cursor": {"epoch": 1, "offsets": {shard: seed for shard in range(seed + 1)}},
+        "train": {"step": 7, "seen": deque([seed])},
         "buffer": {"next": {"offset": 3} if seed == 1 else None, "rest": {"a": 1} if seed == 1 else {}},
         "same": {"names": {"a", "b", "c"}, "pair": (torch.ones(2), "x")},
     }
@@ -232,9 +258,9 @@ def test_each_rank_gets_its_own_state_and_another_number_of_ranks_must_choose(ru
     on_two_ranks(save_and_load_own_state, run)
     first = state_of(0)
     with pytest.raises(
-        ValueError, match=r"\(app.python, buffer, cursor, rng\).* by 2 ranks and is loaded by 1"
+        ValueError, match=r"\(app.python, buffer.next, .* and 1 more\).* by 2 ranks and is loaded by 1"
     ):
-        load(run, {**state_of(5), "cursor": first["cursor"]})
+        load(run, state_of(5))
 
     state = {key: state_of(5)[key] for key in ("model", "same")} | {"named": {"rank0": 9, "rank1": 9}}
     load(run, state)
@@ -243,9 +269,11 @@ def test_each_rank_gets_its_own_state_and_another_number_of_ranks_must_choose(ru
     assert "first rank's values of model.1.running_mean" in caplog.text
 
     state = state_of(5)
-    state["app"]["step"] = 0
+    state["app"]["step"] = state["train"]["step"] = 0
+    state["cursor"] = {"epoch": 0, "offsets": {0: 5}}
     load(run, state, if_resized="keep")
-    assert_equal(state, {**state_of(5), "model": first["model"]})
+    cursor = {"epoch": 1, "offsets": {0: 5}}
+    assert_equal(state, {**state_of(5), "model": first["model"], "cursor": cursor})
 
     state = {**state_of(5), "cursor": {}}
     load(run, state, if_resized="first")
@@ -255,7 +283,8 @@ def test_each_rank_gets_its_own_state_and_another_number_of_ranks_must_choose(ru
 def test_manifest_of_version_1_is_read_and_an_unknown_one_is_rejected(run):
     save(run, 1, {"rng": 1})
     key = run.latest().prefix + "ranks.json"
-    run.client.put(run.bucket, key, b'{"version": 1, "ranks": 2, "entries": [["rng"]], "weights": []}')
+    manifest = b'{"version": 1, "ranks": 2, "entries": [["rng"]], "values": [["rng"]], "weights": []}'
+    run.client.put(run.bucket, key, manifest)
     with pytest.raises(ValueError, match="saved by 2 ranks"):
         load(run, {"rng": 0})
     run.client.put(run.bucket, key, b'{"version": 2}')

@@ -7,6 +7,7 @@ import os
 import pickle
 import signal
 import sys
+from functools import partial
 
 import pytest
 import torch
@@ -17,7 +18,7 @@ from sandstore import NotFound, QuotaExceeded, _streams
 from sandstore._filesystem import FileSystem
 from sandstore.lightning import CheckpointIO
 
-SCORES = [5.0, 1.0, 4.0, 2.0, 6.0, 3.0]
+SCORES = [4.0, 1.0, 5.0, 2.0, 6.0, 3.0]
 PART = 5 << 20
 
 processes = multiprocessing.get_context("forkserver")
@@ -51,15 +52,14 @@ def model_class(package):
     return Model
 
 
-def fit(package, client, directory, epochs=6, **options):
-    callback = package.callbacks.ModelCheckpoint(
-        directory, monitor="score", save_top_k=2, save_last=True, enable_version_counter=False
-    )
+def fit(package, client, directory, epochs=6, save_last=False, **options):
+    create = partial(package.callbacks.ModelCheckpoint, directory, enable_version_counter=False)
+    callback = create(monitor="score", save_top_k=2, save_last=save_last)
     trainer = package.Trainer(
         accelerator="cpu",
         max_epochs=epochs,
         plugins=[CheckpointIO(client)],
-        callbacks=[callback],
+        callbacks=[callback] if save_last else [callback, create(filename="last")],
         logger=False,
         enable_progress_bar=False,
         enable_model_summary=False,
@@ -89,7 +89,10 @@ def as_rank(rank, port, disk, client, bucket, runs):
     client._transport.attempt = until_killed
     package = importlib.import_module("lightning.pytorch")
     for run in runs:
-        model, callback = fit(package, client, f"sandstore://{bucket}/{run}", devices=2, strategy="ddp")
+        directory = f"sandstore://{bucket}/{run}"
+        model, callback = fit(
+            package, client, directory, save_last=run == "control", devices=2, strategy="ddp"
+        )
         result = [model.epochs, model.layer.weight.item(), callback.best_model_path.rpartition("/")[2]]
         client.put(bucket, f"results/{run}/{rank}", json.dumps(result).encode())
 
@@ -118,6 +121,7 @@ def test_killed_job_resumes_from_last_and_retains_the_best(
         return ranks[0].exitcode
 
     # The job dies after it has replaced one of the best checkpoints, in the upload of last.ckpt.
+    # The epoch before is not among the best.
     assert job("control", "killed") == -signal.SIGKILL
     assert len(uploads(s3, bucket)) == 1
     assert job("killed") == 0
@@ -129,15 +133,16 @@ def test_killed_job_resumes_from_last_and_retains_the_best(
         assert (control[0], resumed[0]) == ([0, 1, 2, 3, 4, 5], [3, 4, 5])
         assert resumed[1:] == control[1:]
     names = ["epoch=1-step=4.ckpt", "epoch=3-step=8.ckpt", "last.ckpt"]
-    assert list(client.keys(bucket, "killed/")) == ["killed/" + name for name in names]
+    for run in ("control/", "killed/"):
+        assert list(client.keys(bucket, run)) == [run + name for name in names]
 
 
 @pytest.mark.parametrize("name", ["lightning.pytorch", "pytorch_lightning"])
 def test_both_packages_resume_and_load(name, client, bucket, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     package, directory = importlib.import_module(name), f"sandstore://{bucket}/run/"
-    fit(package, client, directory, epochs=1)
-    model, callback = fit(package, client, directory, epochs=2)
+    fit(package, client, directory, epochs=1, save_last=True)
+    model, callback = fit(package, client, directory, epochs=2, save_last=True)
     assert model.epochs == [1]
     loaded = model_class(package).load_from_checkpoint(callback.best_model_path)
     assert torch.equal(loaded.layer.weight, model.layer.weight)
@@ -161,6 +166,17 @@ def test_version_counter_sees_existing_checkpoints_and_links_are_rejected(client
     assert list(client.keys(bucket)) == ["model-v1.ckpt", "model.ckpt"]
     with pytest.raises(ValueError, match="link"):
         train(save_last="link")
+
+
+@pytest.mark.parametrize(("target", "kept"), [("a", []), ("b", ["a/1.ckpt"]), ("a/b", ["a/1.ckpt"])])
+def test_resumed_job_deletes_only_in_its_own_directory(client, bucket, target, kept):
+    package = importlib.import_module("lightning.pytorch")
+    for steps, directory, origin in [(1, "a", None), (2, target, f"sandstore://{bucket}/a/1.ckpt")]:
+        callback = package.callbacks.ModelCheckpoint(f"sandstore://{bucket}/{directory}", str(steps))
+        plugins = [CheckpointIO(client)]
+        trainer = package.Trainer(max_steps=steps, plugins=plugins, callbacks=callback, logger=False)
+        trainer.fit(model_class(package)(), ckpt_path=origin)
+    assert list(client.keys(bucket)) == [*kept, f"{target}/2.ckpt"]
 
 
 def test_misspelled_bucket_is_not_taken_for_a_new_run(client):
