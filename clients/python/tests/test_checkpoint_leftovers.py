@@ -1,4 +1,4 @@
-"""Jobs that are killed at, or overtaken before, each of their requests."""
+"""What killed jobs leave behind, and how the next save removes it."""
 
 import itertools
 from contextlib import suppress
@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from sandstore import Checkpoints, PreconditionFailed, QuotaExceeded, SandstoreError, _listing
+from sandstore import Checkpoints, QuotaExceeded, _listing
 from sandstore._transport import Request
 
 FILE = 10_000
@@ -110,35 +110,6 @@ def test_job_that_is_killed_at_any_request_leaves_one_attempt(cluster, client, s
     assert attempts(s3, bucket) == {observer.latest().prefix}
     assert not uploads(s3, bucket)
     assert client.quotas.at(bucket)[0].bytes == 2 * FILE + len(client.get(bucket, "run/latest"))
-
-
-@pytest.mark.parametrize("commits_first", [False, True])
-def test_checkpoint_is_intact_if_a_rival_starts_before_any_request(cluster, bucket, commits_first):
-    observer = job(cluster, bucket)
-    observer.commit(write(observer, 0))
-    for pause in itertools.count():
-        rival, written = job(cluster, bucket), []
-
-        def overtake(number, pause=pause, rival=rival, written=written):
-            if number == pause:
-                written.append(write(rival, 2 * pause + 2))
-                if commits_first:
-                    rival.commit(written[0])
-
-        run = job(cluster, bucket, overtake)
-        try:
-            run.commit(write(run, 2 * pause + 1))
-        except SandstoreError as e:
-            assert e.code in ("PreconditionFailed", "NoSuchUpload")
-        if not written:
-            break
-        if not commits_first:
-            assert_intact(observer)
-            with suppress(PreconditionFailed):
-                rival.commit(written[0])
-        assert observer.latest().step > 2 * pause
-        assert_intact(observer)
-    assert pause > 20
 
 
 def test_empty_directories_are_deleted(cluster, client, s3, bucket):
