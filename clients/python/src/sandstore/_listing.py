@@ -6,9 +6,9 @@ from typing import NamedTuple
 from urllib.parse import unquote_plus
 from xml.etree import ElementTree
 
-from ._client import Client, _bucket_path, _object_path
+from ._client import Client
 from ._errors import SandstoreError
-from ._transport import Request
+from ._transport import Request, bucket_path, object_path
 
 
 class Child(NamedTuple):
@@ -46,7 +46,7 @@ def abort_upload(client: Client, bucket: str, upload: Upload) -> None:
     """Frees the parts of an upload, unless it has ended. Its writer can no longer complete it."""
     try:
         client._transport.call(
-            Request("DELETE", _object_path(bucket, upload.key), query={"uploadId": upload.id})
+            Request("DELETE", object_path(bucket, upload.key), query={"uploadId": upload.id})
         )
     except SandstoreError as e:
         if e.code != "NoSuchUpload":
@@ -68,7 +68,7 @@ def _pages(
 ) -> Iterator[ElementTree.Element]:
     query = {**query, "encoding-type": "url"}
     while True:
-        body, _ = client._transport.call(Request("GET", _bucket_path(bucket), query=query))
+        body, _ = client._transport.call(Request("GET", bucket_path(bucket), query=query))
         page = ElementTree.fromstring(body)
         yield page
         if _text(page, "IsTruncated") != "true":
