@@ -78,8 +78,8 @@ def test_checkpoints_stay_intact_and_leftovers_bounded(cluster, s3, bucket, tmp_
     monkeypatch.setenv("OMP_NUM_THREADS", "1")
     monkeypatch.setenv("PYTHONPATH", cluster.variables()["PYTHONPATH"])
     run = Checkpoints(cluster.client(cluster.variables()["SANDSTORE_ENDPOINTS"]), bucket, "run", keep=KEEP)
-    # There is room for the retained checkpoints and one attempt.
-    run.client.quotas.set(bucket, max_bytes=(KEEP + 1) * (PART + RANKS * ELEMENTS * 8 + 100_000))
+    # There is room for the retained checkpoints and one attempt, whose uploads count twice as they complete.
+    run.client.quotas.set(bucket, max_bytes=(KEEP + 2) * (PART + RANKS * ELEMENTS * 8 + 100_000))
     saved, loads = processes.RawValue("q"), processes.RawValue("q")
     reader = start(read, run, saved, loads)
     jobs = iter(range(10_000))
