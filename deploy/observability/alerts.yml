@@ -25,9 +25,13 @@ groups:
           action: "make k8s-logs-crash POD={{ $labels.instance }}; make k8s-rollback if this began with an update."
 
       # The health conditions of 'sandstore status', with their labels code, severity and node.
+      # The labels instance and member repeat the node, for routes and silences that match them.
       # Only the primary's view counts: a partitioned or removed node reports a stale one.
       - record: sandstore:health_condition
-        expr: max by (code, severity, node) (sandstore_health_condition > 0 and on (instance) sandstore_log_primary == 1)
+        expr: |
+          label_replace(
+            max by (job, code, severity, node) (sandstore_health_condition > 0 and on (instance) sandstore_log_primary == 1),
+            "instance", "$1", "node", "(.+)")
       - alert: SandstoreDataLost
         expr: sandstore:health_condition{code="data_lost"}
         for: 1m
@@ -73,6 +77,7 @@ groups:
       - alert: SandstoreMemberOut
         expr: sandstore:health_condition{code="member_out"}
         for: 1m
+        labels: {member: "{{ $labels.node }}"}
         annotations:
           summary: "{{ $labels.node }} was unresponsive and is marked out."
           action: "Its blocks are being replicated elsewhere. Start it, or use sandstore node replace or sandstore node remove."
@@ -85,6 +90,7 @@ groups:
       - alert: SandstoreMemberLags
         expr: sandstore:health_condition{code="member_lags"}
         for: 1m
+        labels: {member: "{{ $labels.node }}"}
         annotations:
           summary: "{{ $labels.node }} is over 5,000 entries behind the primary."
           action: "Its disk or network is too slow, or it is catching up after a restart or disk loss."

@@ -58,7 +58,7 @@ tests:
       - eval_time: 2m
         alertname: SandstoreMemberOut
         exp_alerts:
-          - exp_labels: {severity: warning, code: member_out, node: sandstore-3}
+          - exp_labels: {severity: warning, code: member_out, node: sandstore-3, instance: sandstore-3, member: sandstore-3}
             exp_annotations:
               summary: "sandstore-3 was unresponsive and is marked out."
               action: "Its blocks are being replicated elsewhere. Start it, or use sandstore node replace or sandstore node remove."
@@ -118,7 +118,7 @@ tests:
       - eval_time: 10s
         alertname: SandstoreCorruption
         exp_alerts:
-          - exp_labels: {severity: warning, code: corruption_found, node: sandstore-1}
+          - exp_labels: {severity: warning, code: corruption_found, node: sandstore-1, instance: sandstore-1}
             exp_annotations:
               summary: "sandstore-1 found corrupt blocks on its disk."
               action: "They are repaired from other replicas. Replace the disk if this recurs."
@@ -133,7 +133,7 @@ tests:
       - eval_time: 2m
         alertname: SandstoreNodeUnresponsive
         exp_alerts:
-          - exp_labels: {severity: warning, code: node_down, node: sandstore-2}
+          - exp_labels: {severity: warning, code: node_down, node: sandstore-2, instance: sandstore-2}
             exp_annotations:
               summary: "sandstore-2 does not respond to the primary."
               action: "Check its network, and run sandstore status."
