@@ -2,7 +2,6 @@ package io.sandstore.cli.internal.output;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -70,8 +69,6 @@ class UnifiedDiffTest {
   @ParameterizedTest
   @ValueSource(strings = {"git apply", "patch -p1 -s -f -i"})
   void toolsApplyPatchesOfRandomTexts(String tool, @TempDir Path directory) throws Exception {
-    String program = tool.substring(0, tool.indexOf(' '));
-    assumeTrue(Files.isExecutable(Path.of("/usr/bin", program)), program + " is not installed");
     Random random = new Random(1);
     StringBuilder patch = new StringBuilder();
     Map<Path, String> expected = new HashMap<>();
