@@ -20,7 +20,7 @@ final class DamagedFiles {
         Severity.DEGRADED,
         "at-risk",
         "are readable, but in a block that is corrupt elsewhere and cannot be repaired",
-        "write the file anew: 'sandstore get' it, and 'sandstore put' it back");
+        "rewrite the file: 'sandstore get' it, and 'sandstore put' it back");
 
     private final Severity severity;
     private final String code;
