@@ -262,13 +262,13 @@ final class RaftSimulation {
   int reads;
 
   RaftSimulation(long seed, int members) {
-    this(seed, members, 0.1);
+    this(seed, members, 0);
   }
 
   /**
-   * @param clockSpreadMax by which share of real time the rates of clocks may differ
+   * @param clockSpreadMin the least width of the range of clock rates, as a share of real time
    */
-  RaftSimulation(long seed, int members, double clockSpreadMax) {
+  RaftSimulation(long seed, int members, double clockSpreadMin) {
     this.seed = seed;
     this.random = new Random(seed);
     this.crashRate = random.nextInt(3) == 0 ? 0 : random.nextDouble() * 0.05;
@@ -276,7 +276,8 @@ final class RaftSimulation {
     // Each seed has its own weather: what never happens in one may be common in another.
     this.mischiefNanos = (20L + random.nextInt(1000)) * MILLI;
     this.maxDelayNanos = (1L + random.nextInt(100)) * MILLI;
-    this.clockSpread = random.nextInt(3) == 0 ? random.nextDouble() * clockSpreadMax : 0;
+    this.clockSpread =
+        Math.max(clockSpreadMin, random.nextInt(3) == 0 ? random.nextDouble() * 0.1 : 0);
     this.lateness = random.nextInt(3) == 0 ? 0.002 : 0;
     this.settingsDiffer = random.nextInt(3) == 0;
     List<Member> list = new ArrayList<>();
@@ -310,11 +311,15 @@ final class RaftSimulation {
     events.add(new Event(when, order++, action));
   }
 
-  /** Runs a number of events; then heals everything and requires progress. */
-  void run(int steps) {
+  void runWithFaults(int steps) {
     for (int i = 0; i < steps && !events.isEmpty(); i++) {
       step();
     }
+  }
+
+  /** Runs a number of events; then heals everything and requires progress. */
+  void run(int steps) {
+    runWithFaults(steps);
     healed = true;
     cut.clear();
     for (Node node : List.copyOf(nodes.values())) {

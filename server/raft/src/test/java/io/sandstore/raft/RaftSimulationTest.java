@@ -1,12 +1,13 @@
 package io.sandstore.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -46,13 +47,15 @@ class RaftSimulationTest {
   @Tag("long")
   @Tag("seeds")
   void clocksThatRunFarApartBreakTheLease() {
-    assertThatThrownBy(
-            () -> {
-              for (long seed = 1; seed <= 5000; seed++) {
-                new RaftSimulation(seed, 3, 1.0).run(1500);
-              }
-            })
-        .hasMessageContaining("LeaseExclusion");
+    // Such clocks break other invariants too, which end their seeds.
+    assertThat(
+            LongStream.rangeClosed(1, 500)
+                .mapToObj(
+                    seed ->
+                        catchThrowable(
+                            () -> new RaftSimulation(seed, 3, 1.8).runWithFaults(10_000)))
+                .anyMatch(failure -> String.valueOf(failure).contains("LeaseExclusion")))
+        .isTrue();
   }
 
   private static Seen run(int first) {
