@@ -79,6 +79,12 @@ final class Invariants {
   /** How many holders a block had at most. */
   private final Map<Long, Integer> copiesMade = new HashMap<>();
 
+  /**
+   * The learners at each block's creation that have not stored it yet. They are holders of a block
+   * that travels in the log, but no part of the majority that commits it.
+   */
+  private final Map<Long, Set<Long>> learnersWithout = new HashMap<>();
+
   /** How far each running member had got when it was last looked at. */
   private Map<Replica, Long> seen = Map.of();
 
@@ -173,6 +179,13 @@ final class Invariants {
             });
   }
 
+  private static Set<Long> learners(Namespace namespace) {
+    return namespace.configuration().getMembersList().stream()
+        .filter(member -> member.getLearner() && !member.getStorage())
+        .map(member -> member.getId())
+        .collect(Collectors.toCollection(HashSet::new));
+  }
+
   private void blocksPresent(List<Replica> replicas) {
     // Those that are down may have a block. Those that are behind may have removed one before they
     // restarted, which they still refer to while they apply the log again.
@@ -182,7 +195,13 @@ final class Invariants {
     }
     Namespace namespace = abreast.getFirst().namespace();
     for (long block : namespace.blocksAfter(0, Integer.MAX_VALUE)) {
-      Set<Long> holders = abreast.getFirst().holders(block);
+      Set<Long> holders = new HashSet<>(abreast.getFirst().holders(block));
+      Set<Long> learners = learnersWithout.computeIfAbsent(block, _ -> learners(namespace));
+      replicas.stream()
+          .filter(replica -> learners.contains(replica.inspection.memberId()))
+          .filter(replica -> replica.inspection.blocks().has(block))
+          .forEach(replica -> learners.remove(replica.inspection.memberId()));
+      holders.removeAll(learners);
       List<String> lacking =
           abreast.stream()
               .filter(replica -> holders.contains(replica.inspection.memberId()))
