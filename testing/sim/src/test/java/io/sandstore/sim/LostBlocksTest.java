@@ -43,6 +43,7 @@ class LostBlocksTest {
   private void start(String profile, Build build) {
     new Random(1).nextBytes(content);
     cluster = new SimCluster(1, SimCluster.NAMES, _ -> profile);
+    cluster.adapt = SimSortedStore::in;
     cluster.build = build;
     cluster.settings = _ -> new MemberSettings("", "", 0, Duration.ofMinutes(10));
     cluster.awaitWhole();
@@ -124,7 +125,7 @@ class LostBlocksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "flash"})
+  @ValueSource(strings = {"raft", "flash", "large"})
   void newDiskBecomesReadyAndTheBlockHealsWhenAReplicaReturns(String profile) {
     start(profile, Build.THIS);
     cluster.inClient(
@@ -134,8 +135,12 @@ class LostBlocksTest {
           assertThat(codes()).contains(Code.CORRUPTION_FOUND).doesNotContain(Code.REPLICAS_MISSING);
           cluster.sleep(Duration.ofSeconds(90)); // two scans of the garbage collector
           assertLost();
+          SimCluster.NAMES.forEach(name -> cluster.restart(name, true));
+          await("readiness", 30, () -> areReady(3));
+          assertLost();
 
           flip("n-1");
+          cluster.restart("n-1", false); // A segment store indexes only what was intact at its start.
           awaitHealed();
         });
     cluster.awaitWhole();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.Diagnostics;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
@@ -259,6 +260,21 @@ class ProfileChangeTest {
       cluster.inClient(() -> assertThat(cluster.client.readAll("/after")).isEqualTo(content(2)));
     }
     assertThat(crashedIn).contains("identity", "metadata", "raft", "blocks");
+  }
+
+  @Test
+  void fsckFindsThatNodesOfBothEnginesAgree() {
+    cluster.inClient(
+        () -> {
+          fill();
+          prepare();
+          convert("n-2");
+          write("/d/2", 2);
+          cluster.sleep(Duration.ofSeconds(5));
+          Diagnostics.Options all = new Diagnostics.Options("/", true, true, FILES);
+          assertThat(new Diagnostics(cluster.client).check(all, (_, _, _) -> {}).findings())
+              .isEmpty();
+        });
   }
 
   @Test

@@ -3,7 +3,10 @@ package io.sandstore.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.CheckReport;
+import io.sandstore.client.CheckReport.Finding;
 import io.sandstore.client.ClusterMembers;
+import io.sandstore.client.Diagnostics;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.config.MemberSettings;
@@ -59,6 +62,12 @@ class ReplicasTest {
     }
   }
 
+  private List<Finding> fsck() throws IOException {
+    return new Diagnostics(cluster.client)
+        .check(new Diagnostics.Options("/", true, true, FILES), (_, _, _) -> {})
+        .findings();
+  }
+
   private ClusterMembers admin() {
     return cluster.client.members();
   }
@@ -106,6 +115,7 @@ class ReplicasTest {
               .allMatch(row -> Long.bitCount(row.where()) == replicas);
           awaitCopies(replicas);
           assertThat(admin().list()).allMatch(member -> member.getBlocks() > 0);
+          assertThat(fsck()).isEmpty();
           verifyFiles(FILES);
           cluster.disks.values().forEach(disk -> disk.capacityBytes = 600 << 20);
           cluster.disks.get("n-2").capacityBytes = 200 << 20;
@@ -166,6 +176,40 @@ class ReplicasTest {
           cluster.kill("n-1");
           assertThatThrownBy(() -> admin().replace("n-1", "n-3"))
               .hasMessageContaining("last copies");
+        });
+  }
+
+  @Test
+  void anEmptyDiskGivesUpItsOnlyReplicasAndFsckNamesTheFiles() {
+    start("raft-r1");
+    cluster.inClient(
+        () -> {
+          writeFiles(0, FILES);
+          awaitCopies(1);
+          long held = member("n-1").getBlocks();
+          cluster.kill("n-1");
+          cluster.disks.get("n-1").wipe();
+          cluster.restart("n-1", false);
+          await(
+              "ready", () -> cluster.inspections().stream().filter(Inspection::ready).count() == 3);
+
+          List<Finding> findings = fsck();
+          assertThat(findings)
+              .isNotEmpty()
+              .hasSizeLessThanOrEqualTo((int) held)
+              .allMatch(found -> found.code().equals(CheckReport.LOST_DATA));
+          for (Finding found : findings) {
+            assertThatThrownBy(() -> cluster.client.readAll(found.path()))
+                .hasMessageContaining("replica");
+            cluster.client.unlink(found.path());
+          }
+          for (int i = 0; i < FILES; i++) {
+            String path = "/" + i;
+            if (findings.stream().noneMatch(found -> found.path().equals(path))) {
+              assertThat(Arrays.mismatch(cluster.client.readAll(path), content(i))).isEqualTo(-1);
+            }
+          }
+          await("a clean check", () -> fsck().isEmpty());
         });
   }
 
