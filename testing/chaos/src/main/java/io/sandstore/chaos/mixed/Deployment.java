@@ -57,12 +57,17 @@ final class Deployment implements AutoCloseable {
           "SANDSTORE_BLOCK_SEGMENT_MB",
           "8",
           "SANDSTORE_COLLECT_S",
-          "10");
+          "10",
+          // The minimum, so that a seed of three minutes packs its small blocks.
+          "SANDSTORE_BLOCK_GRACE_S",
+          "120");
 
   final Path directory;
   final Journal journal;
-  final LocalCluster cluster;
   final boolean durable;
+
+  /** Starts nodes with the current profile. */
+  volatile LocalCluster cluster;
 
   /** The names of the current members. */
   final List<String> nodes = new CopyOnWriteArrayList<>();
@@ -71,6 +76,8 @@ final class Deployment implements AutoCloseable {
   final List<String> serverOptions = new ArrayList<>();
 
   private final Path checkout;
+  private final Map<String, String> featureEnvironment = new TreeMap<>();
+  private volatile String profile;
   private final List<Process> processes = new ArrayList<>();
   private final List<Path> mountPoints = new ArrayList<>();
   private final Map<Actor, SandstoreClient> libraries = new ConcurrentHashMap<>();
@@ -80,15 +87,30 @@ final class Deployment implements AutoCloseable {
     this.directory = directory;
     this.journal = journal;
     durable = Profile.named(plan.profile()).survivesRestart();
-    Map<String, String> environment = new TreeMap<>(Profile.environment(plan.profile(), SETTINGS));
     for (Feature feature : plan.features()) {
-      environment.putAll(feature.nodeEnvironment(directory));
       serverOptions.addAll(feature.serverOptions(directory));
+      featureEnvironment.putAll(feature.nodeEnvironment(directory));
     }
-    cluster =
-        new LocalCluster(directory, 9070, environment)
-            .withOptions(NO_C2)
-            .withEtcd(Profile.named(plan.profile()).needsViews());
+    profile = plan.profile();
+    cluster = clusterWith(profile);
+  }
+
+  private LocalCluster clusterWith(String name) {
+    Map<String, String> environment = new TreeMap<>(Profile.environment(name, SETTINGS));
+    environment.putAll(featureEnvironment);
+    return new LocalCluster(directory, 9070, environment)
+        .withOptions(NO_C2)
+        .withEtcd(Profile.named(name).needsViews());
+  }
+
+  String profile() {
+    return profile;
+  }
+
+  /** Applies to each node from its next start. */
+  void useProfile(String name) {
+    profile = name;
+    cluster = clusterWith(name);
   }
 
   /** Starts three nodes, and creates the users and the tree. */

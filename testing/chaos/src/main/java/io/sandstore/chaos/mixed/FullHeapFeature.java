@@ -17,7 +17,7 @@ final class FullHeapFeature implements Shortage {
 
   @Override
   public boolean supports(String profile) {
-    return !profile.equals("large");
+    return !profile.startsWith("large");
   }
 
   @Override

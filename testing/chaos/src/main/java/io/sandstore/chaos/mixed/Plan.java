@@ -10,7 +10,7 @@ record Plan(long seed, String profile, List<Feature> features) {
 
   /** Consecutive seeds rotate through these. Only {@code large} has its metadata in RocksDB. */
   private static final List<String> PROFILES =
-      List.of("chain", "raft", "large", "flash", "read", "large", "raft", "training");
+      List.of("chain", "raft", "large", "flash", "read", "large", "raft-r2", "training");
 
   static List<Feature> allFeatures() {
     return List.of(
@@ -31,6 +31,7 @@ record Plan(long seed, String profile, List<Feature> features) {
         new RacesFeature(),
         new LocksFeature(),
         new ScalingFeature(),
+        new ProfileChangeFeature(),
         new FullDiskFeature(),
         new FullHeapFeature(),
         new KillsFeature(),

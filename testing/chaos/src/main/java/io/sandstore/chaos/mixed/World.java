@@ -111,6 +111,7 @@ final class World {
                 feature ->
                     due.getOrDefault(feature, 0L) <= step
                         && !running.contains(feature)
+                        && feature.supports(deployment.profile())
                         && feature.isReady(this))
             .toList();
     if (!ready.isEmpty() && running.size() < NESTING_MAX && hasTime()) {
