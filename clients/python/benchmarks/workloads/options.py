@@ -12,6 +12,7 @@ MIB = 1 << 20
 
 _MODULES = {
     "training": ["sandstore", "torch"],
+    "epochs": ["sandstore", "torch"],
     "checkpoint": ["sandstore", "torch", "numpy"],
     "model-load": ["torch", "numpy", "safetensors", "gguf"],
     "kvcache": [],
@@ -33,6 +34,8 @@ class Options(argparse.Namespace):
     step_ms: float
     peer: str | None
     peer_samples: int | None
+    peer_mount: Path | None
+    cached: str | None
     checkpoint_mib: int
     ranks: int
     model_mib: int
@@ -54,11 +57,13 @@ def parse(arguments: list[str]) -> Options:
     options = parser.parse_args(arguments, Options())
     for name, value in vars(options).items():
         if type(value) in (int, float) and not 0 < value < math.inf:
-            allows_zero = name in ("seed", "warm_up")
+            allows_zero = name in ("seed", "warm_up") or (name, options.workload) == ("workers", "epochs")
             if value != 0 or not allows_zero:
                 allowed = "at least 0" if allows_zero else "positive"
                 parser.error(f"--{name.replace('_', '-')} must be {allowed}, not {value}")
     modules = _MODULES[options.workload] + (["s3fs"] if options.peer else [])
+    if options.workload == "epochs" and (options.peer or options.peer_mount):
+        modules.append("webdataset")
     if missing := [name for name in modules if not importlib.util.find_spec(name)]:
         parser.error(f"{options.workload} needs {', '.join(missing)}, which {sys.executable} cannot import")
     if options.workload in ("model-load", "kvcache") and not options.mount and not options.check:
@@ -92,6 +97,12 @@ def _parser() -> argparse.ArgumentParser:
     add("--step-ms", type=float, default=100, help="simulated accelerator time per step")
     add("--peer", metavar="URL", help="another S3 store that accepts the same key, to read with s3fs")
     add("--peer-samples", type=int, help="store only this many samples on the peer")
+
+    add = parser.add_argument_group(
+        "epochs, with --samples, --workers, --peer and --peer-samples"
+    ).add_argument
+    add("--cached", metavar="URL", help="a second gateway with the same key and a disk cache")
+    add("--peer-mount", type=Path, help="directory on another store's mount")
 
     add = parser.add_argument_group("checkpoint").add_argument
     add("--checkpoint-mib", type=int, default=1024, help="size of all ranks' state together")
