@@ -136,12 +136,31 @@ def test_folders_are_skipped_and_empty_ranges_are_read(client, bucket):
     assert client.get_batch(bucket, [empty, Item("d/0.tar", length=1), empty]) == [b"", b"0", b""]
 
 
-def test_unsorted_shard_gets_a_warning_and_repeated_keys_do_not(client, bucket, recwarn):
-    names = {"repeated": ["0.jpg", "0.txt", "1.jpg", "0.txt"], "unsorted": ["0.jpg", "1.jpg", "0.txt"]}
+def test_ambiguous_shard_gets_a_warning_and_repeated_keys_do_not(client, bucket, recwarn):
+    names = {"repeated": ["0.jpg", "0.txt", "1.jpg", "0.txt"], "unsorted": ["0.jpg", "1.jpg", "0.txt", "1.jpg"]}
     client.put_batch(bucket, {key: tar((name, b"") for name in each) for key, each in names.items()})
-    assert len(BatchDataset.from_shards(client, bucket, names)) == 6
+    assert len(BatchDataset.from_shards(client, bucket, names)) == 7
     (warning,) = recwarn
     assert "in 1 shards, such as 'unsorted', files with one key" in str(warning.message)
+
+
+def test_unsorted_shard_with_unique_names_gives_whole_samples_by_name(any_client, bucket, recwarn):
+    names = {"sorted": ["5.jpg", "5.txt"], "unsorted": ["1.txt", "0.jpg", "1.jpg", "0.txt"]}
+    any_client.put_batch(bucket, {key: tar((n, n.encode()) for n in each) for key, each in names.items()})
+    dataset = pickle.loads(pickle.dumps(BatchDataset.from_shards(any_client, bucket, names)))
+    expected = [{"jpg": b"%d.jpg" % i, "txt": b"%d.txt" % i} for i in (5, 0, 1)]
+    assert dataset.__getitems__(range(len(dataset))) == expected
+    assert not recwarn
+
+
+def test_samples_of_shards_can_be_changed_in_place(client, bucket):
+    dataset = numbered(client, bucket, samples=2)
+    other = BatchDataset(client, bucket, dataset.samples)
+    dataset.samples.reverse()
+    del dataset.samples[1]
+    dataset.samples.append(dataset.samples[0])
+    assert numbers(dataset.__getitems__(range(len(dataset)))) == [3, 1, 0, 3]
+    assert numbers(other.__getitems__(range(len(other)))) == [0, 1, 2, 3]
 
 
 def test_shards_are_opened_one_at_a_time_after_a_timeout(client, bucket, monkeypatch):

@@ -1,8 +1,9 @@
 """Datasets for PyTorch's DataLoader. They do not need to import PyTorch."""
 
+import copy
 import warnings
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, MutableSequence, Sequence
 from contextvars import ContextVar
 from functools import partial
 from itertools import accumulate
@@ -176,7 +177,7 @@ class BatchDataset(_Dataset):
         _require_order("samples", samples)
         self.client = client
         self.bucket = bucket
-        self.samples: Sequence[str | Item | dict[str, str | Item]] = _collect(samples)
+        self.samples: MutableSequence[str | Item | dict[str, str | Item]] = _collect(samples)
         self.transform = transform
 
     @classmethod
@@ -203,7 +204,7 @@ class BatchDataset(_Dataset):
         return len(self.samples)
 
     def _plan_stored(self, indices: list[int], requests: _Requests, defer: bool) -> Callable[[], list[_Pair]]:
-        if isinstance(self.samples, ShardSamples):
+        if isinstance(self.samples, ShardSamples) and self.samples.in_storage_order:
             ranges = list(self.samples.ranges(indices))
             results = requests.add(self.client, self.bucket, [pinned for _, pinned in ranges])
             return partial(_from_ranges, [positions for positions, _ in ranges], results, defer)
@@ -226,9 +227,9 @@ def _require_order(name: str, values: object) -> None:
         raise TypeError(f"{name} must be an ordered collection, such as client.keys(bucket, prefix)")
 
 
-def _collect(samples: Iterable[Any]) -> Sequence[Any]:
+def _collect(samples: Iterable[Any]) -> MutableSequence[Any]:
     if isinstance(samples, ShardSamples):
-        return samples
+        return copy.copy(samples) if samples.in_storage_order else list(samples)
     if isinstance(samples, Iterator):
         return [sample for sample in samples if not _is_folder(sample)]
     collected = list(samples)  # The caller may have a list of labels with the same positions.

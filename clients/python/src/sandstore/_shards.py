@@ -9,7 +9,7 @@ import re
 import struct
 import warnings
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, MutableSequence, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
@@ -40,16 +40,20 @@ _META = re.compile(r"__[^/]*__($|/)")
 _KEY_AND_EXTENSION = re.compile(r"((?:.*/|)[^.]+)[.]([^/]*)$")
 _RESERVED = frozenset(("__key__", "__url__", "__bad__", "__local_path__"))
 
-_WARNINGS = (
-    "links are skipped as in WebDataset: create shards with tar --dereference --hard-dereference",
-    "files with one key are not adjacent and form separate samples: create shards with tar --sort=name",
-)
+_LINKS = "links are skipped as in WebDataset: create shards with tar --dereference --hard-dereference"
+_SCATTERED = "files with one key are not adjacent and form separate samples: create shards with tar --sort=name"
 
 
 class _Shard(NamedTuple):
     key: str
     etag: str
     table: bytes  # The counts, each sample's first block, and the last one's end.
+
+    def has_links(self) -> bool:
+        return bool(_COUNTS.unpack_from(self.table)[0])
+
+    def looks_scattered(self) -> bool:
+        return bool(_COUNTS.unpack_from(self.table)[1])
 
     def samples(self) -> int:
         return len(self.table) // _NUMBER.size - 3
@@ -81,17 +85,52 @@ class _Grouper:
         return extension
 
 
-class ShardSamples(Sequence[Sample]):
-    """The descriptions of the samples of shards, in storage order. They are fetched on demand."""
+class ShardSamples(MutableSequence[Sample]):
+    """The descriptions of the samples of shards, in storage order.
+
+    They are fetched on demand, until a change in place loads them all into a list.
+    """
+
+    _loaded: list[Sample] | None = None
 
     def __init__(self, client: Client, bucket: str, keys: Iterable[str]) -> None:
         self._client = client
         self._bucket = bucket
         self._shards = _open_all(client, bucket, list(keys))
         self._starts = [0, *accumulate(shard.samples() for shard in self._shards)]
-        for count, warning in enumerate(_WARNINGS):
-            if affected := [shard.key for shard in self._shards if _COUNTS.unpack_from(shard.table)[count]]:
-                warnings.warn(f"in {len(affected)} shards, such as {affected[0]!r}, {warning}", stacklevel=3)
+        _warn([shard for shard in self._shards if shard.has_links()], _LINKS)
+        scattered = filter(_Shard.looks_scattered, self._shards)
+        joined = {shard: _join(_list(client, bucket, shard)) for shard in scattered}
+        _warn([shard for shard, samples in joined.items() if not samples], _SCATTERED)
+        if any(joined.values()):
+            self._loaded = [
+                sample for shard in self._shards for sample in joined.get(shard) or _list(client, bucket, shard)
+            ]
+
+    @property
+    def in_storage_order(self) -> bool:
+        """True if an index stands for a position in the shards, so that `ranges` applies."""
+        return self._loaded is None
+
+    def _load(self) -> list[Sample]:
+        if self._loaded is None:
+            self._loaded = list(self)
+        return self._loaded
+
+    def __setitem__(self, index: Any, value: Any) -> None:
+        self._load()[index] = value
+
+    def __delitem__(self, index: int | slice) -> None:
+        del self._load()[index]
+
+    def insert(self, index: int, value: Sample) -> None:
+        self._load().insert(index, value)
+
+    def sort(self, *, key: Callable[[Sample], Any], reverse: bool = False) -> None:
+        self._load().sort(key=key, reverse=reverse)
+
+    def copy(self) -> list[Sample]:
+        return list(self)
 
     # Each is replaced as a whole, so threads can share them.
     _recent: tuple[int, Sample] = (-2, {})
@@ -101,13 +140,15 @@ class ShardSamples(Sequence[Sample]):
         return {name: value for name, value in vars(self).items() if name not in ("_recent", "_listed")}
 
     def __len__(self) -> int:
-        return self._starts[-1]
+        return self._starts[-1] if self._loaded is None else len(self._loaded)
 
     @overload
     def __getitem__(self, index: int) -> Sample: ...
     @overload
     def __getitem__(self, index: slice) -> list[Sample]: ...
     def __getitem__(self, index: int | slice) -> Sample | list[Sample]:
+        if self._loaded is not None:
+            return self._loaded[index]
         if isinstance(index, slice):
             return [self._from_listing(each) for each in range(len(self))[index]]
         index = position(index, len(self))
@@ -127,8 +168,9 @@ class ShardSamples(Sequence[Sample]):
         return dict(sample)
 
     def __iter__(self) -> Iterator[Sample]:
-        for shard in self._shards:
-            yield from _list(self._client, self._bucket, shard)
+        if self._loaded is not None:
+            return iter(self._loaded)
+        return (sample for shard in self._shards for sample in _list(self._client, self._bucket, shard))
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, list | ShardSamples):
@@ -183,6 +225,24 @@ def position(index: int, length: int) -> int:
     if not -length <= index < length:
         raise IndexError(f"index {index} is out of range for {length} samples")
     return index % length
+
+
+def _warn(shards: list[_Shard], warning: str) -> None:
+    if shards:
+        warnings.warn(f"in {len(shards)} shards, such as {shards[0].key!r}, {warning}", stacklevel=4)
+
+
+def _join(parts: list[Sample]) -> list[Sample]:
+    """Returns the samples of an unsorted shard by name, or none if a repeated name makes that ambiguous."""
+    items = [(str(item.member), field, item) for part in parts for field, item in part.items() if isinstance(item, Item)]
+    samples: dict[tuple[str, str], Sample] = {}
+    for member, field, item in sorted(items, key=operator.itemgetter(0)):
+        directory, _, name = member.rpartition("/")
+        sample = samples.setdefault((directory, name.partition(".")[0]), {})
+        if field in sample:
+            return []
+        sample[field] = item
+    return list(samples.values())
 
 
 def _split(name: str) -> re.Match[str] | None:
@@ -295,7 +355,10 @@ def _scan(client: Client, bucket: str, key: str) -> tuple[_Shard, list[Sample]]:
             elif kind in _tar.LINK_TYPES and _split(name.decode("utf-8", "surrogateescape")):
                 links += 1
             start = tar.end
-        return _Shard(key, etag, struct.pack(f"<{len(starts) + 3}I", links, 0, *starts, end)), grouper.samples
+        joined = _join(grouper.samples)
+        scattered = len(starts) - len(joined) if joined else 0
+        table = struct.pack(f"<{len(starts) + 3}I", links, max(0, scattered), *starts, end)
+        return _Shard(key, etag, table), grouper.samples
 
     try:
         return client._transport.consume(Request("GET", object_path(bucket, key)), scan)

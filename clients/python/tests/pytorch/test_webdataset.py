@@ -41,6 +41,13 @@ def of_webdataset(shard):
     ]
 
 
+def is_unsorted(samples):
+    """The documented exception: a key occurs again, but no name does."""
+    keys = [key.removeprefix("./") for key, _ in samples]
+    names = [(key, field) for key, (_, data) in zip(keys, samples, strict=True) for field in data]
+    return len(set(keys)) < len(keys) and len(set(names)) == len(names)
+
+
 def of_sandstore(client, bucket, key):
     dataset = BatchDataset.from_shards(client, bucket, [key])
     fetched = dataset.fetch(range(len(dataset)))
@@ -64,6 +71,8 @@ def test_generated_shards_give_the_same_samples_or_both_fail(client, bucket, mon
             rejected += 1
             with pytest.raises(SandstoreError, match="repeated in its sample"):
                 of_sandstore(client, bucket, str(seed))
+            continue
+        if is_unsorted(expected):
             continue
         fetched = of_sandstore(client, bucket, str(seed))
         assert [list(data.items()) for _, data in fetched] == [list(d.items()) for _, d in expected], seed
