@@ -137,7 +137,10 @@ def test_folders_are_skipped_and_empty_ranges_are_read(client, bucket):
 
 
 def test_ambiguous_shard_gets_a_warning_and_repeated_keys_do_not(client, bucket, recwarn):
-    names = {"repeated": ["0.jpg", "0.txt", "1.jpg", "0.txt"], "unsorted": ["0.jpg", "1.jpg", "0.txt", "1.jpg"]}
+    names = {
+        "repeated": ["0.jpg", "0.txt", "1.jpg", "0.txt"],
+        "unsorted": ["0.jpg", "1.jpg", "0.txt", "1.jpg"],
+    }
     client.put_batch(bucket, {key: tar((name, b"") for name in each) for key, each in names.items()})
     assert len(BatchDataset.from_shards(client, bucket, names)) == 7
     (warning,) = recwarn

@@ -41,7 +41,9 @@ _KEY_AND_EXTENSION = re.compile(r"((?:.*/|)[^.]+)[.]([^/]*)$")
 _RESERVED = frozenset(("__key__", "__url__", "__bad__", "__local_path__"))
 
 _LINKS = "links are skipped as in WebDataset: create shards with tar --dereference --hard-dereference"
-_SCATTERED = "files with one key are not adjacent and form separate samples: create shards with tar --sort=name"
+_SCATTERED = (
+    "files with one key are not adjacent and form separate samples: create shards with tar --sort=name"
+)
 
 
 class _Shard(NamedTuple):
@@ -104,7 +106,9 @@ class ShardSamples(MutableSequence[Sample]):
         _warn([shard for shard, samples in joined.items() if not samples], _SCATTERED)
         if any(joined.values()):
             self._loaded = [
-                sample for shard in self._shards for sample in joined.get(shard) or _list(client, bucket, shard)
+                sample
+                for shard in self._shards
+                for sample in joined.get(shard) or _list(client, bucket, shard)
             ]
 
     @property
@@ -234,7 +238,12 @@ def _warn(shards: list[_Shard], warning: str) -> None:
 
 def _join(parts: list[Sample]) -> list[Sample]:
     """Returns the samples of an unsorted shard by name, or none if a repeated name makes that ambiguous."""
-    items = [(str(item.member), field, item) for part in parts for field, item in part.items() if isinstance(item, Item)]
+    items = [
+        (str(item.member), field, item)
+        for part in parts
+        for field, item in part.items()
+        if isinstance(item, Item)
+    ]
     samples: dict[tuple[str, str], Sample] = {}
     for member, field, item in sorted(items, key=operator.itemgetter(0)):
         directory, _, name = member.rpartition("/")
