@@ -23,7 +23,6 @@ PART = 5 << 20
 
 # A fork server imports PyTorch once, so that a job restarts in a moment.
 processes = multiprocessing.get_context("forkserver")
-processes.set_forkserver_preload(["sandstore.torch"])
 
 
 def write(run, rank, job, rendezvous, saved):

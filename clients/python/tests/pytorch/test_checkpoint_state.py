@@ -28,7 +28,6 @@ from sandstore.torch import async_save, load, save
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is disabled")
 
 processes = multiprocessing.get_context("forkserver")
-processes.set_forkserver_preload(["sandstore.torch"])
 
 
 @pytest.fixture
