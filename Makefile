@@ -48,10 +48,11 @@ help: ## list the targets
 demo: build ## start three nodes, copy files in and out, kill the primary, then clean up: PROFILE=raft
 	@bin/sandstore demo --profile '$(PROFILE)'
 
-up: build ## start a local cluster: NODES=5 grows or shrinks it; VOTERS=3 or 5; PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB; for the gateway: ATTACH=NAME=s3://BUCKET, ATTACH_TTL=3600, BUCKET_MODE=700
+up: build ## start a local cluster: NODES=5 grows or shrinks it; VOTERS=3 or 5; PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB; for the gateway: ATTACH=NAME=s3://BUCKET, ATTACH_TTL=3600, NO_SIGN_REQUEST=1, BUCKET_MODE=700
 	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(HTTPS),--https) $(if $(INSECURE),--insecure) $(if $(HEAP),--heap '$(HEAP)') \
 	  $(if $(NODES),--nodes '$(NODES)') $(if $(VOTERS),--voters '$(VOTERS)') \
-	  $(foreach bucket,$(ATTACH),--attach '$(bucket)') $(if $(ATTACH_TTL),--attach-ttl '$(ATTACH_TTL)') $(if $(BUCKET_MODE),--bucket-mode '$(BUCKET_MODE)')
+	  $(foreach bucket,$(ATTACH),--attach '$(bucket)') $(if $(ATTACH_TTL),--attach-ttl '$(ATTACH_TTL)') $(if $(BUCKET_MODE),--bucket-mode '$(BUCKET_MODE)') \
+	  $(if $(NO_SIGN_REQUEST),--no-sign-request)
 
 status: build ## show the status of the local cluster
 	@bin/sandstore status

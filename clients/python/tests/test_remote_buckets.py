@@ -21,10 +21,11 @@ OBJECTS = {
     "c": b"3",
     "s.tar": pack([("m", b"member")]),
 }
+NO_KEY = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}
 
 
-def command(cluster, endpoint, *arguments):
-    environment = cluster.environment | origins.variables(endpoint)
+def command(cluster, endpoint, *arguments, **variables):
+    environment = cluster.environment | origins.variables(endpoint) | variables
     return subprocess.run(
         [origins.SANDSTORE, *arguments], env=environment, text=True, capture_output=True, timeout=120
     )
@@ -38,11 +39,11 @@ def counts(result):
 
 
 @contextmanager
-def gateway(cluster, endpoint, *options):
+def gateway(cluster, endpoint, *options, **variables):
     address = f"127.0.0.1:{free_port()}"
     arguments = ["s3", "--keys", cluster.directory / "s3.keys", "--listen", address, *options]
     with origins.running(
-        [origins.SANDSTORE, *arguments], **cluster.environment | origins.variables(endpoint)
+        [origins.SANDSTORE, *arguments], **cluster.environment | origins.variables(endpoint) | variables
     ):
         client = cluster.client("http://" + address, timeout=120)
         client.storage_options()
@@ -174,6 +175,30 @@ def test_attached_bucket(cluster, client, bucket, endpoint, origin, tmp_path):
             command(cluster, endpoint, "prefetch", "--json", bucket, "--list", tmp_path / "keys")
         ) == (2, 1, 1)
         assert cache.get(bucket, "a/1") == b"5"
+
+
+def test_public_bucket_needs_no_key(cluster, client, bucket, endpoint, origin):
+    arguments = "import", "--json", f"s3://{bucket}/set", f"/{bucket}"
+    with gateway(cluster, endpoint, "--attach", f"{bucket}-cache=s3://{bucket}/set", **NO_KEY) as cache:
+        denied = command(cluster, endpoint, *arguments, **NO_KEY)
+        assert denied.returncode != 0
+        assert "HTTP 403 AccessDenied; the request was unsigned because no key is set" in denied.stderr
+        with pytest.raises(SandstoreError, match="no key is set"):
+            cache.get(f"{bucket}-cache", "c")
+
+        statement = {
+            "Effect": "Allow",
+            "Principal": {"AWS": ["*"]},
+            "Action": ["s3:GetObject", "s3:ListBucket"],
+            "Resource": [f"arn:aws:s3:::{bucket}", f"arn:aws:s3:::{bucket}/*"],
+        }
+        policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]}).encode()
+        origin._transport.call(Request("PUT", f"/{bucket}", query={"policy": ""}, body=policy))
+        assert list(cache.keys(f"{bucket}-cache")) == list(OBJECTS)
+        assert cache.get(f"{bucket}-cache", "c") == b"3"
+    result = command(cluster, endpoint, *arguments, "--no-sign-request", AWS_ACCESS_KEY_ID="unknown")
+    assert counts(result) == (5, 0, 0)
+    assert {key: client.get(bucket, key) for key in OBJECTS} == OBJECTS
 
 
 @pytest.fixture(scope="module")

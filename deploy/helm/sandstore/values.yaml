@@ -59,7 +59,7 @@ s3:
     endpoint: ""
     # Default: us-east-1.
     region: ""
-    # Required: a Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN.
+    # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Default: unsigned requests.
     secret: ""
     # A Secret with ca.crt, if a private CA issued the endpoint's certificate.
     caSecret: ""

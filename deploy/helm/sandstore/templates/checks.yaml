@@ -39,9 +39,6 @@
   {{- if not (or (kindIs "invalid" .bucketMode) (regexMatch "^0?7[0-7]{2}$" (toString .bucketMode))) }}
     {{- fail (printf "s3.bucketMode is '%v': expected an octal mode from 700 to 777, in quotes" .bucketMode) }}
   {{- end }}
-  {{- if and .attach (not $origin.secret) }}
-    {{- fail "s3.attach needs s3.origin.secret: a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }}
-  {{- end }}
   {{- if and (not .attach) (or (compact (values $origin)) (not (kindIs "invalid" .attachTtl))) }}
     {{- fail "s3.origin and s3.attachTtl have no effect: set s3.attach" }}
   {{- end }}

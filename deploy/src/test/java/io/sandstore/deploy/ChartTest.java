@@ -164,7 +164,6 @@ class ChartTest {
         "settings.LOG_LEVEL=DEBUG | LOG_LEVEL",
         "s3.bucketMode=700 | set s3.enabled=true",
         "s3.enabled=true s3.bucketMode=708 | from 700 to 777",
-        "s3.enabled=true s3.attach.data=s3://a | needs s3.origin.secret",
         "s3.enabled=true s3.origin.secret=key s3.attach.data=a | data",
         "s3.enabled=true s3.origin.secret=key s3.attach.Data=s3://a | Data",
         "s3.enabled=true s3.attachTtl=0 | set s3.attach",
@@ -388,5 +387,17 @@ class ChartTest {
             Map.of("name", "login", "key", "AWS_SESSION_TOKEN", "optional", true));
     assertThat(JsonPath.find(pod + ".volumes[*].secret.secretName", gateway))
         .contains("private-ca");
+  }
+
+  @Test
+  void gatewayGetsNoCredentialsForAPublicOrigin() throws Exception {
+    Map<String, Object> gateway =
+        objects("s3.enabled=true s3.attach.one=s3://a s3.origin.endpoint=https://127.0.0.1:9")
+            .stream()
+            .filter(object -> object.get("kind").equals("Deployment"))
+            .findFirst()
+            .orElseThrow();
+    assertThat(JsonPath.find(".spec.template.spec.containers[0].env[*].name", gateway))
+        .containsExactly("SANDSTORE_CERTS", "AWS_ENDPOINT_URL");
   }
 }

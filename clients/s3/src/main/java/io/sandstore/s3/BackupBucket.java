@@ -13,9 +13,11 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import software.amazon.awssdk.auth.credentials.AnonymousCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
-import software.amazon.awssdk.auth.credentials.AwsCredentials;
+import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 
 /** A backup repository in a bucket of any S3-compatible store. */
 public final class BackupBucket implements BackupPlace {
@@ -39,6 +41,24 @@ public final class BackupBucket implements BackupPlace {
 
     /** Of the variables that all tools of S3 read. */
     public static Access of(Map<String, String> environment) {
+      String key = environment.getOrDefault("AWS_ACCESS_KEY_ID", "");
+      String secret = environment.getOrDefault("AWS_SECRET_ACCESS_KEY", "");
+      if (key.isEmpty() || secret.isEmpty()) {
+        throw new IllegalArgumentException(
+            "s3:// needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment;"
+                + " for a store other than Amazon S3, also set AWS_ENDPOINT_URL");
+      }
+      Access store = withoutKey(environment);
+      return new Access(
+          store.endpoint,
+          store.region,
+          key,
+          secret,
+          environment.getOrDefault("AWS_SESSION_TOKEN", ""));
+    }
+
+    /** Returns the same store as {@link #of}, for unsigned requests. */
+    static Access withoutKey(Map<String, String> environment) {
       String region =
           environment.getOrDefault(
               "AWS_REGION", environment.getOrDefault("AWS_DEFAULT_REGION", "us-east-1"));
@@ -47,27 +67,21 @@ public final class BackupBucket implements BackupPlace {
               "AWS_ENDPOINT_URL_S3",
               environment.getOrDefault(
                   "AWS_ENDPOINT_URL", "https://s3." + region + ".amazonaws.com"));
-      String key = environment.getOrDefault("AWS_ACCESS_KEY_ID", "");
-      String secret = environment.getOrDefault("AWS_SECRET_ACCESS_KEY", "");
-      if (key.isEmpty() || secret.isEmpty()) {
-        throw new IllegalArgumentException(
-            "s3:// needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment;"
-                + " for a store other than Amazon S3, also set AWS_ENDPOINT_URL");
-      }
-      return new Access(
-          URI.create(endpoint.replaceAll("/+$", "")),
-          region,
-          key,
-          secret,
-          environment.getOrDefault("AWS_SESSION_TOKEN", ""));
+      return new Access(URI.create(endpoint.replaceAll("/+$", "")), region, "", "", "");
     }
 
     BucketClient connect(String bucket, Duration timeout, String caBundle) {
-      AwsCredentials credentials =
+      return new BucketClient(endpoint, region, credentials(), bucket, timeout, caBundle);
+    }
+
+    private AwsCredentialsProvider credentials() {
+      if (key.isEmpty()) {
+        return AnonymousCredentialsProvider.create();
+      }
+      return StaticCredentialsProvider.create(
           token.isEmpty()
               ? AwsBasicCredentials.create(key, secret)
-              : AwsSessionCredentials.create(key, secret, token);
-      return new BucketClient(endpoint, region, credentials, bucket, timeout, caBundle);
+              : AwsSessionCredentials.create(key, secret, token));
     }
 
     @Override

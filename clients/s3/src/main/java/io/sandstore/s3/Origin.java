@@ -1,10 +1,12 @@
 package io.sandstore.s3;
 
+import io.sandstore.s3.internal.auth.KeyRing;
 import io.sandstore.s3.internal.origin.BucketClient;
 import io.sandstore.s3.internal.origin.OriginBucket;
-import java.net.URL;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -16,19 +18,76 @@ public final class Origin {
   /** The longest silence of the origin in one attempt. */
   private static final Duration SILENCE_MAX = Duration.ofSeconds(10);
 
-  final OriginBucket remote;
+  private static final Pattern LOOPBACK = Pattern.compile("(?i)localhost|127(\\.\\d+){3}|\\[::1]");
+  private static final Pattern AMAZON = Pattern.compile("(?i).*\\.amazonaws\\.com(\\.cn)?\\.?");
 
-  private Origin(OriginBucket remote) {
+  /** The name of the key that a local cluster or a deployment generates for its gateway. */
+  private static final String GENERATED_KEY = "sandstore";
+
+  private static final String PRIVATE =
+      ": for a private bucket, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key of the"
+          + " origin";
+
+  final OriginBucket remote;
+  private final boolean withholdsKey;
+
+  private Origin(OriginBucket remote, boolean withholdsKey) {
     this.remote = remote;
+    this.withholdsKey = withholdsKey;
+  }
+
+  /** As {@link #of(Map, String, List)}, where the cluster's keys are unknown. */
+  public static Origin of(Map<String, String> environment, String url) {
+    return of(environment, url, List.of());
   }
 
   /**
-   * Sends no request.
+   * Returns an origin whose requests are signed with the key in the environment, or unsigned if
+   * there is none. Sends no request.
+   *
+   * <p>The same variables often hold a key for this cluster's gateway. So one of {@code ownKeys} is
+   * used only on loopback, and a key that Sand Store has named is never sent to Amazon.
    *
    * @param environment the endpoint and credentials, as for {@link BackupBucket#of}
    * @param url {@code s3://BUCKET} or {@code s3://BUCKET/PREFIX}, where a slash ends the prefix
+   * @throws IllegalArgumentException if only one of the key and its secret is set
    */
-  public static Origin of(Map<String, String> environment, String url) {
+  public static Origin of(Map<String, String> environment, String url, List<AccessKeys> ownKeys) {
+    if (environment.getOrDefault("AWS_ACCESS_KEY_ID", "").isEmpty()
+        && environment.getOrDefault("AWS_SECRET_ACCESS_KEY", "").isEmpty()) {
+      return unsigned(environment, url, "no key is set" + PRIVATE, false);
+    }
+    BackupBucket.Access access = BackupBucket.Access.of(environment);
+    if (isForAnotherHost(access, ownKeys)) {
+      return unsigned(environment, url, "the key that is set is Sand Store's own" + PRIVATE, true);
+    }
+    String remedy = "check AWS_ACCESS_KEY_ID, or use --no-sign-request for a public bucket";
+    return new Origin(connect(access, environment, url, remedy), false);
+  }
+
+  /** Returns a public origin, and ignores any key in the environment. Sends no request. */
+  public static Origin unsigned(Map<String, String> environment, String url) {
+    return unsigned(environment, url, "of --no-sign-request, which needs a public bucket", false);
+  }
+
+  private static Origin unsigned(
+      Map<String, String> environment, String url, String reason, boolean withholdsKey) {
+    BackupBucket.Access access = BackupBucket.Access.withoutKey(environment);
+    String remedy = "the request was unsigned because " + reason;
+    return new Origin(connect(access, environment, url, remedy), withholdsKey);
+  }
+
+  private static boolean isForAnotherHost(BackupBucket.Access access, List<AccessKeys> ownKeys) {
+    String host = Objects.requireNonNullElse(access.endpoint().getHost(), "");
+    boolean own = ownKeys.stream().anyMatch(keys -> keys.contains(access.key(), access.secret()));
+    boolean generated =
+        access.key().equals(GENERATED_KEY) || KeyRing.USER_KEY.matcher(access.key()).matches();
+    return (own && !LOOPBACK.matcher(host).matches())
+        || (generated && AMAZON.matcher(host).matches());
+  }
+
+  private static OriginBucket connect(
+      BackupBucket.Access access, Map<String, String> environment, String url, String remedy) {
     Matcher parts = URL.matcher(url);
     if (!parts.matches()) {
       throw new IllegalArgumentException(
@@ -37,9 +96,13 @@ public final class Origin {
     String bucket = parts.group(1);
     String prefix = parts.group(2).isEmpty() ? "" : parts.group(2) + "/";
     String caBundle = environment.getOrDefault("AWS_CA_BUNDLE", "");
-    BackupBucket.Access access = BackupBucket.Access.of(environment);
     BucketClient client = access.connect(bucket, SILENCE_MAX, caBundle);
-    return new Origin(new OriginBucket(client, bucket, prefix));
+    return new OriginBucket(client, bucket, prefix, remedy);
+  }
+
+  /** Returns whether requests are unsigned because the environment's key is Sand Store's own. */
+  public boolean withholdsKey() {
+    return withholdsKey;
   }
 
   /** Returns the URL with a trailing slash. */

@@ -16,7 +16,7 @@ public final class KeyRing {
   /** Of users' keys, before 16 hexadecimal digits. */
   public static final String PREFIX = "SAND";
 
-  private static final Pattern USER_KEY = Pattern.compile(PREFIX + "[0-9A-F]{16}");
+  public static final Pattern USER_KEY = Pattern.compile(PREFIX + "[0-9A-F]{16}");
 
   /** A secret and its user, which is empty for one of the gateway's own keys. */
   public record Key(String secret, String user) {

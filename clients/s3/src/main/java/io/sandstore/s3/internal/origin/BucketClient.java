@@ -19,8 +19,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.TrustManager;
-import software.amazon.awssdk.auth.credentials.AwsCredentials;
-import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
 import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
 import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
@@ -67,13 +66,14 @@ public final class BucketClient {
   private volatile Optional<String> namedRegion = Optional.empty();
 
   /**
+   * @param credentials anonymous ones leave the requests unsigned
    * @param timeout for one attempt, including the response body
    * @param caBundle PEM file of the CAs to trust for HTTPS; empty: those of the Java runtime
    */
   public BucketClient(
       URI endpoint,
       String region,
-      AwsCredentials credentials,
+      AwsCredentialsProvider credentials,
       String bucket,
       Duration timeout,
       String caBundle) {
@@ -103,7 +103,7 @@ public final class BucketClient {
             .disableS3ExpressSessionAuth(true)
             .authSchemeProvider(parameters -> List.of(signing()))
             .region(Region.of(configuredRegion))
-            .credentialsProvider(StaticCredentialsProvider.create(credentials))
+            .credentialsProvider(credentials)
             .defaultsMode(DefaultsMode.STANDARD) // AUTO would query instance metadata
             // Many S3-compatible stores reject chunked uploads and checksum trailers.
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)

@@ -30,8 +30,10 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  * Thread-safe.
  *
  * <p>Errors are NoSuchKey, OriginRejected, or OriginUnavailable if a later attempt may succeed.
+ *
+ * @param deniedRemedy is added to the error if the origin denies access
  */
-public record OriginBucket(BucketClient client, String bucket, String prefix) {
+public record OriginBucket(BucketClient client, String bucket, String prefix, String deniedRemedy) {
 
   /** Limits all attempts of a request, up to the start of its body. */
   private static final AwsRequestOverrideConfiguration DEADLINE =
@@ -157,8 +159,9 @@ public record OriginBucket(BucketClient client, String bucket, String prefix) {
         throw S3Error.NO_SUCH_KEY.with(url() + key + " does not exist");
       }
       boolean temporary = e.statusCode() >= 500 || e.statusCode() == 429;
+      String remedy = e.statusCode() == 401 || e.statusCode() == 403 ? "; " + deniedRemedy : "";
       throw (temporary ? S3Error.ORIGIN_UNAVAILABLE : S3Error.ORIGIN_REJECTED)
-          .with("cannot read " + url() + key + ": the origin returned " + client.status(e));
+          .with("cannot read " + url() + key + ": the origin returned " + client.status(e) + remedy);
     } catch (SdkException e) {
       throw unavailable(key, client.describe(e));
     }

@@ -1,12 +1,14 @@
 package io.sandstore.cli.internal.serve;
 
+import io.sandstore.cli.internal.connection.OriginOptions;
+import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.Attachment;
-import io.sandstore.s3.Origin;
 import io.sandstore.text.Units;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The gateway's bucket options, shared by {@code s3} and {@code cluster up}. */
@@ -36,7 +38,13 @@ public final class BucketOptions {
               + "(default: unchanged, at first 0)")
   Optional<String> attachTtl = Optional.empty();
 
-  List<Attachment> attachments() {
+  @Mixin final OriginOptions access = new OriginOptions();
+
+  /** Returns the attachments of a gateway with these keys. */
+  List<Attachment> attachments(List<AccessKeys> ownKeys) {
+    if (access.isUnsigned() && attach.isEmpty()) {
+      throw new IllegalArgumentException(OriginOptions.UNSIGNED + " needs --attach");
+    }
     if (attachTtl.isPresent() && attach.isEmpty()) {
       throw new IllegalArgumentException("--attach-ttl needs --attach");
     }
@@ -52,7 +60,7 @@ public final class BucketOptions {
         throw new IllegalArgumentException(
             "--attach is '" + text + "': expected NAME=s3://BUCKET/PREFIX");
       }
-      attachments.add(new Attachment(parts[0], Origin.of(System.getenv(), parts[1]), ttl));
+      attachments.add(new Attachment(parts[0], access.origin(parts[1], ownKeys), ttl));
     }
     return attachments;
   }
@@ -72,11 +80,14 @@ public final class BucketOptions {
    */
   public List<String> arguments() {
     var _ = mode();
-    var _ = attachments();
+    var _ = attachments(OriginOptions.knownKeys());
     List<String> arguments = new ArrayList<>();
     bucketMode.ifPresent(mode -> arguments.add("--bucket-mode=" + mode));
     attach.forEach(bucket -> arguments.add("--attach=" + bucket));
     attachTtl.ifPresent(ttl -> arguments.add("--attach-ttl=" + ttl));
+    if (access.isUnsigned()) {
+      arguments.add(OriginOptions.UNSIGNED);
+    }
     return arguments;
   }
 }

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.connection.Location;
+import io.sandstore.cli.internal.connection.OriginOptions;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
@@ -38,7 +39,7 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
   private static final int INLINE_BYTES = 64 << 10;
 
   /** Lines of access keys, where there is no file. */
-  public static final String VARIABLE = "SANDSTORE_S3_KEYS";
+  public static final String VARIABLE = OriginOptions.KEYS_VARIABLE;
 
   /** Starts the line that a gateway prints once it accepts requests. */
   public static final String READY = "S3 for ";
@@ -121,7 +122,6 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
     diskCache.check();
     Duration accepting = Duration.ofSeconds(Units.SECONDS.parse("--drain", drain, 0, 300));
     int mode = buckets.mode();
-    List<Attachment> attachments = buckets.attachments();
     Doors.checkTls(tlsCert, tlsKey);
     var certificate = tlsCert.map(path -> ServerCertificate.load(path, tlsKey, "--tls-cert"));
     String secret = command.isEmpty() ? "" : randomSecret();
@@ -130,6 +130,8 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
             ? keys.read()
             : AccessKeys.parse(List.of(TEMPORARY_KEY + " " + secret), "the temporary key");
     String address = listen.orElse(command.isEmpty() ? "127.0.0.1:9000" : "127.0.0.1:0");
+    List<Attachment> attachments =
+        buckets.attachments(command.isEmpty() ? List.of(known) : OriginOptions.knownKeys());
     Gateway.Options options =
         new Gateway.Options(
             Location.listen("--listen", address),

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.transfer;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.OriginOptions;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.cli.internal.output.Text;
@@ -13,6 +14,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -20,7 +22,7 @@ import picocli.CommandLine.Parameters;
 public abstract class ImportCommands extends BackupPlaces {
 
   private static final String ACCESS =
-      "AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY select the other store. Current copies are skipped, so the same command resumes or updates a copy.";
+      "AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY select the other store; a public bucket needs no key. Current copies are skipped, so the same command resumes or updates a copy.";
 
   @Option(
       names = "--prefix",
@@ -35,13 +37,15 @@ public abstract class ImportCommands extends BackupPlaces {
           "copy only the keys in this file, one per line and taken literally; at most 64 MiB")
   Optional<Path> list = Optional.empty();
 
+  @Mixin final OriginOptions access = new OriginOptions();
+
   void copy(SandstoreClient client, String url, String directory, String title)
       throws IOException, InterruptedException {
     checkParallel();
     if (list.isPresent() && !prefix.isEmpty()) {
       throw new IllegalArgumentException("give either --prefix or --list, not both");
     }
-    Origin origin = Origin.of(System.getenv(), url);
+    Origin origin = access.origin(url, OriginOptions.knownKeys());
     BucketImport.Report report;
     try (ProgressBar bar = bar(title)) {
       BucketImport run =

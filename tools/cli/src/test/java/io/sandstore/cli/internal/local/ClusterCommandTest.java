@@ -175,6 +175,8 @@ class ClusterCommandTest {
             "expected NAME=s3://",
             "--attach=data=/data",
             "invalid origin",
+            "--no-sign-request",
+            "needs --attach",
             "--attach-ttl=5",
             "needs --attach")
         .forEach(
