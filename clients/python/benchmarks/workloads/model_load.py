@@ -1,4 +1,4 @@
-"""Loads mapped model files that are not in the page cache, and reads the same files sequentially."""
+"""Loads model files that are not in the page cache, and reads the same files sequentially."""
 
 import gc
 import os
@@ -13,7 +13,15 @@ from .options import MIB, Options
 from .result import Result
 from .space import require_space
 
-_LOADERS = {"safetensors": model_files.load_safetensors, "gguf": model_files.load_gguf}
+_LOADERS = {
+    "safetensors": {
+        "mapped": model_files.load_safetensors,
+        "mapped on threads": model_files.load_on_threads,
+        "copied in parallel": model_files.load_with_parallel_copies,
+        "pread on threads": model_files.load_with_pread,
+    },
+    "gguf": {"mapped": model_files.load_gguf},
+}
 
 
 def run(options: Options) -> Result:
@@ -41,18 +49,20 @@ def _generate(mounted: Path, local: Path, file_format: str, size: int) -> None:
 
 
 def _measure(result: Result, mounted: Path, local: Path, file_format: str, rounds: int) -> None:
-    load = _LOADERS[file_format]
-    checksum, size = load(local), local.stat().st_size
-    _cold_rate(load, mounted, checksum)  # Warms up the JVMs.
+    loaders = _LOADERS[file_format]
+    checksum, size = loaders["mapped"](local), local.stat().st_size
+    _cold_rate(loaders["mapped"], mounted, checksum)  # Warms up the JVMs.
     _cold_rate(_read, mounted, size)
-    mapped: dict[Path, list[float]] = defaultdict(list)
-    sequential: dict[Path, list[float]] = defaultdict(list)
+    rates: dict[tuple[str, Path], list[float]] = defaultdict(list)
     for path in [mounted, local] * rounds:
-        mapped[path].append(_cold_rate(load, path, checksum))
-        sequential[path].append(_cold_rate(_read, path, size))
-    result.add_throughput(f"{file_format} mapped", "MB/s", mapped[mounted], mapped[local])
-    result.add_throughput(f"{file_format} sequential", "MB/s", sequential[mounted], sequential[local])
-    result.add_ratio(f"{file_format} mapped / sequential", mapped[mounted], sequential[mounted])
+        for name, load in loaders.items():
+            rates[name, path].append(_cold_rate(load, path, checksum))
+        rates["sequential", path].append(_cold_rate(_read, path, size))
+    for name in [*loaders, "sequential"]:
+        result.add_throughput(f"{file_format} {name}", "MB/s", rates[name, mounted], rates[name, local])
+    sequential = rates["sequential", mounted]
+    for name in loaders:
+        result.add_ratio(f"{file_format} {name} / sequential", rates[name, mounted], sequential)
 
 
 def _cold_rate(load: Callable[[Path], int], path: Path, expected: int) -> float:

@@ -45,7 +45,8 @@ import org.jspecify.annotations.Nullable;
  * version is deleted before it is fetched, the read returns the bytes copied so far, and the next
  * read continues from there. Timeouts apply to each block, not to the whole call.
  *
- * <p>Thread-safe: calls on one handle are serialized.
+ * <p>Thread-safe: calls on one handle are serialized, except that reads at an offset of a read-only
+ * handle can overlap.
  */
 public final class SandFile implements Closeable {
 
@@ -116,6 +117,9 @@ public final class SandFile implements Closeable {
     this.commands = new HandleCommands(metadata, locks, layouts, writer, inode);
     this.sharing = new BufferSharing(lock, metadata, locks, writer, view, handoverRecord);
     this.buffers = new HandleBuffers(lock, reader, writer);
+    if (!mode.writable()) {
+      reader.allowConcurrentReads(lock);
+    }
     WriteBackCache writeBack = metadata.writeBack();
     this.descriptor = writeBack == null ? null : writeBack.open(metadata, stat, mode.readable());
   }

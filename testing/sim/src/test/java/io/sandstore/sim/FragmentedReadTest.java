@@ -172,6 +172,31 @@ class FragmentedReadTest {
   }
 
   @Test
+  void eachStreamOfAHandleKeepsItsPartOfALongLayout() throws Exception {
+    run(
+        () -> {
+          long distance = 1L << 30;
+          for (int stream = 1; stream <= 4; stream++) {
+            file.write(ByteBuffer.wrap(content, 0, 20 * PAGE), stream * distance);
+          }
+          file.fsync();
+          InodeCache.enable(client, InodeCache.Listener.NONE);
+          sent.clear();
+          for (int pass = 0; pass < 20; pass++) {
+            for (int stream = 1; stream <= 4; stream++) {
+              for (int half = 0; half < 2; half++) {
+                ByteBuffer bytes = ByteBuffer.allocate(PAGE / 2);
+                int offset = pass * PAGE + half * PAGE / 2;
+                file.read(bytes, stream * distance + offset);
+                assertThat(bytes.flip()).isEqualTo(ByteBuffer.wrap(content, offset, PAGE / 2));
+              }
+            }
+          }
+          assertThat(layoutQueries()).isLessThanOrEqualTo(10);
+        });
+  }
+
+  @Test
   void unresponsiveReplicaDelaysReadsByLessThanASecond() throws Exception {
     run(
         () -> {

@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,9 +30,6 @@ public final class HandleReader {
   /** The client verifies the checksums of reads of at least this size; nodes verify the others. */
   public static final int CLIENT_VERIFIED_BYTES = 256 << 10;
 
-  /** With a small-read cache, read-ahead starts after this many sequential bytes. */
-  private static final long READ_AHEAD_AFTER_BYTES = 128 << 10;
-
   /** How often to retry a block that no reachable node has. */
   private static final Duration MISSING_BLOCK_RETRY = Duration.ofMillis(200);
 
@@ -42,12 +40,12 @@ public final class HandleReader {
   private final ClusterLevel level;
   private final LayoutSource layouts;
   private final ReadAhead readAhead;
+  private final ReadStreams streams = new ReadStreams();
 
-  /** The end of the last read. A read that starts here is sequential. */
-  private long nextOffset = -1;
+  /** The file's lock, if a read may release it while it waits for a replica. */
+  private @Nullable Lock releasable;
 
-  /** The number of bytes read sequentially up to {@link #nextOffset}. */
-  private long sequentialBytes;
+  private boolean closed;
 
   /** Whether the last read was a {@link FragmentedRead}, which needs no layout for read-ahead. */
   private boolean fragmented;
@@ -78,6 +76,14 @@ public final class HandleReader {
     this.level = level;
     this.layouts = layouts;
     this.readAhead = readAhead;
+  }
+
+  /**
+   * Lets other threads use the handle while a read waits for bytes that were not read ahead. Only
+   * for a handle that cannot write. A caller that holds the lock twice still excludes them.
+   */
+  public void allowConcurrentReads(Lock fileLock) {
+    releasable = fileLock;
   }
 
   /** Serves small reads from a shared cache. Call this before the first read. */
@@ -114,23 +120,32 @@ public final class HandleReader {
       contents = null;
       cached.close();
     }
-    sequentialBytes = offset == nextOffset ? sequentialBytes : 0;
-    boolean continues =
-        offset == nextOffset
-            && (smallReadCache == null || sequentialBytes >= READ_AHEAD_AFTER_BYTES);
-    boolean announced = readAhead.staysInRange(offset, into.remaining());
-    boolean sequential = announced || continues || into.remaining() >= ReadAhead.WINDOW_BYTES;
-    if (!sequential) {
-      readAhead.clear();
+    try {
+      return readExtents(into, offset);
+    } finally {
+      if (closed) { // By another thread, while this one waited without the lock.
+        readAhead.clear();
+      }
     }
+  }
+
+  private int readExtents(ByteBuffer into, long offset) throws IOException {
+    boolean consecutive = streams.isConsecutive(offset);
+    boolean announced = readAhead.staysInRange(offset, into.remaining());
+    long startAfter = smallReadCache == null ? 0 : ReadStreams.STREAM_BYTES_MIN;
+    ReadWindow window =
+        announced
+            ? readAhead.announcedWindow()
+            : streams.window(offset, into.remaining(), startAfter);
+    ReadWindow none = ReadWindow.none(window.interleaved());
     Deadline deadline = cluster.deadline();
     List<Extent> failedExtents = List.of();
     while (true) {
-      long window = sequential && !fragmented ? layoutAheadBytes : 0;
+      long ahead = window.prefetches() && !fragmented ? layoutAheadBytes : 0;
       Answer layout =
           announced
-              ? layouts.getShared(offset, into.remaining(), window)
-              : layouts.get(offset, into.remaining() + window, sequential);
+              ? layouts.getShared(offset, into.remaining(), ahead)
+              : layouts.get(offset, into.remaining() + ahead, window.prefetches());
       long size = layout.getAttributes().getSize();
       lastSize = size;
       layoutAheadBytes = ReadAhead.reach(layout.getExtentsList());
@@ -139,6 +154,9 @@ public final class HandleReader {
       }
       long covered = layout.getMore() ? LayoutSource.endOfExtents(layout) : size;
       int length = (int) Math.min(into.remaining(), covered - offset);
+      if (failedExtents.isEmpty()) {
+        streams.record(offset, length);
+      }
       int mark = into.position();
       try {
         // The kernel splits a few bytes off a large read whose buffer is not page-aligned. What
@@ -146,10 +164,8 @@ public final class HandleReader {
         boolean remainder = fragmented && length < ReadPieces.PIECE_BYTES;
         fragmented = failedExtents.isEmpty() && fillFragmented(into, offset, length, layout);
         if (!fragmented) {
-          fill(into, offset, length, layout, sequential && !remainder);
+          fill(into, offset, length, layout, remainder ? none : window, consecutive);
         }
-        nextOffset = offset + length;
-        sequentialBytes += length;
         return length;
       } catch (PosixException e) {
         // ENOENT usually means that the file changed and a block of this layout was deleted.
@@ -157,13 +173,12 @@ public final class HandleReader {
         layouts.invalidate();
         int copied = into.position() - mark;
         if (e.errno() == Errno.ENOENT && copied > 0) {
-          nextOffset = offset + copied;
           return copied; // The remaining bytes would come from a later version of the file.
         }
         if (e.errno() != Errno.ENOENT || deadline.passed()) {
           throw e;
         }
-        sequential = false; // Fetch the first block alone, before it too is overwritten.
+        window = none; // Fetch the first block alone, before it too is overwritten.
         if (layout.getExtentsList().equals(failedExtents)) {
           // The layout is unchanged: the block is lost or its replicas are down.
           Waits.sleep(clock, MISSING_BLOCK_RETRY);
@@ -219,7 +234,7 @@ public final class HandleReader {
   }
 
   /** Copies a range of the file into the buffer. Holes read as zeros. */
-  private void fill(ByteBuffer into, long offset, int length, Answer layout, boolean sequential)
+  private void fill(ByteBuffer into, long offset, int length, Answer layout, ReadWindow window, boolean consecutive)
       throws IOException {
     long end = offset + length;
     long at = offset;
@@ -233,12 +248,15 @@ public final class HandleReader {
       }
       putZeros(into, start - at);
       int from = extent.getBlockOffset() + (int) (start - extent.getOffset());
-      int count = (int) (stop - start);
-      if (sequential) {
-        List<Extent> following = extents.subList(i + 1, extents.size());
-        readAhead.read(into, extent, from, from + count, following);
-      } else {
-        readBlock(into, extent, from, count);
+      int to = from + (int) (stop - start);
+      List<Extent> following = extents.subList(i + 1, extents.size());
+      while (from < to) {
+        from = readAhead.read(into, extent, from, to, following, window);
+        if (from < to) {
+          int next = readAhead.nextChunk(extent, from, to);
+          readBlock(into, extent, from, next - from, consecutive);
+          from = next;
+        }
       }
       at = stop;
     }
@@ -251,15 +269,25 @@ public final class HandleReader {
     }
   }
 
-  private void readBlock(ByteBuffer into, Extent extent, int offset, int length)
+  private void readBlock(ByteBuffer into, Extent extent, int offset, int length, boolean consecutive)
       throws IOException {
     ReadPieces cache = smallReadCache;
-    if (cache != null && length < ReadPieces.PIECE_BYTES) {
-      cache.read(into, extent, offset, offset + length, sequentialBytes > 0);
-      return;
+    Lock lock = releasable;
+    if (lock != null) {
+      lock.unlock();
     }
-    // To verify a small read here, the node would have to send the whole chunks around it.
-    cluster.read(into, extent, offset, length, length >= CLIENT_VERIFIED_BYTES);
+    try {
+      if (cache != null && length < ReadPieces.PIECE_BYTES) {
+        cache.read(into, extent, offset, offset + length, consecutive);
+      } else {
+        // To verify a small read here, the node would have to send the whole chunks around it.
+        cluster.read(into, extent, offset, length, length >= CLIENT_VERIFIED_BYTES);
+      }
+    } finally {
+      if (lock != null) {
+        lock.lock();
+      }
+    }
   }
 
   /** Returns the number of read-ahead permits that this file holds. Needs no lock. */
@@ -279,6 +307,7 @@ public final class HandleReader {
 
   /** Releases all buffers and permits. */
   public void close() {
+    closed = true;
     AsOpened cached = contents;
     if (cached != null) {
       cached.close();

@@ -18,6 +18,8 @@ import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +46,12 @@ public final class LayoutSource {
   /** How long to query only ranges after a layout was too long. Merging may shorten it. */
   private static final Duration UNCACHEABLE_FOR = Duration.ofSeconds(10);
 
+  /** Each stream of a handle reads in another part of a long layout. */
+  private static final int LEASED_PARTS_MAX = 16;
+
+  /** Of all those parts together, except for the newest. */
+  private static final int LEASED_EXTENTS_MAX = 512;
+
   /** A layout that describes the file from {@code start} to before {@code end}. */
   private record Partial(Answer layout, long start, long end, BooleanSupplier isValid) {
     boolean serves(long offset, long length) {
@@ -67,8 +75,8 @@ public final class LayoutSource {
   /** Of the pinned version. */
   private @Nullable Partial shared;
 
-  /** The last result of a query for a range, valid while the file's lease lasts. */
-  private @Nullable Partial leased;
+  /** Results of queries for ranges, valid while the file's lease lasts. The last was used last. */
+  private final List<Partial> leased = new ArrayList<>(0);
 
   private int lastExtents;
   private int recentQueries;
@@ -139,13 +147,18 @@ public final class LayoutSource {
     if (full.isPresent() && !full.get().getMore()) {
       return full.get();
     }
-    Partial last = leased;
-    if (last != null && last.serves(offset, length)) {
-      return last.layout;
+    for (int i = leased.size() - 1; i >= 0; i--) {
+      if (leased.get(i).serves(offset, length)) {
+        leased.add(leased.remove(i));
+        return leased.getLast().layout;
+      }
     }
     // A change replaces the cache's entry. While this one stays, the file is as the query finds it.
     Optional<CachedInode> entry = cacheEntry();
-    boolean unchanged = last != null && last.isValid.getAsBoolean();
+    boolean unchanged = !leased.isEmpty() && leased.getLast().isValid.getAsBoolean();
+    if (!unchanged) {
+      leased.clear();
+    }
     long wanted =
         Math.min(length + (sequential && unchanged ? SHARED_BYTES : 0), Long.MAX_VALUE - offset);
     Answer layout =
@@ -154,9 +167,21 @@ public final class LayoutSource {
                 .setLayout(
                     Layout.newBuilder().setInode(inode).setOffset(offset).setLength(wanted)));
     long end = layout.getMore() ? endOfExtents(layout) : offset + wanted;
-    leased =
-        entry.isEmpty() ? null : new Partial(layout, offset, end, () -> cacheEntry().equals(entry));
+    if (entry.isPresent()) {
+      while (leased.size() >= LEASED_PARTS_MAX || leasedExtents() > LEASED_EXTENTS_MAX) {
+        leased.removeFirst();
+      }
+      leased.add(new Partial(layout, offset, end, () -> cacheEntry().equals(entry)));
+    }
     return layout;
+  }
+
+  private int leasedExtents() {
+    int count = 0;
+    for (Partial part : leased) {
+      count += part.layout.getExtentsCount();
+    }
+    return count;
   }
 
   private Optional<CachedInode> cacheEntry() {
@@ -231,7 +256,7 @@ public final class LayoutSource {
   /** Drops the cached layout. */
   void invalidate() {
     shared = null;
-    leased = null;
+    leased.clear();
     cache.drop(inode);
   }
 

@@ -14,7 +14,7 @@ import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.LinkedHashMap;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
@@ -23,13 +23,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks for what a sequential reader of one file will want next, some chunks at a time. Blocks never
- * change, so bytes that were fetched early are as good as bytes fetched late; which blocks a file
- * consists of is asked anew at every read, so that no acknowledged write is missed.
+ * Fetches chunks of one file before they are read, as far as {@link ReadStreams} or an announced
+ * range directs. Blocks are immutable and each read uses the current layout, so a chunk that was
+ * fetched early hides no acknowledged write.
  *
- * <p>Looks {@link #WINDOW_BYTES} ahead, if the client's read-ahead permits allow: what has arrived
- * waits in a buffer of the link's, and others need some too. Not thread-safe: the file's lock
- * guards it.
+ * <p>A chunk waits in a receive buffer, for which it needs one of the client's read-ahead permits.
+ * A single stream releases the chunks that it has passed. With interleaved streams, a chunk stays
+ * until all of it was read or no stream approaches it. Not thread-safe: the file's lock guards it.
  */
 public final class ReadAhead {
 
@@ -37,7 +37,7 @@ public final class ReadAhead {
   static final int WINDOW_BYTES = 4 << 20;
 
   /** Measured: 1 MiB gives two thirds of the rate. */
-  private static final int CHUNK_BYTES = 512 << 10;
+  static final int CHUNK_BYTES = 512 << 10;
 
   /** The most chunks that all readers of a client keep on the heap between reads: 32 MiB. */
   public static final int COPIES_MAX = 64;
@@ -48,10 +48,17 @@ public final class ReadAhead {
   /** A reader that has streamed this far gets this window, in larger chunks. */
   static final int STREAMING_BYTES = 8 << 20;
 
-  private static final int STREAMING_CHUNK_BYTES = 2 << 20;
+  static final int STREAMING_CHUNK_BYTES = 2 << 20;
+
+  /** Of all streams of one handle. It leaves other files a quarter of a mount's permits. */
+  public static final int INTERLEAVED_CHUNKS_MAX = 12;
 
   /** A part of a block that is fetched as one. */
   private record Chunk(long block, ByteString capability, int from, int to) {
+
+    boolean isOf(Extent extent) {
+      return block == extent.getBlock() && capability.equals(extent.getCapability());
+    }
 
     ReadBlock request() {
       return ReadBlock.newBuilder()
@@ -74,16 +81,17 @@ public final class ReadAhead {
   private final Semaphore loanPermits;
   private final BufferReclaimer reclaimer;
   private final long handleId;
-  private final LinkedHashMap<Chunk, Part> parts = new LinkedHashMap<>();
+
+  /** In the order of their requests. */
+  private final List<Part> parts = new ArrayList<>(0);
 
   /** Chunks for which a permit is held; others look at it. */
   private final AtomicInteger held = new AtomicInteger();
 
   private long usedNanos;
-  private long streamedBytes;
 
-  /** Extents from this file offset on are fetched in the larger chunks. */
-  private long streamingFrom = Long.MAX_VALUE;
+  /** Counts the calls of {@link #read}, which measure the age of a chunk. */
+  private long reads;
 
   /** The announced range of the file. Without one, the end is {@link Long#MAX_VALUE}. */
   private long rangeStart;
@@ -142,6 +150,11 @@ public final class ReadAhead {
     return isRestricted();
   }
 
+  /** Returns the window of a read for which {@link #staysInRange} is true. */
+  ReadWindow announcedWindow() {
+    return new ReadWindow(STREAMING_CHUNK_BYTES, rangeEnd, rangeEnd, false);
+  }
+
   private boolean isRestricted() {
     return rangeEnd != Long.MAX_VALUE;
   }
@@ -156,41 +169,77 @@ public final class ReadAhead {
   void share(int share) {
     boolean idle = clock.nanos() - usedNanos >= IDLE_AFTER.toNanos();
     while (held.get() > (idle ? 0 : share)) {
-      drop(parts.lastEntry().getKey());
+      drop(parts.getLast());
     }
   }
 
   /**
-   * Copies a part of an extent's block, and asks for what follows.
+   * Copies the start of a range of an extent's block from chunks, and requests the window.
    *
-   * @param following the file's extents behind this one, as far as they are known
+   * @param following the file's extents after this one, as far as they are known
+   * @return the position in the block up to which it copied. If that is before {@code to}, the
+   *     caller must fetch the bytes from there to {@link #nextChunk} itself
    * @throws IOException if a chunk could not be fetched; nothing was copied of it
    */
-  void read(ByteBuffer into, Extent extent, int from, int to, List<Extent> following)
+  int read(
+      ByteBuffer into, Extent extent, int from, int to, List<Extent> following, ReadWindow window)
       throws IOException {
-    usedNanos = clock.nanos();
-    streamedBytes += to - from;
-    if (streamedBytes >= STREAMING_BYTES && streamingFrom == Long.MAX_VALUE) {
-      // Behind everything that has been requested in small chunks.
-      streamingFrom = extent.getOffset() + extent.getLength() + WINDOW_BYTES;
+    reads++;
+    if (window.interleaved()) {
+      dropAbandoned();
     }
-    for (int at = from; at < to; ) {
-      lookAhead(extent, at, following);
-      Chunk chunk = chunk(extent, at);
-      chunk = parts.containsKey(chunk) ? chunk : chunk(extent, at, CHUNK_BYTES);
-      if (!parts.containsKey(chunk) && readCopyPermits.availablePermits() == 0) {
-        // The rest of the chunk could not be kept for the next read.
-        chunk = new Chunk(chunk.block, chunk.capability, at, Math.min(to, chunk.to));
+    int at = from;
+    while (at < to) {
+      lookAhead(extent, at, following, window);
+      Part part = find(extent, at);
+      if (part == null && !needsHeapChunk(to - at, window)) {
+        if (!window.interleaved()) {
+          clear(); // The only stream has moved elsewhere.
+        }
+        break;
       }
-      Part part = parts.computeIfAbsent(chunk, c -> new Part(c, null));
-      ByteBuffer bytes = part.bytes(extent.getHoldersList());
+      if (part == null) {
+        // Without a copy permit, the rest of the chunk could not stay for the next read.
+        int limit = readCopyPermits.availablePermits() == 0 ? to : inBlock(extent, window.limit());
+        part = new Part(chunk(extent, at, CHUNK_BYTES, limit), null);
+        parts.add(part);
+      }
+      while (!window.interleaved() && parts.indexOf(part) > 0) {
+        drop(parts.getFirst());
+      }
+      usedNanos = clock.nanos();
+      Chunk chunk = part.chunk;
       int count = Math.min(to, chunk.to) - at;
-      into.put(bytes.slice(at - chunk.from, count));
+      into.put(part.bytes(extent.getHoldersList()).slice(at - chunk.from, count));
       at += count;
-      if (at == chunk.to || !part.retain()) {
-        drop(chunk);
+      part.wantedAtRead = reads;
+      part.unreadBytes -= count;
+      if (part.unreadBytes <= 0 || (at == chunk.to && !window.interleaved()) || !part.retain()) {
+        drop(part);
       }
     }
+    return at;
+  }
+
+  /**
+   * Returns whether a stream without a read-ahead permit should fetch a chunk and copy it. That
+   * happens under the file's lock, so one of several streams does it only to save requests.
+   */
+  private boolean needsHeapChunk(int wantedBytes, ReadWindow window) {
+    return window.prefetches()
+        && (!window.interleaved()
+            || (wantedBytes <= CHUNK_BYTES / 4 && parts.size() < INTERLEAVED_CHUNKS_MAX));
+  }
+
+  /** Returns the start of the first chunk after a position in a block, or else {@code limit}. */
+  int nextChunk(Extent extent, int at, int limit) {
+    int next = limit;
+    for (Part part : parts) {
+      if (part.chunk.isOf(extent) && part.chunk.from > at) {
+        next = Math.min(next, part.chunk.from);
+      }
+    }
+    return next;
   }
 
   /**
@@ -203,18 +252,19 @@ public final class ReadAhead {
       throws IOException {
     assert isRestricted() : "the caller wants all of the chunk";
     usedNanos = clock.nanos();
-    lookAhead(extent, from, following);
-    Chunk chunk = chunk(extent, from);
-    Part part = parts.get(chunk);
-    if (part == null) {
+    lookAhead(extent, from, following, announcedWindow());
+    Part part = find(extent, from);
+    // A chunk of another extent of the same block can be longer than this one.
+    if (part == null || part.chunk.to > inBlock(extent, rangeEnd)) {
       return Optional.empty();
     }
+    Chunk chunk = part.chunk;
     ByteBuffer bytes = part.bytes(extent.getHoldersList());
     Frame frame = part.answer;
     if (frame == null || !loanPermits.tryAcquire()) {
       return Optional.empty();
     }
-    parts.remove(chunk);
+    parts.remove(part);
     held.decrementAndGet();
     AtomicBoolean returned = new AtomicBoolean();
     return Optional.of(
@@ -229,77 +279,84 @@ public final class ReadAhead {
             }));
   }
 
-  /** Forgets everything: the reader went elsewhere. */
+  /** Releases all chunks. */
   void clear() {
-    parts.values().forEach(Part::close);
+    parts.forEach(Part::close);
     parts.clear();
-    streamedBytes = 0;
-    streamingFrom = Long.MAX_VALUE;
   }
 
-  private void drop(Chunk chunk) {
-    Part part = parts.remove(chunk);
-    if (part != null) {
-      part.close();
+  private void drop(Part part) {
+    parts.remove(part);
+    part.close();
+  }
+
+  private void dropAbandoned() {
+    for (int i = parts.size() - 1; i >= 0; i--) {
+      if (reads - parts.get(i).wantedAtRead > ReadStreams.RANGES_MAX) {
+        drop(parts.get(i));
+      }
     }
   }
 
-  private boolean isStreamed(Extent extent) {
-    return isRestricted() || extent.getOffset() >= streamingFrom;
+  private @Nullable Part find(Extent extent, int at) {
+    for (Part part : parts) {
+      if (part.chunk.isOf(extent) && part.chunk.from <= at && at < part.chunk.to) {
+        return part;
+      }
+    }
+    return null;
   }
 
-  private Chunk chunk(Extent extent, int at) {
-    return chunk(extent, at, isStreamed(extent) ? STREAMING_CHUNK_BYTES : CHUNK_BYTES);
+  /** Returns a chunk that ends at a multiple of its size, the limit or the next chunk. */
+  private Chunk chunk(Extent extent, int at, int bytes, int limit) {
+    int end = nextChunk(extent, at, Math.min(at / bytes * bytes + bytes, limit));
+    return new Chunk(extent.getBlock(), extent.getCapability(), at, end);
   }
 
-  private Chunk chunk(Extent extent, int at, int bytes) {
-    int start = at / bytes * bytes;
-    return new Chunk(
-        extent.getBlock(),
-        extent.getCapability(),
-        Math.max(start, inBlock(extent, rangeStart)),
-        Math.min(start + bytes, inBlock(extent, rangeEnd)));
-  }
-
-  private void lookAhead(Extent extent, int at, List<Extent> following) throws IOException {
-    if (cluster.downloads().isCongested()) {
+  /** Requests the missing ones among the first chunks of a window. */
+  private void lookAhead(Extent first, int from, List<Extent> following, ReadWindow window) {
+    if (!window.prefetches() || cluster.downloads().isCongested()) {
       return;
     }
-    int whole = isStreamed(extent) ? STREAMING_BYTES : WINDOW_BYTES;
-    int left = ask(extent, at, whole, whole);
-    for (Extent next : following) {
-      left = ask(next, next.getBlockOffset(), left, whole);
-    }
-  }
-
-  /** What is left of the window behind this extent; 0 if no more can be asked for now. */
-  private int ask(Extent extent, int from, int window, int whole) throws IOException {
-    int end = inBlock(extent, rangeEnd);
-    int at = from;
-    int left = window;
-    while (at < end && left > 0) {
-      Chunk chunk = chunk(extent, at);
-      if (!parts.containsKey(chunk) && !ask(chunk, extent.getHoldersList())) {
-        return 0;
+    int whole = Math.min(CHUNKS_MAX * window.chunkBytes(), STREAMING_BYTES);
+    int left = whole;
+    for (int i = -1; i < following.size() && left > 0; i++) {
+      Extent extent = i < 0 ? first : following.get(i);
+      if (extent.getOffset() >= window.until()) {
+        return;
       }
-      left -= Math.max(chunk.to - chunk.from, whole / CHUNKS_MAX);
-      at = chunk.to;
+      int at = i < 0 ? from : extent.getBlockOffset();
+      while (at < inBlock(extent, window.until()) && left > 0) {
+        Part part = find(extent, at);
+        if (part == null) {
+          Chunk chunk = chunk(extent, at, window.chunkBytes(), inBlock(extent, window.limit()));
+          if (!makeRoom(window) || !ask(chunk, extent.getHoldersList())) {
+            return;
+          }
+          part = parts.getLast();
+        }
+        part.wantedAtRead = reads;
+        left -= Math.max(part.chunk.to - part.chunk.from, whole / CHUNKS_MAX);
+        at = part.chunk.to;
+      }
     }
-    return left;
   }
 
-  private boolean ask(Chunk chunk, List<String> holders) throws IOException {
-    // What a reader jumped over is still held: the oldest makes room.
-    if (parts.size() > CHUNKS_MAX) {
-      drop(parts.keySet().iterator().next());
+  /** Streams never evict each other's chunks: too many of them would fetch each several times. */
+  private boolean makeRoom(ReadWindow window) {
+    if (!window.interleaved() && parts.size() > CHUNKS_MAX) {
+      drop(parts.getFirst()); // The reader has skipped it.
     }
+    return parts.size() < INTERLEAVED_CHUNKS_MAX;
+  }
+
+  private boolean ask(Chunk chunk, List<String> holders) {
     if (!reclaimer.tryAcquireReadAhead(handleId)) {
       return false;
     }
     held.incrementAndGet();
     try {
-      parts.put(
-          chunk, new Part(chunk, cluster.begin(chunk.request(), holders, cluster.deadline())));
+      parts.add(new Part(chunk, cluster.begin(chunk.request(), holders, cluster.deadline())));
       return true;
     } catch (RuntimeException e) {
       giveBack();
@@ -319,6 +376,10 @@ public final class ReadAhead {
     private @Nullable Frame answer;
     private @Nullable ByteBuffer bytes;
     private boolean hasCopyPermit;
+    private int unreadBytes;
+
+    /** The last of {@link #reads} that used it, or had it in its window. */
+    private long wantedAtRead = reads;
 
     /**
      * @param call under way, for which an "ahead" was taken; null: none
@@ -326,6 +387,7 @@ public final class ReadAhead {
     Part(Chunk chunk, @Nullable PendingRead call) {
       this.chunk = chunk;
       this.call = call;
+      this.unreadBytes = chunk.to - chunk.from;
     }
 
     ByteBuffer bytes(List<String> holders) throws IOException {

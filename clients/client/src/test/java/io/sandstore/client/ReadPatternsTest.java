@@ -1,0 +1,279 @@
+package io.sandstore.client;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.internal.io.ReadAhead;
+import io.sandstore.client.internal.io.ReadPieces;
+import io.sandstore.host.jvm.JvmHost;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The requests and bytes that access patterns cost on a handle that is set up as a mount's. */
+class ReadPatternsTest {
+
+  private static final int PAGE = 4096;
+  private static final int KIB = 1 << 10;
+  private static final int MIB = 1 << 20;
+  private static final int BLOCK = 4 * MIB;
+  private static final int SIZE = 128 * MIB;
+
+  /** The file repeats this. Its length is prime, so that no wrong offset returns the same bytes. */
+  private static final int PERIOD = 1_000_003;
+
+  private static final byte[] CONTENT = content();
+
+  private record Read(int offset, int length) {}
+
+  private final Random random = new Random(1);
+  private final AtomicInteger requests = new AtomicInteger();
+  private final AtomicLong fetchedBytes = new AtomicLong();
+  private int mostHeld;
+  private StandIn cluster;
+  private SandstoreClient client;
+  private SandFile file;
+
+  private static byte[] content() {
+    byte[] period = new byte[PERIOD];
+    new Random(1).nextBytes(period);
+    byte[] bytes = new byte[PERIOD + BLOCK];
+    for (int i = 0; i < bytes.length; i++) {
+      bytes[i] = period[i % PERIOD];
+    }
+    return bytes;
+  }
+
+  @BeforeEach
+  void start() throws Exception {
+    cluster = new StandIn(1);
+    client = new SandstoreClient(JvmHost.create(32), ClientConfig.of(cluster.seeds()));
+    client.open("/file", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644).close();
+    for (int offset = 0; offset < SIZE; offset += BLOCK) {
+      int from = offset % PERIOD;
+      cluster.append("/file", Arrays.copyOfRange(CONTENT, from, from + BLOCK));
+    }
+    cluster.before(
+        (_, request) -> {
+          if (request.hasReadBlock()) {
+            requests.incrementAndGet();
+            fetchedBytes.addAndGet(request.getReadBlock().getLength());
+          }
+        });
+    file = client.open("/file", Set.of(OpenFlag.O_RDONLY), 0);
+    file.useSmallReadCache(new ReadPieces(client.cluster, 8 * MIB));
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    client.close();
+    cluster.close();
+  }
+
+  private void read(Read read) throws IOException {
+    ByteBuffer into = ByteBuffer.allocate(read.length);
+    assertThat(file.read(into, read.offset)).isEqualTo(read.length);
+    ByteBuffer expected = ByteBuffer.wrap(CONTENT, read.offset % PERIOD, read.length);
+    assertThat(into.flip().mismatch(expected)).isEqualTo(-1);
+  }
+
+  /** Returns the fetched bytes per byte that was read. */
+  private double replay(List<Read> reads) throws IOException {
+    for (Read read : reads) {
+      read(read);
+      mostHeld = Math.max(mostHeld, file.readAheadHeld());
+    }
+    return (double) fetchedBytes.get() / reads.stream().mapToLong(Read::length).sum();
+  }
+
+  /** Returns the reads of threads that take turns, each in its own part of a range. */
+  private static List<Read> split(int start, int length, int threads, int readBytes) {
+    List<Read> reads = new ArrayList<>();
+    int part = length / threads;
+    for (int done = 0; done < part; done += readBytes) {
+      for (int thread = 0; thread < threads; thread++) {
+        reads.add(new Read(start + thread * part + done, Math.min(readBytes, part - done)));
+      }
+    }
+    return reads;
+  }
+
+  private List<Integer> shuffled(int count) {
+    List<Integer> order = new ArrayList<>(IntStream.range(0, count).boxed().toList());
+    Collections.shuffle(order, random);
+    return order;
+  }
+
+  @Test
+  void oneStreamFetchesEachByteOnceInLargeChunks() throws Exception {
+    assertThat(replay(split(0, SIZE, 1, 128 * KIB))).isEqualTo(1);
+    assertThat(requests.get()).isLessThan(90);
+  }
+
+  /** The kernel reads 128 KiB at a time for a user's mount, and 1 MiB for root's. */
+  @ParameterizedTest
+  @ValueSource(ints = {128 * KIB, MIB})
+  void interleavedStreamsAreReadAhead(int readBytes) throws Exception {
+    assertThat(replay(split(0, SIZE, 4, readBytes))).isEqualTo(1);
+    assertThat(requests.get()).isLessThan(160);
+    assertThat(mostHeld).isBetween(4, ReadAhead.INTERLEAVED_CHUNKS_MAX);
+    assertThat(file.readAheadHeld()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 128, 200", "1, 1024, 200", "8, 128, 280", "8, 1024, 140"})
+  void tensorsCopiedOutOfOrderWasteLittle(int threads, int readKib, int requestsMax)
+      throws Exception {
+    int tensor = 16 * MIB;
+    List<Read> reads = new ArrayList<>();
+    for (int index : shuffled(SIZE / tensor)) {
+      reads.addAll(split(index * tensor, tensor, threads, readKib * KIB));
+    }
+    assertThat(replay(reads)).isLessThan(1.2);
+    assertThat(requests.get()).isLessThan(requestsMax);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {32, 64, 128})
+  void moreStreamsThanChunksWasteLittleAndHoldBoundedMemory(int threads) throws Exception {
+    assertThat(replay(split(0, SIZE, threads, 128 * KIB))).isLessThan(1.05);
+    assertThat(mostHeld).isLessThanOrEqualTo(ReadAhead.INTERLEAVED_CHUNKS_MAX);
+    file.close();
+    assertThat(client.readCopyPermits.availablePermits()).isEqualTo(ReadAhead.COPIES_MAX);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {PAGE, 128 * KIB, MIB})
+  void randomReadsFetchOnlyTheirBytes(int readBytes) throws Exception {
+    int slots = SIZE / readBytes;
+    List<Read> reads =
+        shuffled(slots).stream()
+            .limit(Math.min(200, slots / 2))
+            .map(slot -> new Read(slot * readBytes, readBytes))
+            .toList();
+    // A second read of the same 64 KiB fills the small-read cache.
+    assertThat(replay(reads)).isLessThan(readBytes == PAGE ? 2 : 1.1);
+    assertThat(requests.get()).isLessThan(reads.size() * 11 / 10);
+  }
+
+  @Test
+  void lookupsAfterAScanStartNoReadAhead() throws Exception {
+    replay(split(0, 32 * MIB, 1, MIB));
+    read(new Read(SIZE - PAGE, PAGE));
+    mostHeld = 0;
+    List<Read> reads = new ArrayList<>();
+    for (int lookup = 0; lookup < 200; lookup++) {
+      reads.add(new Read(PAGE, PAGE)); // The root of a B-tree, a leaf, and two overflow pages.
+      reads.addAll(split(random.nextInt(SIZE / PAGE - 3) * PAGE, 3 * PAGE, 1, PAGE));
+    }
+    replay(reads);
+    assertThat(mostHeld).isZero();
+  }
+
+  /** The kernel requests the pages of a sample, except for those that a neighbor has loaded. */
+  @ParameterizedTest
+  @CsvSource({"110000, false", "110000, true", "150000, false"})
+  void shuffledSamplesOfAShardFetchLittleMore(int sample, boolean headerFirst) throws Exception {
+    List<Read> reads = new ArrayList<>();
+    for (int index : shuffled(SIZE / sample).subList(0, 500)) {
+      int start = index * sample / PAGE * PAGE;
+      int end = (index + 1) * sample / PAGE * PAGE;
+      int body = headerFirst ? start + PAGE : start;
+      if (headerFirst) {
+        reads.add(new Read(start, PAGE));
+      }
+      reads.add(new Read(body, end - body));
+    }
+    assertThat(replay(reads)).isLessThan(1.05);
+    assertThat(requests.get()).isLessThan(reads.size() * 21 / 20);
+  }
+
+  @Test
+  void secondPassIsReadAheadLikeTheFirst() throws Exception {
+    replay(split(0, 32 * MIB, 1, 128 * KIB));
+    mostHeld = 0;
+    replay(split(0, MIB, 1, 128 * KIB));
+    assertThat(mostHeld).isEqualTo(8);
+  }
+
+  @Test
+  void interleavedStreamsSeeAnOverwrite() throws Exception {
+    List<Read> reads = split(0, 32 * MIB, 4, 128 * KIB);
+    replay(reads.subList(0, 100));
+    assertThat(file.readAheadHeld()).isPositive();
+    try (SandFile writer = client.open("/file", Set.of(OpenFlag.O_WRONLY), 0)) {
+      writer.write(ByteBuffer.allocate(BLOCK), 0);
+    }
+    ByteBuffer into = ByteBuffer.allocate(128 * KIB);
+    file.read(into, reads.get(100).offset);
+    assertThat(into.flip().mismatch(ByteBuffer.allocate(128 * KIB))).isEqualTo(-1);
+  }
+
+  @Test
+  void threadsThatReadAtRandomGetTheirOwnBytes() throws Exception {
+    try (ExecutorService threads = Executors.newFixedThreadPool(8)) {
+      List<Future<?>> done = new ArrayList<>();
+      for (int run = 0; run < 48; run++) {
+        int length = 1 + random.nextInt(3 * MIB);
+        int readBytes = 20_000 + random.nextInt(500_000);
+        List<Read> reads = split(random.nextInt(16 * MIB), length, 1, readBytes);
+        done.add(threads.submit(() -> replay(reads)));
+      }
+      for (Future<?> each : done) {
+        each.get();
+      }
+    }
+    file.close();
+    assertThat(file.readAheadHeld()).isZero();
+    assertThat(client.readCopyPermits.availablePermits()).isEqualTo(ReadAhead.COPIES_MAX);
+  }
+
+  @Test
+  void slowReadDelaysNeitherOtherReadsNorClose() throws Exception {
+    CountDownLatch arrived = new CountDownLatch(1);
+    CountDownLatch closed = new CountDownLatch(1);
+    cluster.before(
+        (_, request) -> {
+          if (request.getReadBlock().getLength() == 2 * MIB) {
+            arrived.countDown();
+            closed.await();
+          }
+        });
+    try (ExecutorService threads = Executors.newFixedThreadPool(2)) {
+      Future<?> slow = threads.submit(() -> replay(List.of(new Read(2 * MIB, 3 * MIB))));
+      try {
+        assertThat(arrived.await(20, SECONDS)).isTrue();
+        threads
+            .submit(
+                () -> {
+                  read(new Read(SIZE / 2, MIB));
+                  file.close();
+                  return null;
+                })
+            .get(20, SECONDS);
+      } finally {
+        closed.countDown();
+      }
+      slow.get();
+    }
+    assertThat(file.readAheadHeld()).isZero();
+  }
+}
