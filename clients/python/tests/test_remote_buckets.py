@@ -188,7 +188,7 @@ def test_public_bucket_needs_no_key(cluster, client, bucket, endpoint, origin):
 
         statement = {
             "Effect": "Allow",
-            "Principal": {"AWS": ["*"]},
+            "Principal": "*",
             "Action": ["s3:GetObject", "s3:ListBucket"],
             "Resource": [f"arn:aws:s3:::{bucket}", f"arn:aws:s3:::{bucket}/*"],
         }

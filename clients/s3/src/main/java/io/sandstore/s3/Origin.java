@@ -24,6 +24,9 @@ public final class Origin {
   /** The name of the key that a local cluster or a deployment generates for its gateway. */
   private static final String GENERATED_KEY = "sandstore";
 
+  /** If this is 1, the origin accepts one of the cluster's own keys and may receive it. */
+  public static final String SHARES_KEY = "SANDSTORE_ORIGIN_SHARES_KEY";
+
   private static final String PRIVATE =
       ": for a private bucket, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key of the"
           + " origin";
@@ -46,7 +49,7 @@ public final class Origin {
    * there is none. Sends no request.
    *
    * <p>The same variables often hold a key for this cluster's gateway. So one of {@code ownKeys} is
-   * used only on loopback, and a key that Sand Store has named is never sent to Amazon.
+   * used only on loopback or with {@link #SHARES_KEY}, and a key that Sand Store has named is never sent to Amazon.
    *
    * @param environment the endpoint and credentials, as for {@link BackupBucket#of}
    * @param url {@code s3://BUCKET} or {@code s3://BUCKET/PREFIX}, where a slash ends the prefix
@@ -58,7 +61,8 @@ public final class Origin {
       return unsigned(environment, url, "no key is set" + PRIVATE, false);
     }
     BackupBucket.Access access = BackupBucket.Access.of(environment);
-    if (isForAnotherHost(access, ownKeys)) {
+    boolean shared = "1".equals(environment.get(SHARES_KEY));
+    if (mustWithhold(access, shared ? List.of() : ownKeys)) {
       return unsigned(environment, url, "the key that is set is Sand Store's own" + PRIVATE, true);
     }
     String remedy = "check AWS_ACCESS_KEY_ID, or use --no-sign-request for a public bucket";
@@ -77,7 +81,7 @@ public final class Origin {
     return new Origin(connect(access, environment, url, remedy), withholdsKey);
   }
 
-  private static boolean isForAnotherHost(BackupBucket.Access access, List<AccessKeys> ownKeys) {
+  private static boolean mustWithhold(BackupBucket.Access access, List<AccessKeys> ownKeys) {
     String host = Objects.requireNonNullElse(access.endpoint().getHost(), "");
     boolean own = ownKeys.stream().anyMatch(keys -> keys.contains(access.key(), access.secret()));
     boolean generated =

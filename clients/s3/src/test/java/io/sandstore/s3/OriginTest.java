@@ -109,5 +109,8 @@ class OriginTest {
     AccessKeys own = AccessKeys.parse(List.of("own " + SECRET), "test");
     assertThat(Origin.of(environment, "s3://public", List.of(own)).withholdsKey())
         .isEqualTo(withheld);
+    environment.put(Origin.SHARES_KEY, "1");
+    assertThat(Origin.of(environment, "s3://public", List.of(own)).withholdsKey())
+        .isEqualTo(withheld && !key.equals("own"));
   }
 }

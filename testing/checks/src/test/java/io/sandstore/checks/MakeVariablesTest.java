@@ -64,7 +64,7 @@ class MakeVariablesTest {
   void negativeValueTurnsEveryOptionOff(String no) throws Exception {
     assertThat(output("down", "WIPE=" + no)).isEqualTo("ran cluster down");
     assertThat(make(Map.of("WIPE", no), "down").output).isEqualTo("ran cluster down");
-    assertThat(output("up", "S3=" + no, "INSECURE=" + no))
+    assertThat(output("up", "S3=" + no, "INSECURE=" + no, "NO_SIGN_REQUEST=" + no))
         .isEqualTo("ran cluster up --profile raft");
     assertThat(output("k8s-deploy", "S3=" + no, "ALLOW_LOCAL_CLUSTER=" + no, "INSECURE=" + no))
         .isEqualTo("ran [] [] []");
@@ -77,6 +77,7 @@ class MakeVariablesTest {
   void positiveValueTurnsEveryOptionOn(String yes) throws Exception {
     assertThat(output("down", "WIPE=" + yes)).isEqualTo("ran cluster down --wipe");
     assertThat(output("up", "S3=" + yes, "INSECURE=" + yes)).endsWith("--s3 --insecure");
+    assertThat(output("up", "NO_SIGN_REQUEST=" + yes)).endsWith("--no-sign-request");
     assertThat(output("chaos", "INSECURE=" + yes)).endsWith("--insecure");
     assertThat(output("k8s-deploy", "S3=" + yes, "ALLOW_LOCAL_CLUSTER=" + yes, "INSECURE=" + yes))
         .isEqualTo("ran [1] [1] [1]");

@@ -39,8 +39,9 @@ public final class OriginOptions {
         unsigned ? Origin.unsigned(System.getenv(), url) : Origin.of(System.getenv(), url, ownKeys);
     if (origin.withholdsKey()) {
       Output.warn(
-          "AWS_ACCESS_KEY_ID is a key of Sand Store, so requests for %s are unsigned"
-              .formatted(origin.url()));
+          ("AWS_ACCESS_KEY_ID is a key of Sand Store, so requests for %s are unsigned;"
+                  + " if the origin has the same key, set %s=1")
+              .formatted(origin.url(), Origin.SHARES_KEY));
     }
     return origin;
   }
