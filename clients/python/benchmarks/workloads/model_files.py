@@ -51,12 +51,15 @@ def load_on_threads(path: Path) -> int:
 
 def load_with_parallel_copies(path: Path) -> int:
     """Copies the tensors in random order. PyTorch splits each copy between its threads."""
+    threads = torch.get_num_threads()
     torch.set_num_threads(_COPY_THREADS)
     with safetensors.safe_open(path, framework="pt") as file:
         names = file.keys()
         random.Random(0).shuffle(names)
         tensors = map(file.get_tensor, names)
-        return sum(_checksum(_destination(each.numel()).copy_(each).numpy()) for each in tensors)
+        checksum = sum(_checksum(_destination(each.numel()).copy_(each).numpy()) for each in tensors)
+    torch.set_num_threads(threads)
+    return checksum
 
 
 @functools.cache

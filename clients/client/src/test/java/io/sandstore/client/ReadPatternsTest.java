@@ -174,6 +174,21 @@ class ReadPatternsTest {
     assertThat(requests.get()).isLessThan(reads.size() * 11 / 10);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {600 * KIB, MIB, 2 * MIB})
+  void threadsThatReadLargeRandomSamplesFetchLittleMore(int sample) throws Exception {
+    List<Read> reads = new ArrayList<>();
+    for (int batch = 0; batch < 6; batch++) {
+      int[] starts = random.ints(8, 0, (SIZE - sample) / PAGE).toArray();
+      for (Read part : split(0, sample, 1, 128 * KIB)) {
+        for (int start : starts) {
+          reads.add(new Read(start * PAGE + part.offset, part.length));
+        }
+      }
+    }
+    assertThat(replay(reads)).isLessThan(1.15);
+  }
+
   @Test
   void lookupsAfterAScanStartNoReadAhead() throws Exception {
     replay(split(0, 32 * MIB, 1, MIB));

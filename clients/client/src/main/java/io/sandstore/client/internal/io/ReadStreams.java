@@ -56,6 +56,9 @@ final class ReadStreams {
 
   private int seeks;
 
+  /** Streams that have reached the next range since the first of {@link #seeks}. */
+  private int joins;
+
   /** Read since the first of {@link #seeks}. */
   private long bytes;
 
@@ -88,18 +91,23 @@ final class ReadStreams {
     }
 
     streamBytes = Math.max(streamBytes, isConsecutive(offset) ? consecutiveBytes : 0) + length;
+    long share = Math.max(streamBytes, meanBytes) / WINDOWS_PER_STREAM;
     long ahead;
     int chunkBytes;
-    if (dense && gap <= Math.min(meanBytes, WINDOW_BYTES)) {
+    if (dense && 2 * joins >= seeks && gap <= Math.min(meanBytes, WINDOW_BYTES)) {
       ahead = gap; // One part of a parallel copy, which ends where the next one began.
       chunkBytes = STREAMING_CHUNK_BYTES;
     } else if (seeks <= FREE_SEEKS) {
       ahead = streamBytes < STREAMING_BYTES ? WINDOW_BYTES : STREAMING_BYTES;
       chunkBytes = streamBytes < STREAMING_BYTES ? CHUNK_BYTES : STREAMING_CHUNK_BYTES;
-    } else {
-      long expected = Math.max(streamBytes, meanBytes);
-      ahead = Math.clamp(expected / WINDOWS_PER_STREAM, CHUNK_BYTES, STREAMING_BYTES);
+    } else if (!interleaved || length >= WINDOW_BYTES) {
+      ahead = Math.clamp(share, CHUNK_BYTES, STREAMING_BYTES);
       chunkBytes = Math.clamp(Long.highestOneBit(ahead / 2), CHUNK_BYTES, STREAMING_CHUNK_BYTES);
+    } else if (share >= 2 * STREAM_BYTES_MIN) {
+      ahead = share / 2; // The other streams hide the latency, so large chunks matter more.
+      chunkBytes = (int) Math.min(Long.highestOneBit(share), STREAMING_CHUNK_BYTES);
+    } else {
+      return ReadWindow.none(true);
     }
     // Interleaved streams share the handle's chunks.
     ahead = Math.min(ahead, interleaved ? STREAMING_CHUNK_BYTES : STREAMING_BYTES);
@@ -125,7 +133,10 @@ final class ReadStreams {
       // An adjacent range is merged. One that is read again is forgotten: it was not cached.
       Range range = ranges.get(i);
       if (range.end >= offset && range.start <= nextOffset) {
-        end = range.start == nextOffset ? range.end : end;
+        if (range.start == nextOffset) {
+          end = range.end;
+          joins += continues ? 1 : 0;
+        }
         ranges.remove(i);
       }
     }
@@ -140,6 +151,7 @@ final class ReadStreams {
     bytes = Math.min(bytes, (long) seeks * WINDOWS_PER_STREAM * WINDOW_BYTES);
     if (++seeks > SEEKS_MAX) {
       seeks /= 2;
+      joins /= 2;
       bytes /= 2;
     }
   }
