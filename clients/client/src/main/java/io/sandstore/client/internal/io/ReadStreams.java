@@ -94,7 +94,7 @@ final class ReadStreams {
     long share = Math.max(streamBytes, meanBytes) / WINDOWS_PER_STREAM;
     long ahead;
     int chunkBytes;
-    if (dense && 2 * joins >= seeks && gap <= Math.min(meanBytes, WINDOW_BYTES)) {
+    if (dense && 3 * joins >= seeks && gap <= Math.min(meanBytes, WINDOW_BYTES)) {
       ahead = gap; // One part of a parallel copy, which ends where the next one began.
       chunkBytes = STREAMING_CHUNK_BYTES;
     } else if (seeks <= FREE_SEEKS) {
