@@ -154,6 +154,16 @@ public final class StandIn implements Closeable {
             .build());
   }
 
+  /** Appends a block that shares the array, so that a large file takes little memory. */
+  synchronized void appendShared(String path, byte[] block) {
+    apply(
+        Write.newBuilder()
+            .setInode(inodes.get(path))
+            .setAppend(true)
+            .addExtents(NewExtent.newBuilder().setLength(block.length).setBlock(store(block)))
+            .build());
+  }
+
   private synchronized Outcome apply(Command command) {
     return switch (command.getOpCase()) {
       case OPEN_SESSION -> Outcome.newBuilder().setValue(1).build();

@@ -36,8 +36,12 @@ final class ReadStreams {
   /** What is read ahead at the end of a stream is wasted, so it is this fraction of the stream. */
   private static final int WINDOWS_PER_STREAM = 8;
 
-  /** Adjacent reads, from {@code start} to before {@code end}. */
-  private record Range(long start, long end) {}
+  /**
+   * Adjacent reads, from {@code start} to before {@code end}.
+   *
+   * @param streamBytes the length of the stream at its end, without the streams that joined it
+   */
+  private record Range(long start, long end, long streamBytes) {}
 
   /** Disjoint and not adjacent. The most recently read is last. */
   private final List<Range> ranges = new ArrayList<>(0);
@@ -76,7 +80,7 @@ final class ReadStreams {
     long end = offset + Math.min(length, Long.MAX_VALUE - offset);
     Range stream = endingAt(offset);
     boolean interleaved = interleavedReads > 0 || isEarlier(stream);
-    long streamBytes = stream == null ? 0 : stream.end - stream.start;
+    long streamBytes = stream == null ? 0 : stream.streamBytes;
     long meanBytes = bytes / Math.max(1, seeks);
     // Random reads also meet an earlier one at times, so one match proves no stream.
     boolean dense = Integer.bitCount(continued) >= DENSE_READS && meanBytes >= CHUNK_BYTES;
@@ -103,7 +107,7 @@ final class ReadStreams {
     } else if (!interleaved || length >= WINDOW_BYTES) {
       ahead = Math.clamp(share, CHUNK_BYTES, STREAMING_BYTES);
       chunkBytes = Math.clamp(Long.highestOneBit(ahead / 2), CHUNK_BYTES, STREAMING_CHUNK_BYTES);
-    } else if (share >= 2 * STREAM_BYTES_MIN) {
+    } else if (share >= Math.max(length, 2 * STREAM_BYTES_MIN)) {
       ahead = share / 2; // The other streams hide the latency, so large chunks matter more.
       chunkBytes = (int) Math.min(Long.highestOneBit(share), STREAMING_CHUNK_BYTES);
     } else {
@@ -129,12 +133,14 @@ final class ReadStreams {
 
     long start = stream == null ? offset : stream.start;
     long end = nextOffset;
+    long streamBytes = (stream == null ? 0 : stream.streamBytes) + length;
     for (int i = ranges.size() - 1; i >= 0; i--) {
       // An adjacent range is merged. One that is read again is forgotten: it was not cached.
       Range range = ranges.get(i);
       if (range.end >= offset && range.start <= nextOffset) {
         if (range.start == nextOffset) {
           end = range.end;
+          streamBytes = range.streamBytes;
           joins += continues ? 1 : 0;
         }
         ranges.remove(i);
@@ -143,7 +149,7 @@ final class ReadStreams {
     if (ranges.size() == RANGES_MAX) {
       ranges.removeFirst();
     }
-    ranges.add(new Range(start, end));
+    ranges.add(new Range(start, end, streamBytes));
   }
 
   private void countSeek() {
