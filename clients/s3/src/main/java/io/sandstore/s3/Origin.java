@@ -49,7 +49,8 @@ public final class Origin {
    * there is none. Sends no request.
    *
    * <p>The same variables often hold a key for this cluster's gateway. So one of {@code ownKeys} is
-   * used only on loopback or with {@link #SHARES_KEY}, and a key that Sand Store has named is never sent to Amazon.
+   * used only on loopback or with {@link #SHARES_KEY}, and a key that Sand Store has named is never
+   * sent to Amazon.
    *
    * @param environment the endpoint and credentials, as for {@link BackupBucket#of}
    * @param url {@code s3://BUCKET} or {@code s3://BUCKET/PREFIX}, where a slash ends the prefix

@@ -234,7 +234,13 @@ public final class HandleReader {
   }
 
   /** Copies a range of the file into the buffer. Holes read as zeros. */
-  private void fill(ByteBuffer into, long offset, int length, Answer layout, ReadWindow window, boolean consecutive)
+  private void fill(
+      ByteBuffer into,
+      long offset,
+      int length,
+      Answer layout,
+      ReadWindow window,
+      boolean consecutive)
       throws IOException {
     long end = offset + length;
     long at = offset;
@@ -269,7 +275,8 @@ public final class HandleReader {
     }
   }
 
-  private void readBlock(ByteBuffer into, Extent extent, int offset, int length, boolean consecutive)
+  private void readBlock(
+      ByteBuffer into, Extent extent, int offset, int length, boolean consecutive)
       throws IOException {
     ReadPieces cache = smallReadCache;
     Lock lock = releasable;

@@ -161,7 +161,8 @@ public record OriginBucket(BucketClient client, String bucket, String prefix, St
       boolean temporary = e.statusCode() >= 500 || e.statusCode() == 429;
       String remedy = e.statusCode() == 401 || e.statusCode() == 403 ? "; " + deniedRemedy : "";
       throw (temporary ? S3Error.ORIGIN_UNAVAILABLE : S3Error.ORIGIN_REJECTED)
-          .with("cannot read " + url() + key + ": the origin returned " + client.status(e) + remedy);
+          .with(
+              "cannot read " + url() + key + ": the origin returned " + client.status(e) + remedy);
     } catch (SdkException e) {
       throw unavailable(key, client.describe(e));
     }

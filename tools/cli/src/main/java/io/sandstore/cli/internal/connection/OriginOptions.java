@@ -46,7 +46,9 @@ public final class OriginOptions {
     return origin;
   }
 
-  /** Returns the gateway keys that a command can know: the environment's and the local cluster's. */
+  /**
+   * Returns the gateway keys that a command can know: the environment's and the local cluster's.
+   */
   public static List<AccessKeys> knownKeys() {
     List<AccessKeys> known = new ArrayList<>();
     try {
