@@ -10,6 +10,7 @@ import pytest
 
 from fakes import Loader, Numbers, in_worker
 from sandstore import BatchDataset, NotFound, StreamingDataset
+from shards import items_of, record_requests, tar
 
 
 def prefetch_threads():
@@ -199,3 +200,21 @@ def test_pickled_stream_reads_a_concatenation_through_its_subclasses(client, buc
     dataset = Lengths(client, bucket, keys[:120]) + Lengths(client, bucket, keys[120:])
     stream = pickle.loads(pickle.dumps(StreamingDataset(dataset, 8, block_size=8, shuffle_blocks=4)))
     assert sorted(stream) == list(range(200))
+
+
+def test_two_ranks_read_each_byte_of_shards_once_in_few_ranges(client, bucket, monkeypatch):
+    shards = {
+        f"{shard}.tar": tar(
+            (f"{i}.{field}", str(i).encode()) for i in range(shard * 700, shard * 700 + 700) for field in "ab"
+        )
+        for shard in range(3)
+    }
+    client.put_many(bucket, shards)
+    dataset = BatchDataset.from_shards(client, bucket, list(shards))
+    requests = record_requests(client, monkeypatch)
+    ranks = [StreamingDataset(dataset, 10, shuffle_blocks=4, rank=rank, world_size=2) for rank in range(2)]
+    samples = [(int(sample["a"]), int(sample["b"])) for stream in ranks for sample in stream]
+    assert sorted(samples) == [(i, i) for i in range(2100)]
+    ranges = [item for request in requests for item in items_of(request)]
+    assert sum(item["length"] for item in ranges) <= sum(map(len, shards.values()))
+    assert len(ranges) < 300  # Most are in the one window that the ranks share.

@@ -108,11 +108,13 @@ def test_numpy_gives_the_order_of_random_shuffle(size):
     assert permutation(size, f"{size}/0").tolist() == expected
 
 
-def test_sampler_of_ten_million_samples_stays_within_100_megabytes():
+def test_sampler_of_ten_million_samples_stays_within_150_megabytes():
     code = """
-import numpy, tracemalloc, sandstore
-tracemalloc.start()
-print(next(iter(sandstore.ResumableSampler(10_000_000, 3, seed=1))), tracemalloc.get_traced_memory()[1] < 1e8)
+import sandstore
+print(next(iter(sandstore.ResumableSampler(10_000_000, 3, seed=1))))
+print(open("/proc/self/status").read().split("VmHWM:")[1].split()[0])
 """
     output = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT / "clients/python/src", text=True)
-    assert output == "[1129981, 9336089, 1315929] True\n"  # The minibatch is that of 0.3.0.
+    minibatch, kilobytes = output.splitlines()
+    assert minibatch == "[1129981, 9336089, 1315929]"  # As with 0.3.0.
+    assert int(kilobytes) < 150_000
