@@ -11,6 +11,7 @@ import dataclasses
 import io
 import json
 import logging
+import warnings
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
@@ -172,8 +173,9 @@ class RankStateReader:
                     f"cannot load per-rank state ({_names(values)}): {resized}; "
                     'omit it, or pass if_resized="keep" or "first"'
                 )
-            if weights and rank == 0:
-                _log.warning("%s: using the first rank's values of %s", resized, _names(weights))
+            copied = weights | values if if_resized == "first" else weights
+            if copied and rank == 0:
+                _log.warning("%s: using the first rank's values of %s", resized, _names(copied))
             if if_resized == "keep":
                 # PyTorch replaces the objects that it does not know by None before it loads anything.
                 self._own = copy.deepcopy(values)
@@ -225,9 +227,10 @@ class _LoadPlanner(dcp.DefaultLoadPlanner):  # type: ignore[misc]
             for path, value in leaves(self.original_state_dict)
             if isinstance(value, Mapping) and path in containers
         ]:
-            raise ValueError(
-                f"cannot load {_names(empty)}: the dict is empty, and only existing keys are filled; "
-                "create them first, for an optimizer with torch.distributed.checkpoint.state_dict"
+            warnings.warn(
+                f"not loading {_names(empty)}: the dict is empty, and only existing keys are filled; "
+                "create them first, for an optimizer with torch.distributed.checkpoint.state_dict",
+                stacklevel=1,
             )
         wanted = {
             name: value

@@ -113,7 +113,7 @@ def load(
     state: dict[str, Any],
     step: int | None = None,
     *,
-    if_resized: Literal["error", "keep", "first"] = "error",
+    if_resized: Literal["error", "keep", "first"] = "first",
 ) -> int | None:
     """Loads a step, by default the latest, into a state dict in place.
 
@@ -122,7 +122,7 @@ def load(
 
     Args:
         if_resized: Applies to values that differed between ranks, if the number of ranks has changed:
-            raise `ValueError`, keep the values that the state has, or load the first rank's.
+            raise `ValueError`, keep the values that the state has, or load the first rank's with a warning.
             Floating-point tensors, such as batch norm's statistics, always get the first rank's.
     """
     if if_resized not in ("error", "keep", "first"):

@@ -127,7 +127,7 @@ def test_optimizer_without_state_is_not_left_empty_silently(run):
     model(torch.ones(2)).backward()
     optimizer.step()
     save(run, 1, {"optimizer": optimizer})
-    with pytest.raises(dcp.CheckpointException, match=r"optimizer\.state: the dict is empty"):
+    with pytest.warns(UserWarning, match=r"optimizer\.state: the dict is empty"):
         load(run, {"optimizer": torch.optim.Adam(model.parameters())})
 
 
@@ -253,13 +253,13 @@ def save_and_load_own_state(rank, run):
         assert [each.tolist() for each in resumed] == [each.tolist() for each in batches]
 
 
-def test_each_rank_gets_its_own_state_and_another_number_of_ranks_must_choose(run, on_two_ranks, caplog):
+def test_each_rank_gets_its_own_state_and_another_number_of_ranks_can_choose(run, on_two_ranks, caplog):
     on_two_ranks(save_and_load_own_state, run)
     first = state_of(0)
     with pytest.raises(
         ValueError, match=r"\(app.python, buffer.next, .* and 1 more\).* by 2 ranks and is loaded by 1"
     ):
-        load(run, state_of(5))
+        load(run, state_of(5), if_resized="error")
 
     state = {key: state_of(5)[key] for key in ("model", "same")} | {"named": {"rank0": 9, "rank1": 9}}
     load(run, state)
@@ -275,8 +275,9 @@ def test_each_rank_gets_its_own_state_and_another_number_of_ranks_must_choose(ru
     assert_equal(state, {**state_of(5), "model": first["model"], "cursor": cursor})
 
     state = {**state_of(5), "cursor": {}}
-    load(run, state, if_resized="first")
+    load(run, state)
     assert_equal(state, first)
+    assert "first rank's values of app.python" in caplog.text
 
 
 def test_manifest_of_version_1_is_read_and_an_unknown_one_is_rejected(run):
@@ -285,7 +286,7 @@ def test_manifest_of_version_1_is_read_and_an_unknown_one_is_rejected(run):
     manifest = b'{"version": 1, "ranks": 2, "entries": [["rng"]], "values": [["rng"]], "weights": []}'
     run.client.put(run.bucket, key, manifest)
     with pytest.raises(ValueError, match="saved by 2 ranks"):
-        load(run, {"rng": 0})
+        load(run, {"rng": 0}, if_resized="error")
     run.client.put(run.bucket, key, b'{"version": 2}')
     with pytest.raises(SandstoreError, match="InvalidManifest"):
         load(run, {"rng": 0})

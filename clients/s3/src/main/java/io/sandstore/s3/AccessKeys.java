@@ -98,10 +98,6 @@ public final class AccessKeys {
     return new Key(name, KeyRing.derive(under.getValue(), name, user), user);
   }
 
-  boolean contains(String name, String secret) {
-    return secret.equals(secrets.get(name));
-  }
-
   /** Returns these keys and those of a cluster's users. */
   KeyRing with(Optional<AccountBook> accounts) {
     return new KeyRing(secrets, accounts);

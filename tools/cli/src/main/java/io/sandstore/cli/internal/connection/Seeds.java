@@ -123,13 +123,9 @@ public final class Seeds {
     if (!LOCAL_ADDRESSES.containsAll(Addresses.split(text()))) {
       return Optional.empty();
     }
-    return LocalCluster.clientCertificates(localDirectory());
-  }
-
-  /** Returns the directory of the local cluster: here, or in this program's checkout. */
-  static Path localDirectory() {
     Path checkout = Path.of(System.getProperty("sandstore.checkout", ""));
-    return Files.isDirectory(LOCAL) ? LOCAL : checkout.resolve(LOCAL);
+    return LocalCluster.clientCertificates(
+        Files.isDirectory(LOCAL) ? LOCAL : checkout.resolve(LOCAL));
   }
 
   public static String environment(String name) {
