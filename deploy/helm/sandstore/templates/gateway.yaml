@@ -82,7 +82,6 @@ spec:
             - {name: AWS_CA_BUNDLE, value: /origin-ca/ca.crt}
             {{- end }}
             {{- if $origin.secret }}
-            - {name: SANDSTORE_ORIGIN_SHARES_KEY, value: "1"}
             {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" "AWS_SESSION_TOKEN" }}
             - name: {{ . }}
               valueFrom:

@@ -379,7 +379,7 @@ class ChartTest {
             "--attach=two=s3://b/$$(c)",
             "--attach-ttl=0");
     assertThat(JsonPath.find(pod + ".containers[0].env[*].value", gateway))
-        .containsExactly("/certs", "https://127.0.0.1:9", "eu", "/origin-ca/ca.crt", "1");
+        .containsExactly("/certs", "https://127.0.0.1:9", "eu", "/origin-ca/ca.crt");
     assertThat(JsonPath.find(pod + ".containers[0].env[*].valueFrom.secretKeyRef", gateway))
         .containsExactly(
             Map.of("name", "login", "key", "AWS_ACCESS_KEY_ID", "optional", false),

@@ -4,7 +4,6 @@ import io.sandstore.s3.internal.auth.KeyRing;
 import io.sandstore.s3.internal.origin.BucketClient;
 import io.sandstore.s3.internal.origin.OriginBucket;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Matcher;
@@ -18,14 +17,10 @@ public final class Origin {
   /** The longest silence of the origin in one attempt. */
   private static final Duration SILENCE_MAX = Duration.ofSeconds(10);
 
-  private static final Pattern LOOPBACK = Pattern.compile("(?i)localhost|127(\\.\\d+){3}|\\[::1]");
   private static final Pattern AMAZON = Pattern.compile("(?i).*\\.amazonaws\\.com(\\.cn)?\\.?");
 
   /** The name of the key that a local cluster or a deployment generates for its gateway. */
   private static final String GENERATED_KEY = "sandstore";
-
-  /** If this is 1, the origin accepts one of the cluster's own keys and may receive it. */
-  public static final String SHARES_KEY = "SANDSTORE_ORIGIN_SHARES_KEY";
 
   private static final String PRIVATE =
       ": for a private bucket, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key of the"
@@ -39,31 +34,24 @@ public final class Origin {
     this.withholdsKey = withholdsKey;
   }
 
-  /** As {@link #of(Map, String, List)}, where the cluster's keys are unknown. */
-  public static Origin of(Map<String, String> environment, String url) {
-    return of(environment, url, List.of());
-  }
-
   /**
    * Returns an origin whose requests are signed with the key in the environment, or unsigned if
    * there is none. Sends no request.
    *
-   * <p>The same variables often hold a key for this cluster's gateway. So one of {@code ownKeys} is
-   * used only on loopback or with {@link #SHARES_KEY}, and a key that Sand Store has named is never
-   * sent to Amazon.
+   * <p>The same variables often hold a key for this cluster's gateway. Amazon cannot accept a key
+   * that Sand Store has generated, so requests to it are then unsigned.
    *
    * @param environment the endpoint and credentials, as for {@link BackupBucket#of}
    * @param url {@code s3://BUCKET} or {@code s3://BUCKET/PREFIX}, where a slash ends the prefix
    * @throws IllegalArgumentException if only one of the key and its secret is set
    */
-  public static Origin of(Map<String, String> environment, String url, List<AccessKeys> ownKeys) {
+  public static Origin of(Map<String, String> environment, String url) {
     if (environment.getOrDefault("AWS_ACCESS_KEY_ID", "").isEmpty()
         && environment.getOrDefault("AWS_SECRET_ACCESS_KEY", "").isEmpty()) {
       return unsigned(environment, url, "no key is set" + PRIVATE, false);
     }
     BackupBucket.Access access = BackupBucket.Access.of(environment);
-    boolean shared = "1".equals(environment.get(SHARES_KEY));
-    if (mustWithhold(access, shared ? List.of() : ownKeys)) {
+    if (mustWithhold(access)) {
       return unsigned(environment, url, "the key that is set is Sand Store's own" + PRIVATE, true);
     }
     String remedy = "check AWS_ACCESS_KEY_ID, or use --no-sign-request for a public bucket";
@@ -82,13 +70,11 @@ public final class Origin {
     return new Origin(connect(access, environment, url, remedy), withholdsKey);
   }
 
-  private static boolean mustWithhold(BackupBucket.Access access, List<AccessKeys> ownKeys) {
+  private static boolean mustWithhold(BackupBucket.Access access) {
     String host = Objects.requireNonNullElse(access.endpoint().getHost(), "");
-    boolean own = ownKeys.stream().anyMatch(keys -> keys.contains(access.key(), access.secret()));
     boolean generated =
         access.key().equals(GENERATED_KEY) || KeyRing.USER_KEY.matcher(access.key()).matches();
-    return (own && !LOOPBACK.matcher(host).matches())
-        || (generated && AMAZON.matcher(host).matches());
+    return generated && AMAZON.matcher(host).matches();
   }
 
   private static OriginBucket connect(

@@ -90,27 +90,15 @@ class OriginTest {
   /** Sends no request. */
   @ParameterizedTest
   @CsvSource({
-    "https://store.invalid, own, true, true",
-    "https://127.0.0.1.invalid, own, true, true",
-    "https://store.invalid, own, false, false",
-    "https://store.invalid, sandstore, false, false",
-    "http://127.0.0.1:9, own, true, false",
-    "http://localhost:9, own, true, false",
-    "http://[::1]:9, own, true, false",
-    "https://s3.us-east-1.amazonaws.com, own, true, true",
-    "https://s3.us-east-1.amazonaws.com, sandstore, false, true",
-    "https://s3.us-east-1.amazonaws.com, SAND0123456789ABCDEF, false, true",
-    "https://s3.us-east-1.amazonaws.com, other, false, false"
+    "https://store.invalid, sandstore, false",
+    "https://amazonaws.com.invalid, sandstore, false",
+    "https://s3.us-east-1.amazonaws.com, sandstore, true",
+    "https://s3.us-east-1.amazonaws.com, SAND0123456789ABCDEF, true",
+    "https://s3.us-east-1.amazonaws.com, other, false"
   })
-  void keyOfTheClusterIsWithheldFromOtherHosts(
-      String endpoint, String key, boolean sameSecret, boolean withheld) throws Exception {
+  void generatedKeyIsWithheldFromAmazonOnly(String endpoint, String key, boolean withheld) {
     environment.put("AWS_ENDPOINT_URL", endpoint);
-    setKey(key, sameSecret ? SECRET : "another secret");
-    AccessKeys own = AccessKeys.parse(List.of("own " + SECRET), "test");
-    assertThat(Origin.of(environment, "s3://public", List.of(own)).withholdsKey())
-        .isEqualTo(withheld);
-    environment.put(Origin.SHARES_KEY, "1");
-    assertThat(Origin.of(environment, "s3://public", List.of(own)).withholdsKey())
-        .isEqualTo(withheld && !key.equals("own"));
+    setKey(key, SECRET);
+    assertThat(Origin.of(environment, "s3://public").withholdsKey()).isEqualTo(withheld);
   }
 }

@@ -140,7 +140,8 @@ class LostBlocksTest {
           assertLost();
 
           flip("n-1");
-          cluster.restart("n-1", false); // A segment store indexes only what was intact at its start.
+          cluster.restart(
+              "n-1", false); // A segment store indexes only what was intact at its start.
           awaitHealed();
         });
     cluster.awaitWhole();

@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.connection.OriginOptions;
-import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.Attachment;
 import io.sandstore.text.Units;
 import java.time.Duration;
@@ -40,8 +39,8 @@ public final class BucketOptions {
 
   @Mixin final OriginOptions access = new OriginOptions();
 
-  /** Returns the attachments of a gateway with these keys. */
-  List<Attachment> attachments(List<AccessKeys> ownKeys) {
+  /** Returns the attachments. */
+  List<Attachment> attachments() {
     if (access.isUnsigned() && attach.isEmpty()) {
       throw new IllegalArgumentException(OriginOptions.UNSIGNED + " needs --attach");
     }
@@ -60,7 +59,7 @@ public final class BucketOptions {
         throw new IllegalArgumentException(
             "--attach is '" + text + "': expected NAME=s3://BUCKET/PREFIX");
       }
-      attachments.add(new Attachment(parts[0], access.origin(parts[1], ownKeys), ttl));
+      attachments.add(new Attachment(parts[0], access.origin(parts[1]), ttl));
     }
     return attachments;
   }
@@ -80,7 +79,7 @@ public final class BucketOptions {
    */
   public List<String> arguments() {
     var _ = mode();
-    var _ = attachments(OriginOptions.knownKeys());
+    var _ = attachments();
     List<String> arguments = new ArrayList<>();
     bucketMode.ifPresent(mode -> arguments.add("--bucket-mode=" + mode));
     attach.forEach(bucket -> arguments.add("--attach=" + bucket));

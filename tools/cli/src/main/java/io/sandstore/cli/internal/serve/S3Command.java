@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.connection.Location;
-import io.sandstore.cli.internal.connection.OriginOptions;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
@@ -39,7 +38,7 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
   private static final int INLINE_BYTES = 64 << 10;
 
   /** Lines of access keys, where there is no file. */
-  public static final String VARIABLE = OriginOptions.KEYS_VARIABLE;
+  public static final String VARIABLE = "SANDSTORE_S3_KEYS";
 
   /** Starts the line that a gateway prints once it accepts requests. */
   public static final String READY = "S3 for ";
@@ -130,8 +129,7 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
             ? keys.read()
             : AccessKeys.parse(List.of(TEMPORARY_KEY + " " + secret), "the temporary key");
     String address = listen.orElse(command.isEmpty() ? "127.0.0.1:9000" : "127.0.0.1:0");
-    List<Attachment> attachments =
-        buckets.attachments(command.isEmpty() ? List.of(known) : OriginOptions.knownKeys());
+    List<Attachment> attachments = buckets.attachments();
     Gateway.Options options =
         new Gateway.Options(
             Location.listen("--listen", address),

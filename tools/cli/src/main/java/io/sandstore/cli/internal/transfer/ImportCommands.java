@@ -45,7 +45,7 @@ public abstract class ImportCommands extends BackupPlaces {
     if (list.isPresent() && !prefix.isEmpty()) {
       throw new IllegalArgumentException("give either --prefix or --list, not both");
     }
-    Origin origin = access.origin(url, OriginOptions.knownKeys());
+    Origin origin = access.origin(url);
     BucketImport.Report report;
     try (ProgressBar bar = bar(title)) {
       BucketImport run =
