@@ -131,9 +131,9 @@ class PlantedBugsTest {
     ATTRIBUTES_LEFT_OUT_OF_SNAPSHOTS(
         edit(
             "node",
-            "namespace/internal/checkpoint/NamespaceSnapshot",
-            "records(namespace.xattrs.values, NamespaceSnapshot::record)",
-            "records(new FrozenMap<Keys.Xattr, ByteString>((k, v) -> 0), NamespaceSnapshot::record)")),
+            "namespace/internal/checkpoint/SnapshotLoader",
+            "namespace.xattrs.keep(new Keys.Xattr(r.getInode(), r.getName()), r.getValue());",
+            "")),
     A_FOLLOWER_ANSWERS_BEFORE_IT_HAS_WHAT_IS_COMMITTED(
         "read",
         edit(
