@@ -244,10 +244,10 @@ def _join(parts: list[Sample]) -> list[Sample]:
         for field, item in part.items()
         if isinstance(item, Item)
     ]
-    samples: dict[tuple[str, str], Sample] = {}
+    samples: dict[str, Sample] = {}
     for member, field, item in sorted(items, key=operator.itemgetter(0)):
-        directory, _, name = member.rpartition("/")
-        sample = samples.setdefault((directory, name.partition(".")[0]), {})
+        key = member[: member.index(".", member.rfind("/") + 1)]
+        sample = samples.setdefault(key, {})
         if field in sample:
             return []
         sample[field] = item
