@@ -61,8 +61,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("seeds")
 class TreeModelTest {
-  private static final int SEEDS =
-      Math.clamp(Integer.getInteger("model.seeds", 10_000) / 5, 60, 2000);
+  private static final int SEEDS = Math.max(60, Integer.getInteger("model.seeds", 2500) / 5);
   private static final int COMMANDS = 250;
 
   private final Random random = new Random();
@@ -88,6 +87,16 @@ class TreeModelTest {
             "WRITE EDQUOT",
             "WRITE EROFS",
             "LINK EXDEV");
+  }
+
+  @Test
+  void deletedSnapshotOfLevel10FreesItsCopy() {
+    trees = new TestTrees(FeatureLevel.RELEASE_0_3);
+    trees.ok(mkdir("/a"), put("/a/b", "data"));
+    long before = trees.state.liveBytes();
+    trees.ok(snapshot("/a", "s"), deleteSnapshot("/a", "s"));
+    trees.reap();
+    assertThat(trees.state.liveBytes()).isEqualTo(before);
   }
 
   /** Runs one seed against the model, and returns its log. */

@@ -129,7 +129,7 @@ class PlantedInTestsTest {
         "namespace.TreeModelTest",
         edit("node", "namespace/internal/table/Inode", "if (has(READ_ONLY)) {", "if (id < 0) {")),
     A_DELETED_SNAPSHOT_KEEPS_ITS_SPACE(
-        "namespace.TreeModelTest",
+        "namespace.TreeModelTest#deletedSnapshotOfLevel10FreesItsCopy",
         edit(
             "node",
             "namespace/internal/effect/SnapshotDirectories",
