@@ -83,9 +83,10 @@ def test_user_acts_within_its_trees(cluster, client, bucket, agent_keys, home):
     client.snapshots.create(own, "admins")
     with pytest.raises(AccessDenied, match="has snapshots"):
         client.delete("agents", f"{home}/")
-    agent.workspaces.clone("library", f"{own}/clone")
+    client.put("library", f"{bucket}/a", b"1")  # Other tests share this bucket.
+    agent.workspaces.clone(f"library/{bucket}", f"{own}/clone")
     agent.snapshots.create(own, "mine")
-    assert list(agent.keys("agents", f"{home}/.snapshots/mine/")) == [f"{home}/.snapshots/mine/clone/"]
+    assert list(agent.keys("agents", f"{home}/.snapshots/mine/")) == [f"{home}/.snapshots/mine/clone/a"]
     assert list(agent.keys("agents", f"{home}/.snapshots")) == []
     for call, *arguments in [
         (agent.snapshots.create, "library", "s"),
