@@ -29,6 +29,7 @@ record Plan(long seed, String profile, List<Feature> features) {
         new StreamsFeature(),
         new SharedFileFeature(),
         new RacesFeature(),
+        new ShardsFeature(),
         new LocksFeature(),
         new ScalingFeature(),
         new ProfileChangeFeature(),
