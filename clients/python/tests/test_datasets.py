@@ -1,4 +1,5 @@
 import gzip
+import json
 import os
 import pickle
 import tarfile
@@ -16,6 +17,7 @@ from sandstore import (
     SandstoreError,
     Unavailable,
 )
+from sandstore._transport import Request
 from shards import items_of, record_requests, reject_as_release_0_3, tar
 
 MEMBERS = [
@@ -178,6 +180,35 @@ def test_shards_are_opened_one_at_a_time_after_a_timeout(client, bucket, monkeyp
     monkeypatch.setattr(client._transport, "call", slow)
     assert numbers(BatchDataset.from_shards(client, bucket, client.keys(bucket))) == list(range(6))
     assert not failures
+
+
+def test_shards_with_stored_indexes_are_opened_together(client, bucket, monkeypatch):
+    expected = numbers(numbered(client, bucket, shards=5, samples=2, padding=200_000))
+    monkeypatch.setattr("sandstore._shards._SHARDS_PER_REQUEST", 3)
+    keys = list(client.keys(bucket))
+    requests = record_requests(client, monkeypatch)
+    dataset = BatchDataset.from_shards(client, bucket, keys)
+    assert [request.method for request in requests] == ["POST", "POST"]
+    assert numbers(dataset) == expected == list(range(10))
+
+    client.put(bucket, keys[1], tar([("7.i", b"7"), ("7.bin", bytes(300_000))]))
+    requests.clear()
+    dataset = BatchDataset.from_shards(client, bucket, [keys[4], keys[1], keys[4]])
+    assert [request.path.rpartition("/")[2] for request in requests] == [bucket, keys[1]]
+    assert numbers(dataset) == [8, 9, 7, 8, 9]
+    with pytest.raises(FileNotFoundError, match="absent"):
+        BatchDataset.from_shards(client, bucket, [keys[0], "absent"])
+
+
+def test_request_for_stored_samples_has_a_bound_and_takes_only_keys(client, bucket):
+    def post(items):
+        body = json.dumps({"strm": True, "in": items}).encode()
+        return client._transport.call(Request("POST", f"/v1/ml/samples/{bucket}", body))[0]
+
+    assert post([{"objname": "absent"}] * 1000) == bytes(1024)
+    for items in [{"objname": "absent"}] * 1001, [{"objname": "a", "archpath": "b"}]:
+        with pytest.raises(SandstoreError, match="at most 1000 items"):
+            post(items)
 
 
 def test_consecutive_samples_are_one_range_per_shard_up_to_a_size(client, bucket, monkeypatch):

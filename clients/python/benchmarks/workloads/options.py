@@ -13,6 +13,7 @@ MIB = 1 << 20
 _MODULES = {
     "training": ["sandstore", "torch"],
     "epochs": ["sandstore", "torch"],
+    "open-shards": ["sandstore", "s3fs"],
     "checkpoint": ["sandstore", "torch", "numpy"],
     "model-load": ["torch", "numpy", "safetensors", "gguf"],
     "kvcache": [],
@@ -36,6 +37,7 @@ class Options(argparse.Namespace):
     peer_samples: int | None
     peer_mount: Path | None
     cached: str | None
+    shards: int
     checkpoint_mib: int
     ranks: int
     model_mib: int
@@ -103,6 +105,9 @@ def _parser() -> argparse.ArgumentParser:
     ).add_argument
     add("--cached", metavar="URL", help="a second gateway with the same key and a disk cache")
     add("--peer-mount", type=Path, help="directory on another store's mount")
+
+    add = parser.add_argument_group("open-shards, with --samples").add_argument
+    add("--shards", type=int, default=100, help="number of tar shards")
 
     add = parser.add_argument_group("checkpoint").add_argument
     add("--checkpoint-mib", type=int, default=1024, help="size of all ranks' state together")

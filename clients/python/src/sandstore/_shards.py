@@ -4,6 +4,7 @@ A process holds four bytes per sample: the block at which it starts. A sample is
 headers, which supply the names and sizes of its members.
 """
 
+import json
 import operator
 import re
 import struct
@@ -21,12 +22,13 @@ from . import _tar
 from ._batch_reads import Item, LocatedItem, PinnedRange, replaced
 from ._client import Client
 from ._errors import SandstoreError, Unavailable, error_for
-from ._transport import Request, object_path
+from ._transport import Request, Transient, bucket_path, object_path
 
 Sample = dict[str, str | Item]
 _Pair = tuple[Sample, dict[str, bytes]]
 
 _OPENING_THREADS = 4
+_SHARDS_PER_REQUEST = 250
 _RANGE_BYTES_MAX = 32 << 20  # Of merged samples. A gateway's failure repeats one range.
 
 # The formats are in docs/reference/batches.md.
@@ -294,12 +296,31 @@ def _parse(shard: _Shard, bounds: list[int], read: Callable[[int], bytes]) -> li
 
 
 def _open_all(client: Client, bucket: str, keys: list[str]) -> list[_Shard]:
-    shards: list[_Shard] = []
+    shards: dict[str, _Shard] = {}
+    groups = [keys[at : at + _SHARDS_PER_REQUEST] for at in range(0, len(keys), _SHARDS_PER_REQUEST)]
+    # After any failure, the requests for single shards retry it or report it.
+    with suppress(SandstoreError, Transient), ThreadPoolExecutor(_OPENING_THREADS) as threads:
+        for stored in threads.map(partial(_open_stored, client, bucket), groups):
+            shards.update((shard.key, shard) for shard in stored)
     # Concurrent scans of large shards may exceed the timeout, which one at a time does not.
     with suppress(Unavailable), ThreadPoolExecutor(_OPENING_THREADS) as threads:
-        for shard in threads.map(partial(_open, client, bucket), keys):
-            shards.append(shard)
-    return shards + [_open(client, bucket, key) for key in keys[len(shards) :]]
+        for shard in threads.map(partial(_open, client, bucket), [key for key in keys if key not in shards]):
+            shards[shard.key] = shard
+    return [shards.get(key) or _open(client, bucket, key) for key in keys]
+
+
+def _open_stored(client: Client, bucket: str, keys: list[str]) -> list[_Shard]:
+    """Returns those of the shards that have a stored index."""
+    body = json.dumps({"strm": True, "in": [{"objname": key} for key in keys]})
+    request = Request("POST", "/v1/ml/samples" + bucket_path(bucket), body.encode())
+    shards = []
+    with client._transport.attempt(request) as response, suppress(_tar.InvalidArchive):
+        tar = _tar.Reader(response.read)
+        while entry := tar.next():
+            number, _, etag = entry[0].decode().partition("/")
+            shards.append(_Shard(keys[int(number)], etag, tar.read(entry[2])))
+        response.read()
+    return shards
 
 
 def _open(client: Client, bucket: str, key: str) -> _Shard:

@@ -60,10 +60,15 @@ final class BatchLookup {
 
   record Failed(BatchItem item, PosixException error) implements Plan {}
 
-  private final SandstoreClient client;
+    private final SandstoreClient client;
+  private final long base;
 
-  BatchLookup(SandstoreClient client) {
+  /**
+   * @param base the inode of the directory where paths start, or 0 for the root
+   */
+  BatchLookup(SandstoreClient client, long base) {
     this.client = client;
+    this.base = base;
   }
 
   /** Returns an error if it concerns only one item, and throws it otherwise. */
@@ -159,7 +164,7 @@ final class BatchLookup {
     for (BatchItem range : sent) {
       op.addRanges(
           LookupRanges.Range.newBuilder()
-              .setLocation(MetadataClient.location(range.path()))
+              .setLocation(MetadataClient.location(base, range.path()))
               .setOffset(range.offset())
               .setLength(range.length() == BatchItem.TO_END ? Long.MAX_VALUE : range.length()));
     }

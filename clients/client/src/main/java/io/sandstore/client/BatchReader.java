@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import java.util.EnumSet;
 import io.sandstore.client.BatchLookup.Failed;
 import io.sandstore.client.BatchLookup.Plan;
 import io.sandstore.client.BatchLookup.Shared;
@@ -33,7 +34,13 @@ public final class BatchReader implements Closeable {
 
   private static final int WINDOWS_AHEAD = 3;
 
+    private interface Opener {
+    PinnedFile open(String path) throws IOException;
+  }
+
   private final SandstoreClient client;
+  private final Opener opener;
+
   private final Iterator<BatchItem> items;
   private final BatchLookup lookup;
 
@@ -46,9 +53,20 @@ public final class BatchReader implements Closeable {
   private boolean usable = true;
 
   public BatchReader(SandstoreClient client, Iterable<BatchItem> items) {
+        this(client, 0, path -> PinnedFile.open(client, path), items);
+  }
+
+  private BatchReader(SandstoreClient client, long base, Opener opener, Iterable<BatchItem> items) {
     this.client = client;
+    this.opener = opener;
     this.items = items.iterator();
-    this.lookup = new BatchLookup(client);
+    this.lookup = new BatchLookup(client, base);
+  }
+
+  /** Reads files of a directory by their names. They must never be overwritten in place. */
+  static BatchReader in(SandstoreClient client, SandDirectory directory, List<BatchItem> items) {
+    Opener opener = name -> PinnedFile.of(directory.open(name, EnumSet.of(OpenFlag.O_RDONLY), 0), 0);
+    return new BatchReader(client, directory.inode(), opener, items);
   }
 
   /** Returns whether an item remains. */
@@ -133,7 +151,7 @@ public final class BatchReader implements Closeable {
   }
 
   private BatchEntry stream(BatchItem item) throws IOException {
-    PinnedFile file = PinnedFile.open(client, item.path());
+    PinnedFile file = opener.open(item.path());
     streamed = file;
     BatchItem range =
         item.member().isEmpty()

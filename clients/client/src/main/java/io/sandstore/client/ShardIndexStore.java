@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.List;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.shard.ShardScanner;
@@ -65,6 +66,11 @@ public final class ShardIndexStore {
 
   private static final int ENTRIES_PER_PAGE = 1000;
 
+    /** Receives the result for one shard of several. */
+  public interface TableConsumer {
+    void accept(int shard, ByteBuffer table) throws IOException;
+  }
+
   private interface Decoder<T> {
     Optional<T> decode(TarParser.Source file, long size) throws IOException;
   }
@@ -120,7 +126,28 @@ public final class ShardIndexStore {
     return client.shardIndexes.get(pinned).sampleTable();
   }
 
-  /** As {@link ShardIndex#of(SandstoreClient, String)}, with the arguments of the method above. */
+    /**
+   * Passes on the sample tables that are stored for these shards, in order and with few requests.
+   * It skips the others, for which {@link #sampleTable} scans or reports an error.
+   *
+   * @param shards versions of files that the caller has opened
+   */
+  public void storedSampleTables(List<FileVersion> shards, TableConsumer consumer)
+      throws IOException {
+    SampleTableReader tables;
+    try {
+      tables = SampleTableReader.open(client, directory(), shards.stream().map(this::name).toList());
+    } catch (IOException e) {
+      forgetIfRemoved(e);
+      log.debug("cannot read the shard indexes in {}: {}", path, e.getMessage());
+      return;
+    }
+    try (tables) {
+      tables.forEach(consumer);
+    }
+  }
+
+  /** As {@link ShardIndex#of(SandstoreClient, String)}, with the arguments of {@link #sampleTable}. */
   public ShardIndex index(SandFile shard, long overwrites) throws IOException {
     return client.shardIndexes.get(PinnedFile.of(shard, overwrites)).withMembers();
   }

@@ -27,7 +27,7 @@ public record ShardTables(Table samples, Table entries) {
   private static final int SAMPLES_HEAD = 12;
   private static final int ENTRIES_HEAD = 24;
   private static final int HEADER_CRC = 36;
-  private static final int HEADER_BYTES = 40;
+  public static final int HEADER_BYTES = 40;
   private static final int OBJECT_BYTES = 288;
 
   public long heapBytes() {
@@ -67,6 +67,11 @@ public record ShardTables(Table samples, Table entries) {
     return length(header, SAMPLES_HEAD) > bytesMax
         ? Optional.empty()
         : Optional.of(table(file, header, SAMPLES_HEAD, HEADER_BYTES));
+  }
+
+    /** Returns how much of a file {@link #decodeSamples} reads. Fails as {@link #decode} does. */
+  public static int samplesEnd(TarParser.Source file, long size) throws IOException {
+    return HEADER_BYTES + length(header(file, size), SAMPLES_HEAD);
   }
 
   private static ByteBuffer header(TarParser.Source file, long size) throws IOException {

@@ -26,6 +26,7 @@ public final class Batches {
     PUT("PutBatch", 16 << 20),
     MEMBERS("ListMembers", 16 << 20),
     SAMPLES("ListSamples", 1 << 20),
+        STORED_SAMPLES("ListStoredSamples", 8 << 20),
     ENTRIES("ListEntries", 16 << 20);
 
     public final String title;
@@ -50,10 +51,11 @@ public final class Batches {
             case "PUT batch" -> Action.PUT;
             case "GET members key" -> Action.MEMBERS;
             case "GET samples key" -> Action.SAMPLES;
+                        case "POST samples" -> Action.STORED_SAMPLES;
             case "GET entries key" -> Action.ENTRIES;
             default ->
                 throw S3Error.NOT_IMPLEMENTED.with(
-                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET or GET /v1/ml/{members,samples,entries}/BUCKET/KEY");
+                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET, POST /v1/ml/samples/BUCKET or GET /v1/ml/{members,samples,entries}/BUCKET/KEY");
           };
       boolean needsBucket = action != Action.GET || !target.bucket().isEmpty();
       if (needsBucket && !Target.isBucketName(target.bucket())) {
@@ -85,6 +87,7 @@ public final class Batches {
         }
         case MEMBERS -> new ShardRequests(view, attached, indexes).members(exchange);
         case SAMPLES -> new ShardRequests(view, attached, indexes).samples(exchange);
+                case STORED_SAMPLES -> new StoredSamples(view, attached, indexes, buffers).send(exchange);
         case ENTRIES -> new ShardRequests(view, attached, indexes).entries(exchange);
       }
     } catch (PosixException e) {

@@ -44,6 +44,16 @@ final class TarResponse {
     put(ZEROS, Math.floorMod(-size, BLOCK_BYTES));
   }
 
+    /** Adds a member with a buffer's remaining bytes. */
+  void add(String name, ByteBuffer data) throws IOException {
+    ByteBuffer bytes = data.slice();
+    add(
+        name,
+        bytes.limit(),
+        (into, at) ->
+            into.put(bytes.slice((int) at, Math.min(into.remaining(), bytes.limit() - (int) at))));
+  }
+
   /** Adds an empty member with a pax comment, which tar programs ignore. */
   void addEmpty(String name, String comment) throws IOException {
     putHeader(entry(name, 0, Map.of("comment", comment)));
