@@ -67,7 +67,7 @@ def run(options: Options) -> Result:
         if peers and "cached" not in name:
             best = [max(each) for each in zip(*(rates[peer] for peer in peers), strict=True)]
             result.add_ratio(f"{name} / best peer", rates[name], best)
-    for name in ("streaming", "shuffled"):
+    for name in ours:
         utilisation = _measure(loaders[name](0), _STEP_SECONDS).utilisation_percent
         demand = _BATCH_SIZE / _STEP_SECONDS
         result.add(f"accelerator utilisation at {demand:.0f} samples/s, {name}", "%", [utilisation])
@@ -80,14 +80,13 @@ def _our_loaders(shards: Shards, options: Options) -> dict[str, _Loaders]:
         require_space(options, options.samples * SAMPLE_BYTES, "--samples")
     shards.generate()
     shards.upload(client)
-    loaders = _gateway_loaders(client, shards, options)
+    loaders = {options.order: _from_gateway(client, shards, options)}
     if options.cached:
-        cached = _gateway_loaders(sandstore.Client(options.cached), shards, options)
-        loaders |= {f"{name}, cached": loader for name, loader in cached.items()}
+        loaders[f"{options.order}, cached"] = _from_gateway(sandstore.Client(options.cached), shards, options)
     return loaders
 
 
-def _gateway_loaders(client: sandstore.Client, shards: Shards, options: Options) -> dict[str, _Loaders]:
+def _from_gateway(client: sandstore.Client, shards: Shards, options: Options) -> _Loaders:
     dataset = sandstore.BatchDataset.from_shards(
         client, BUCKET, shards.keys, lambda _, data: _check(data["jpg"])
     )
@@ -100,7 +99,7 @@ def _gateway_loaders(client: sandstore.Client, shards: Shards, options: Options)
         sampler = sandstore.ResumableSampler(len(dataset), _BATCH_SIZE, seed=options.seed + epoch)
         return _loader(dataset, options, batch_sampler=sampler)
 
-    return {"streaming": streaming, "shuffled": shuffled}
+    return streaming if options.order == "streaming" else shuffled
 
 
 def _peer_loaders(shards: Shards, options: Options) -> dict[str, _Loaders]:

@@ -37,6 +37,7 @@ class Options(argparse.Namespace):
     peer_samples: int | None
     peer_mount: Path | None
     cached: str | None
+    order: str
     shards: int
     checkpoint_mib: int
     ranks: int
@@ -103,6 +104,7 @@ def _parser() -> argparse.ArgumentParser:
     add = parser.add_argument_group(
         "epochs, with --samples, --workers, --peer and --peer-samples"
     ).add_argument
+    add("--order", choices=["streaming", "shuffled"], default="streaming", help="which of our loaders to use")
     add("--cached", metavar="URL", help="a second gateway with the same key and a disk cache")
     add("--peer-mount", type=Path, help="directory on another store's mount")
 

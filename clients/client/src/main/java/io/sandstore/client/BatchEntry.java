@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.host.BufferPool;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -12,6 +13,10 @@ public final class BatchEntry {
   /** Copies at least one byte, from a position within the item. */
   interface Source {
     void read(ByteBuffer into, long position) throws IOException;
+
+    default Optional<BufferPool.Lease> borrow(long position) throws IOException {
+      return Optional.empty();
+    }
   }
 
   private final BatchItem item;
@@ -83,6 +88,22 @@ public final class BatchEntry {
     position += part.position();
     into.position(into.position() + part.position());
     return part.position();
+  }
+
+  /**
+   * Reads the next bytes of a large item without a copy, as {@link SandFile#borrow} does. Fails as
+   * {@link #read} does.
+   *
+   * @return empty at the end, or if the caller must use {@link #read} for the next bytes
+   */
+  public Optional<BufferPool.Lease> borrow() throws IOException {
+    if (error.isPresent()) {
+      throw error.get();
+    }
+    Optional<BufferPool.Lease> bytes =
+        position == size ? Optional.empty() : source.borrow(position);
+    bytes.ifPresent(lease -> position += lease.buffer().remaining());
+    return bytes;
   }
 
   /** Reads the remaining bytes, which must fit into an array. Fails as {@link #read} does. */

@@ -60,7 +60,7 @@ final class BatchLookup {
 
   record Failed(BatchItem item, PosixException error) implements Plan {}
 
-    private final SandstoreClient client;
+  private final SandstoreClient client;
   private final long base;
 
   /**

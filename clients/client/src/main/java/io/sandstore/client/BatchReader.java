@@ -1,22 +1,25 @@
 package io.sandstore.client;
 
-import java.util.EnumSet;
 import io.sandstore.client.BatchLookup.Failed;
 import io.sandstore.client.BatchLookup.Plan;
 import io.sandstore.client.BatchLookup.Shared;
 import io.sandstore.client.BatchWindow.Slot;
 import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.BufferPool;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -32,32 +35,54 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BatchReader implements Closeable {
 
+  public static final int BUFFER_BYTES = BatchWindow.BYTES_MAX;
+
   private static final int WINDOWS_AHEAD = 3;
 
-    private interface Opener {
+  private interface Opener {
     PinnedFile open(String path) throws IOException;
   }
 
   private final SandstoreClient client;
   private final Opener opener;
+  private final Optional<BufferPool> buffers;
 
   private final Iterator<BatchItem> items;
   private final BatchLookup lookup;
 
   // An item passes through these queues in this order.
   private final Deque<Plan> planned = new ArrayDeque<>();
-  private final Deque<CompletableFuture<List<Slot>>> fetching = new ArrayDeque<>();
+  private final Deque<CompletableFuture<BatchWindow>> fetching = new ArrayDeque<>();
   private final Deque<Slot> fetched = new ArrayDeque<>();
+
+  /** The window of the current entry and of {@link #fetched}. */
+  private @Nullable BatchWindow current;
 
   private @Nullable PinnedFile streamed;
   private boolean usable = true;
 
   public BatchReader(SandstoreClient client, Iterable<BatchItem> items) {
-        this(client, 0, path -> PinnedFile.open(client, path), items);
+    this(client, 0, path -> PinnedFile.open(client, path), Optional.empty(), items);
   }
 
-  private BatchReader(SandstoreClient client, long base, Opener opener, Iterable<BatchItem> items) {
+  /**
+   * Creates a reader that keeps data in up to three buffers of a pool, and on the heap only while
+   * none is free. An entry must not be read after the reader has advanced: its buffer is reused.
+   *
+   * @param buffers of {@link #BUFFER_BYTES} each
+   */
+  public BatchReader(SandstoreClient client, Iterable<BatchItem> items, BufferPool buffers) {
+    this(client, 0, path -> PinnedFile.open(client, path), Optional.of(buffers), items);
+  }
+
+  private BatchReader(
+      SandstoreClient client,
+      long base,
+      Opener opener,
+      Optional<BufferPool> buffers,
+      Iterable<BatchItem> items) {
     this.client = client;
+    this.buffers = buffers;
     this.opener = opener;
     this.items = items.iterator();
     this.lookup = new BatchLookup(client, base);
@@ -65,8 +90,9 @@ public final class BatchReader implements Closeable {
 
   /** Reads files of a directory by their names. They must never be overwritten in place. */
   static BatchReader in(SandstoreClient client, SandDirectory directory, List<BatchItem> items) {
-    Opener opener = name -> PinnedFile.of(directory.open(name, EnumSet.of(OpenFlag.O_RDONLY), 0), 0);
-    return new BatchReader(client, directory.inode(), opener, items);
+    Opener opener =
+        name -> PinnedFile.of(directory.open(name, EnumSet.of(OpenFlag.O_RDONLY), 0), 0);
+    return new BatchReader(client, directory.inode(), opener, Optional.empty(), items);
   }
 
   /** Returns whether an item remains. */
@@ -87,8 +113,12 @@ public final class BatchReader implements Closeable {
     usable = false; // After a failure, a later call must not skip items.
     closeStreamed();
     if (fetched.isEmpty()) {
+      closeCurrent();
       fetchAhead();
-      fetched.addAll(await(fetching.removeFirst()));
+      BatchWindow window = await(fetching.getFirst());
+      var _ = fetching.removeFirst();
+      current = window;
+      fetched.addAll(window.slots());
     }
     BatchEntry entry = entry(fetched.removeFirst());
     usable = true;
@@ -112,11 +142,11 @@ public final class BatchReader implements Closeable {
       }
       fetching.add(
           Uninterrupted.start(
-              client.host, "batch read", () -> BatchWindow.fetch(client.cluster, window)));
+              client.host, "batch read", () -> BatchWindow.fetch(client.cluster, window, buffers)));
     }
   }
 
-  private List<Slot> await(CompletableFuture<List<Slot>> window) throws IOException {
+  private BatchWindow await(CompletableFuture<BatchWindow> window) throws IOException {
     try {
       return client.cluster.downloads().await(window, client.cluster.timeout());
     } catch (ExecutionException e) {
@@ -136,12 +166,12 @@ public final class BatchReader implements Closeable {
       return BatchEntry.failed(item, failed.error());
     }
     if (slot.plan instanceof Shared shared && slot.data.isPresent()) {
-      byte[] data = slot.data.get();
+      ByteBuffer data = slot.data.get();
       return BatchEntry.of(
           item,
           shared.version(),
-          data.length,
-          (into, at) -> into.put(data, (int) at, into.remaining()));
+          data.limit(),
+          (into, at) -> into.put(data.slice((int) at, into.remaining())));
     }
     try {
       return stream(item);
@@ -159,7 +189,19 @@ public final class BatchReader implements Closeable {
             : client.shardIndexes.get(file).locate(item);
     file.file().willRead(range.offset(), range.offset() + range.length());
     return BatchEntry.of(
-        item, file.version(), range.length(), (into, at) -> file.read(into, range.offset() + at));
+        item, file.version(), range.length(), new FileSource(file, range.offset()));
+  }
+
+  private record FileSource(PinnedFile file, long start) implements BatchEntry.Source {
+    @Override
+    public void read(ByteBuffer into, long position) throws IOException {
+      file.read(into, start + position);
+    }
+
+    @Override
+    public Optional<BufferPool.Lease> borrow(long position) throws IOException {
+      return file.file().borrow(start + position);
+    }
   }
 
   private void closeStreamed() throws IOException {
@@ -170,10 +212,22 @@ public final class BatchReader implements Closeable {
     }
   }
 
+  private void closeCurrent() {
+    BatchWindow window = current;
+    current = null;
+    if (window != null) {
+      window.close();
+    }
+  }
+
   /** Requests in flight finish in the background. */
   @Override
   public void close() throws IOException {
     usable = false;
+    closeCurrent();
+    while (!fetching.isEmpty()) {
+      var _ = fetching.removeFirst().thenAccept(BatchWindow::close);
+    }
     closeStreamed();
   }
 }

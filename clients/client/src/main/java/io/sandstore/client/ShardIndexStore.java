@@ -2,7 +2,6 @@ package io.sandstore.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.List;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.shard.ShardScanner;
@@ -26,6 +25,7 @@ import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
@@ -66,7 +66,7 @@ public final class ShardIndexStore {
 
   private static final int ENTRIES_PER_PAGE = 1000;
 
-    /** Receives the result for one shard of several. */
+  /** Receives the result for one shard of several. */
   public interface TableConsumer {
     void accept(int shard, ByteBuffer table) throws IOException;
   }
@@ -126,7 +126,7 @@ public final class ShardIndexStore {
     return client.shardIndexes.get(pinned).sampleTable();
   }
 
-    /**
+  /**
    * Passes on the sample tables that are stored for these shards, in order and with few requests.
    * It skips the others, for which {@link #sampleTable} scans or reports an error.
    *
@@ -136,7 +136,8 @@ public final class ShardIndexStore {
       throws IOException {
     SampleTableReader tables;
     try {
-      tables = SampleTableReader.open(client, directory(), shards.stream().map(this::name).toList());
+      tables =
+          SampleTableReader.open(client, directory(), shards.stream().map(this::name).toList());
     } catch (IOException e) {
       forgetIfRemoved(e);
       log.debug("cannot read the shard indexes in {}: {}", path, e.getMessage());
@@ -147,7 +148,9 @@ public final class ShardIndexStore {
     }
   }
 
-  /** As {@link ShardIndex#of(SandstoreClient, String)}, with the arguments of {@link #sampleTable}. */
+  /**
+   * As {@link ShardIndex#of(SandstoreClient, String)}, with the arguments of {@link #sampleTable}.
+   */
   public ShardIndex index(SandFile shard, long overwrites) throws IOException {
     return client.shardIndexes.get(PinnedFile.of(shard, overwrites)).withMembers();
   }

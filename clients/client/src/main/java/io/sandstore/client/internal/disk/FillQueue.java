@@ -10,7 +10,9 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Copies of ranges that wait to be written. When the queue is full, readers wait for the disk, so
@@ -29,15 +31,22 @@ final class FillQueue {
   private static final int BATCH_BYTES = 1 << 20;
 
   /**
+   * @param position of its bytes in the ring
    * @param overdue lookups do not wait for this fill any longer
    */
-  private record Queued(Fill fill, CompletableFuture<Boolean> done, Deadline overdue) {}
+  private record Queued(
+      Fill fill, int position, CompletableFuture<Boolean> done, Deadline overdue) {}
 
   private final Clock clock;
   private final ArrayDeque<Queued> queue = new ArrayDeque<>();
   private final Mailbox<Boolean> wakeups;
-  private long bytes;
   private boolean dropping;
+
+  /** Held while a fill is copied, so that the fills are in the order of their positions. */
+  private final Object copying = new Object();
+
+  /** Holds the copies. On the heap they would outlive young collections and make it grow. */
+  private @Nullable ByteBuffer ring;
 
   FillQueue(Clock clock) {
     this.clock = clock;
@@ -50,40 +59,56 @@ final class FillQueue {
 
   /** Queues a copy of a fill, or drops it. */
   void add(Fill borrowed) throws InterruptedException {
-    if (!reserve(weight(borrowed))) {
-      return;
-    }
-    int length = borrowed.range().length();
-    ByteBuffer copy = ByteBuffer.allocate(length).put(0, borrowed.bytes(), 0, length);
-    Fill fill =
-        new Fill(borrowed.range(), copy, borrowed.witness(), borrowed.running(), borrowed.evicts());
-    synchronized (this) {
-      queue.add(new Queued(fill, new CompletableFuture<>(), clock.deadline(WAIT_MAX)));
+    Deadline deadline = clock.deadline(WAIT_MAX);
+    while (!tryAdd(borrowed)) {
+      Queued oldest;
+      synchronized (this) {
+        dropping |= deadline.passed();
+        if (dropping) {
+          return;
+        }
+        oldest = queue.peekFirst();
+      }
+      if (oldest != null) {
+        Waits.succeeds(clock, oldest.done, deadline.left());
+      }
     }
     wake();
   }
 
-  private boolean reserve(int weight) throws InterruptedException {
-    Deadline deadline = clock.deadline(WAIT_MAX);
-    while (true) {
-      Queued oldest;
+  private boolean tryAdd(Fill borrowed) {
+    synchronized (copying) {
+      OptionalInt free = freePosition(weight(borrowed));
+      if (free.isEmpty()) {
+        return false;
+      }
+      if (ring == null) {
+        ring = ByteBuffer.allocateDirect(BYTES_MAX);
+      }
+      int length = borrowed.range().length();
+      ByteBuffer copy = ring.slice(free.getAsInt(), length).put(0, borrowed.bytes(), 0, length);
+      Fill fill =
+          new Fill(
+              borrowed.range(), copy, borrowed.witness(), borrowed.running(), borrowed.evicts());
       synchronized (this) {
-        if (bytes + weight <= BYTES_MAX) {
-          bytes += weight;
-          return true;
-        }
-        dropping |= deadline.passed();
-        if (dropping) {
-          return false;
-        }
-        oldest = queue.peekFirst();
+        queue.add(
+            new Queued(fill, free.getAsInt(), new CompletableFuture<>(), clock.deadline(WAIT_MAX)));
       }
-      if (oldest == null) {
-        clock.sleep(Duration.ofMillis(1)); // Other threads are still copying.
-      } else {
-        Waits.succeeds(clock, oldest.done, deadline.left());
-      }
+      return true;
     }
+  }
+
+  /** Returns a place in the ring between the newest fill and the oldest, if one is large enough. */
+  private synchronized OptionalInt freePosition(int bytes) {
+    if (queue.isEmpty()) {
+      return OptionalInt.of(0);
+    }
+    int oldest = queue.getFirst().position;
+    int next = queue.getLast().position + weight(queue.getLast().fill);
+    if (next + bytes <= (next > oldest ? BYTES_MAX : oldest)) {
+      return OptionalInt.of(next);
+    }
+    return next > oldest && bytes <= oldest ? OptionalInt.of(0) : OptionalInt.empty();
   }
 
   /** Waits until no part of a range is queued, so that a lookup finds what was just read. */
@@ -101,7 +126,7 @@ final class FillQueue {
     }
   }
 
-  /** Returns the oldest fills, which stay queued until {@link #remove}. */
+  /** Returns the oldest fills, whose bytes are valid until {@link #remove}. */
   synchronized List<Fill> peek() {
     List<Fill> batch = new ArrayList<>();
     int weight = 0;
@@ -117,7 +142,6 @@ final class FillQueue {
       Queued oldest;
       synchronized (this) {
         oldest = queue.removeFirst();
-        bytes -= weight(oldest.fill);
         dropping = false;
       }
       oldest.done.complete(true);

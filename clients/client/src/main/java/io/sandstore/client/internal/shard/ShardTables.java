@@ -69,7 +69,7 @@ public record ShardTables(Table samples, Table entries) {
         : Optional.of(table(file, header, SAMPLES_HEAD, HEADER_BYTES));
   }
 
-    /** Returns how much of a file {@link #decodeSamples} reads. Fails as {@link #decode} does. */
+  /** Returns how much of a file {@link #decodeSamples} reads. Fails as {@link #decode} does. */
   public static int samplesEnd(TarParser.Source file, long size) throws IOException {
     return HEADER_BYTES + length(header(file, size), SAMPLES_HEAD);
   }

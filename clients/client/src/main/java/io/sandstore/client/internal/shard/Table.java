@@ -34,7 +34,7 @@ public final class Table {
     return ByteBuffer.wrap(bytes).asReadOnlyBuffer().order(ByteOrder.LITTLE_ENDIAN);
   }
 
-    public boolean isError() {
+  public boolean isError() {
     return isError;
   }
 

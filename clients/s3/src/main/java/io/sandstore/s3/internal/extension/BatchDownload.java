@@ -37,6 +37,7 @@ final class BatchDownload {
 
   private final ObjectStore store;
   private final ObjectBuffers buffers;
+  private final BufferPool windows;
   private final AttachedBuckets attached;
   private final PinnedItems pinned;
 
@@ -44,11 +45,16 @@ final class BatchDownload {
   private int loadedUpTo;
 
   BatchDownload(
-      ObjectStore store, ObjectBuffers buffers, AttachedBuckets attached, PinnedItems pinned) {
+      ObjectStore store,
+      ObjectBuffers buffers,
+      BufferPool windows,
+      AttachedBuckets attached,
+      PinnedItems pinned) {
     this.pinned = pinned;
     this.attached = attached;
     this.store = store;
     this.buffers = buffers;
+    this.windows = windows;
   }
 
   void send(Exchange exchange) throws IOException {
@@ -62,7 +68,7 @@ final class BatchDownload {
       files.add(item.at(store.path(item.bucket(), ObjectName.of(item.key()).path())));
     }
     exchange.set("Content-Type", "application/x-tar");
-    try (BatchReader batch = new BatchReader(store.client(), files);
+    try (BatchReader batch = new BatchReader(store.client(), files, windows);
         BufferPool.Lease buffer = buffers.forResponse(ObjectBuffers.LARGE_BYTES)) {
       TarResponse tar = new TarResponse(exchange.response(), buffer.buffer());
       for (int i = 0; i < files.size(); i++) {
@@ -166,7 +172,7 @@ final class BatchDownload {
     } else if (entry.error().isPresent()) {
       addError(tar, request, item, error(name, entry.error().get()));
     } else {
-      tar.add(name, entry.size(), (into, _) -> entry.read(into));
+      tar.add(name, entry);
     }
   }
 

@@ -56,7 +56,7 @@ record BatchRequest(List<Item> items, boolean continueOnError, boolean omitBucke
    */
   record Item(String bucket, String key, String member, long offset, long length, String etag) {
     BatchItem at(String path) {
-            return new BatchItem(path, member, offset, length);
+      return new BatchItem(path, member, offset, length);
     }
 
     boolean isAnyWholeObject() {

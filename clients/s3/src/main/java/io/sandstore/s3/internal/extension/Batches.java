@@ -1,6 +1,8 @@
 package io.sandstore.s3.internal.extension;
 
+import io.sandstore.client.BatchReader;
 import io.sandstore.client.ShardIndexStore;
+import io.sandstore.host.BufferPool;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.object.ObjectBuffers;
 import io.sandstore.s3.internal.origin.AttachedBuckets;
@@ -21,12 +23,15 @@ public final class Batches {
   public static final String PREFIX = "ml/";
   private static final int MEMORY_BYTES = 144 << 20;
 
+  /** Samples that wait on the heap outlive young collections, and make it grow to its limit. */
+  private static final int WINDOW_BUFFERS = 24;
+
   public enum Action {
     GET("GetBatch", 6 << 20),
     PUT("PutBatch", 16 << 20),
     MEMBERS("ListMembers", 16 << 20),
     SAMPLES("ListSamples", 1 << 20),
-        STORED_SAMPLES("ListStoredSamples", 8 << 20),
+    STORED_SAMPLES("ListStoredSamples", 8 << 20),
     ENTRIES("ListEntries", 16 << 20);
 
     public final String title;
@@ -51,7 +56,7 @@ public final class Batches {
             case "PUT batch" -> Action.PUT;
             case "GET members key" -> Action.MEMBERS;
             case "GET samples key" -> Action.SAMPLES;
-                        case "POST samples" -> Action.STORED_SAMPLES;
+            case "POST samples" -> Action.STORED_SAMPLES;
             case "GET entries key" -> Action.ENTRIES;
             default ->
                 throw S3Error.NOT_IMPLEMENTED.with(
@@ -69,6 +74,7 @@ public final class Batches {
   private final ShardIndexStore indexes;
   private final PinnedItems pinned = new PinnedItems();
   private final ObjectBuffers buffers = new ObjectBuffers();
+  private final BufferPool windows = new BufferPool(WINDOW_BUFFERS, BatchReader.BUFFER_BYTES);
   private final Documents memory = new Documents(MEMORY_BYTES, Duration.ofSeconds(10));
 
   public Batches(AttachedBuckets attached, ShardIndexStore indexes) {
@@ -80,14 +86,14 @@ public final class Batches {
     UnsupportedFeatures.reject(exchange);
     try (var _ = memory.reserve(action.memoryBytes)) {
       switch (action) {
-        case GET -> new BatchDownload(view, buffers, attached, pinned).send(exchange);
+        case GET -> new BatchDownload(view, buffers, windows, attached, pinned).send(exchange);
         case PUT -> {
           attached.requireWritable(exchange.bucket());
           new BatchUpload(view, exchange.bucket()).receive(exchange);
         }
         case MEMBERS -> new ShardRequests(view, attached, indexes).members(exchange);
         case SAMPLES -> new ShardRequests(view, attached, indexes).samples(exchange);
-                case STORED_SAMPLES -> new StoredSamples(view, attached, indexes, buffers).send(exchange);
+        case STORED_SAMPLES -> new StoredSamples(view, attached, indexes, buffers).send(exchange);
         case ENTRIES -> new ShardRequests(view, attached, indexes).entries(exchange);
       }
     } catch (PosixException e) {

@@ -1,15 +1,14 @@
 package io.sandstore.s3.internal.extension;
 
-import io.sandstore.rpc.PosixException;
 import io.sandstore.client.ShardIndexStore;
 import io.sandstore.host.BufferPool;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.extension.BatchRequest.Item;
 import io.sandstore.s3.internal.object.ObjectBuffers;
 import io.sandstore.s3.internal.origin.AttachedBuckets;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
-
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
 import java.io.IOException;
@@ -62,7 +61,7 @@ record StoredSamples(
     }
     try (ObjectStore.OpenObject shard = store.open(item.bucket(), item.key())) {
       return Optional.of(shard.object());
-        } catch (S3Exception _) {
+    } catch (S3Exception _) {
       return Optional.empty();
     } catch (PosixException e) {
       if (S3Exception.of(e).error() == S3Error.SLOW_DOWN) {

@@ -2,13 +2,16 @@ package io.sandstore.s3.internal.extension;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.client.BatchEntry;
 import io.sandstore.client.TarReader;
+import io.sandstore.host.BufferPool;
 import io.sandstore.s3.internal.protocol.Pace;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
@@ -41,10 +44,29 @@ final class TarResponse {
       at += buffer.position() - before;
       sendIfFull();
     }
-    put(ZEROS, Math.floorMod(-size, BLOCK_BYTES));
+    pad(size);
   }
 
-    /** Adds a member with a buffer's remaining bytes. */
+  /** Adds an item of a batch. A large one is sent from the buffers in which it arrived. */
+  void add(String name, BatchEntry item) throws IOException {
+    putHeader(entry(name, item.size(), Map.of()));
+    for (long at = 0; at < item.size(); ) {
+      Optional<BufferPool.Lease> borrowed = item.borrow();
+      if (borrowed.isEmpty()) {
+        at += item.read(buffer);
+        sendIfFull();
+      } else {
+        try (BufferPool.Lease bytes = borrowed.get()) {
+          at += bytes.buffer().remaining();
+          flush();
+          pace.write(response, false, bytes.buffer());
+        }
+      }
+    }
+    pad(item.size());
+  }
+
+  /** Adds a member with a buffer's remaining bytes. */
   void add(String name, ByteBuffer data) throws IOException {
     ByteBuffer bytes = data.slice();
     add(
@@ -91,6 +113,10 @@ final class TarResponse {
     tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);
     tar.putArchiveEntry(entry);
     put(header.toByteArray(), header.size());
+  }
+
+  private void pad(long size) throws IOException {
+    put(ZEROS, Math.floorMod(-size, BLOCK_BYTES));
   }
 
   private void put(byte[] bytes, int length) throws IOException {
