@@ -4,6 +4,8 @@ import static io.sandstore.sim.BatchCluster.content;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.nio.ByteBuffer;
+import io.sandstore.host.BufferPool;
 import io.sandstore.client.BatchEntry;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
@@ -158,6 +160,51 @@ class BatchReadTest {
                               Arrays.copyOfRange(
                                   all, (int) item.offset(), (int) (item.offset() + item.length())))
                       .toArray());
+        });
+  }
+
+    @Test
+  void reusedBuffersShowZerosInHolesAndAllReturnToTheirPool() throws Exception {
+    cluster.run(
+        () -> {
+          List<BatchItem> items = new ArrayList<>(cluster.fill(40, 100_000));
+          cluster.write("/d/sparse", 500_000, new byte[] {1});
+          items.add(BatchItem.of("/d/sparse"));
+          byte[] sparse = new byte[500_001];
+          sparse[500_000] = 1;
+          for (int size = 1; size <= 3; size++) {
+            BufferPool pool = new BufferPool(size, BatchReader.BUFFER_BYTES);
+            try (BatchReader batch = new BatchReader(cluster.client, items, pool)) {
+              assertNext(batch, 0, 40, 100_000);
+              assertThat(batch.next().readAll()).isEqualTo(sparse);
+            }
+            try (BatchReader abandoned = new BatchReader(cluster.client, items, pool)) {
+              assertNext(abandoned, 0, 1, 100_000);
+              assertThat(pool.used()).isEqualTo(size);
+            }
+            cluster.host.clock().sleep(Duration.ofSeconds(1));
+            assertThat(pool.used()).isZero();
+          }
+        });
+  }
+
+  @Test
+  void borrowingFromALargeItemReturnsItsRangeAndNoMore() throws Exception {
+    cluster.run(
+        () -> {
+          byte[] all = content(1, 7 << 20);
+          cluster.write("/d/f", 0, all);
+          BatchItem range = BatchItem.of("/d/f").withRange(1000, 5 << 20);
+          ByteBuffer borrowed = ByteBuffer.allocate(all.length);
+          try (BatchReader batch = new BatchReader(cluster.client, List.of(range))) {
+            BatchEntry entry = batch.next();
+            for (var next = entry.borrow(); next.isPresent(); next = entry.borrow()) {
+              borrowed.put(next.get().buffer());
+              next.get().close();
+            }
+            assertThat(entry.readAll()).isEmpty();
+          }
+          assertThat(borrowed.flip().mismatch(ByteBuffer.wrap(all, 1000, 5 << 20))).isEqualTo(-1);
         });
   }
 

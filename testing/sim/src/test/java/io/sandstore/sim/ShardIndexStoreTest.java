@@ -2,6 +2,8 @@ package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.HashMap;
+import java.util.ArrayList;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
@@ -193,6 +195,46 @@ class ShardIndexStoreTest {
           cluster.client.rmdir(STORE);
           assertThat(open(SHARD)).isEqualTo("4 scanned");
           assertThat(stored()).hasSize(2);
+        });
+  }
+
+    /** Returns the number of samples by the position of each shard that has a usable index. */
+  private Map<Integer, Integer> openTogether(List<FileVersion> shards) throws IOException {
+    Map<Integer, Integer> samples = new HashMap<>();
+    store.storedSampleTables(shards, (at, table) -> samples.put(at, table.remaining() / 4 - 3));
+    return samples;
+  }
+
+  @Test
+  void tablesOfSeveralShardsOmitMissingCorruptAndUntrustedIndexes() throws Exception {
+    run(
+        () -> {
+          restart();
+          List<FileVersion> shards = new ArrayList<>();
+          for (int i = 0; i < 5; i++) {
+            cluster.write("/d/" + i, 0, shard(i + 1));
+            cluster.client.setattr("/d/" + i, AttributeChange.NONE.withMode(0644));
+            FileStat file = cluster.client.stat("/d/" + i);
+            shards.add(new FileVersion(file.inode(), file.size(), 0));
+          }
+          assertThat(openTogether(shards)).isEmpty();
+          for (int i : List.of(0, 2, 3, 4)) {
+            open("/d/" + i);
+          }
+          assertThat(openTogether(shards)).isEqualTo(Map.of(0, 1, 2, 3, 3, 4, 4, 5));
+
+          for (String name : stored()) {
+            if (name.contains("-file-" + shards.get(2).inode() + "-")) {
+              cluster.write(STORE + "/" + name, 16, new byte[] {9}); // In the header.
+            } else if (name.contains("-file-" + shards.get(3).inode() + "-")) {
+              cluster.write(STORE + "/" + name, 44, new byte[] {9}); // In the table.
+            }
+          }
+          assertThat(openTogether(shards)).isEqualTo(Map.of(0, 1, 4, 5));
+
+          cluster.client.setattr(STORE, AttributeChange.NONE.withOwner(7, 7));
+          restart();
+          assertThat(openTogether(shards)).isEmpty();
         });
   }
 
