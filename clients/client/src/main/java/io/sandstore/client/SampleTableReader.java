@@ -72,7 +72,8 @@ final class SampleTableReader implements Closeable {
       return Optional.empty();
     }
     long size = entry.version().get().size();
-    return Attempts.get(() -> decoder.decode((into, _) -> entry.read(into), size), Errno.EIO);
+    return Attempts.get(
+        () -> decoder.decode((into, _) -> entry.read(into), size), Errno.EIO, Errno.ESTALE);
   }
 
   @Override

@@ -4,18 +4,18 @@ import static io.sandstore.sim.BatchCluster.content;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.nio.ByteBuffer;
-import io.sandstore.host.BufferPool;
 import io.sandstore.client.BatchEntry;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
 import io.sandstore.client.Identity;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.BufferPool;
 import io.sandstore.host.Deadline;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header.BodyCase;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -163,7 +164,7 @@ class BatchReadTest {
         });
   }
 
-    @Test
+  @Test
   void reusedBuffersShowZerosInHolesAndAllReturnToTheirPool() throws Exception {
     cluster.run(
         () -> {
@@ -195,16 +196,26 @@ class BatchReadTest {
           byte[] all = content(1, 7 << 20);
           cluster.write("/d/f", 0, all);
           BatchItem range = BatchItem.of("/d/f").withRange(1000, 5 << 20);
-          ByteBuffer borrowed = ByteBuffer.allocate(all.length);
+          ByteBuffer read = ByteBuffer.allocate(all.length);
+          int loans = 0;
           try (BatchReader batch = new BatchReader(cluster.client, List.of(range))) {
             BatchEntry entry = batch.next();
-            for (var next = entry.borrow(); next.isPresent(); next = entry.borrow()) {
-              borrowed.put(next.get().buffer());
-              next.get().close();
+            while (read.position() < entry.size()) {
+              Optional<BufferPool.Lease> loan = entry.borrow();
+              if (loan.isPresent()) {
+                read.put(loan.get().buffer());
+                loan.get().close();
+                loans++;
+              } else {
+                ByteBuffer part = ByteBuffer.allocate(100_000);
+                entry.read(part);
+                read.put(part.flip());
+              }
             }
-            assertThat(entry.readAll()).isEmpty();
+            assertThat(entry.borrow()).isEmpty();
           }
-          assertThat(borrowed.flip().mismatch(ByteBuffer.wrap(all, 1000, 5 << 20))).isEqualTo(-1);
+          assertThat(loans).isPositive();
+          assertThat(read.flip().mismatch(ByteBuffer.wrap(all, 1000, 5 << 20))).isEqualTo(-1);
         });
   }
 

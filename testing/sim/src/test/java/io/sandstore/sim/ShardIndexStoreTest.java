@@ -2,8 +2,6 @@ package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.HashMap;
-import java.util.ArrayList;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
@@ -22,6 +20,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
@@ -198,7 +198,7 @@ class ShardIndexStoreTest {
         });
   }
 
-    /** Returns the number of samples by the position of each shard that has a usable index. */
+  /** Returns the number of samples by the position of each shard that has a usable index. */
   private Map<Integer, Integer> openTogether(List<FileVersion> shards) throws IOException {
     Map<Integer, Integer> samples = new HashMap<>();
     store.storedSampleTables(shards, (at, table) -> samples.put(at, table.remaining() / 4 - 3));

@@ -28,7 +28,8 @@ class FillQueueTest {
 
   private Fill add(int length) throws InterruptedException {
     ByteBuffer bytes = ByteBuffer.wrap(noise).slice(random.nextInt(MIB), length);
-    Fill fill = new Fill(new BlockRange(1, random.nextLong(), 0, length), bytes, 7, _ -> true, true);
+    Fill fill =
+        new Fill(new BlockRange(1, random.nextLong(), 0, length), bytes, 7, _ -> true, true);
     queue.add(fill);
     return fill;
   }
@@ -44,7 +45,7 @@ class FillQueueTest {
   @Test
   void fillsKeepTheirBytesWhileTheRingWrapsAround() throws Exception {
     for (int i = 0; i < 500; i++) {
-      expected.add(add(1 + random.nextInt(4 * MIB >> random.nextInt(3))));
+      expected.add(add(1 + random.nextInt((4 * MIB) >> random.nextInt(3))));
       // A wrap-around wastes less than one fill, and the next one must fit too.
       while (expected.stream().mapToInt(fill -> fill.range().length()).sum() > 23 * MIB) {
         takeOldest();
